@@ -22,6 +22,8 @@ std::string right_for(const Need& need, std::string_view name) {
     if (need.resource == Resource::service)
         return need.access == Access::own ? "register" : "register" + of;
     if (need.resource == Resource::key) return "kv" + of;
+    if (need.resource == Resource::command) return "run" + of;
+    if (need.resource == Resource::files) return "push" + of;
     const bool is_own = need.resource == Resource::session && need.access == Access::own;
     return is_own ? "kv" : "operate";
 }

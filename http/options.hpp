@@ -43,6 +43,12 @@
 namespace agent::coordination {
 class Coordination;
 }
+namespace agent::files {
+class Library;
+}
+namespace agent::orders {
+class Orders;
+}
 
 namespace http {
 
@@ -74,6 +80,8 @@ struct Backend {
     agent::overview::HostKeeper* hosts = nullptr;               // null: no absent hosts
     agent::journal::Notes* notes = nullptr;  // null: only this agent's journal has the authors
     agent::overview::Questions* questions = nullptr;  // null: hosts are not asked
+    agent::orders::Orders* orders = nullptr;          // null: no jobs
+    agent::files::Library* files = nullptr;           // null: no sets of files
 };
 
 // Limits on clients. Each has a counter for how often it was reached.

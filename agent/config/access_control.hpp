@@ -21,16 +21,17 @@ enum class AccessControl {
 };
 
 struct Right {
-    enum class Kind { read, register_services, write_keys, operate };
+    enum class Kind { read, register_services, write_keys, run_commands, push_files, operate };
     Kind kind = Kind::read;
-    // A service or "prefix*"; a prefix of keys. Without a service: new services, and those of the
-    // caller.
+    // A service, command or set of files, or "prefix*"; a prefix of keys. Without a service: new
+    // services, and those of the caller.
     std::string of = {};
 
     bool operator==(const Right&) const = default;
 };
 
-// "read", "register", "register web-*", "kv", "kv app/", "operate".
+// "read", "register", "register web-*", "kv", "kv app/", "run restart-*", "push web",
+// "operate".
 std::optional<Right> parse_right(std::string_view text);
 
 // [[grant]]. One of the first four is set.

@@ -163,6 +163,10 @@ struct HttpConfig {
     std::optional<std::size_t> service_metrics_max;
     // Further names in a request's Host header: "roster.example", "*.corp.example".
     std::vector<std::string> names;
+    bool page = true;                     // serve the web page at /ui/
+    std::vector<std::string> tls_listen;  // HTTPS: "10.0.0.1:8501"
+    std::filesystem::path tls_certificate;
+    std::filesystem::path tls_key;
 };
 
 // [coord.tls]: the TLS listeners of the embedded core.
@@ -248,6 +252,58 @@ struct AlertsConfig {
     std::chrono::milliseconds timeout{10'000};
 };
 
+// [[command]]: a program that orders may start on this host.
+struct CommandConfig {
+    std::string name;
+    std::vector<std::string> run = {};  // the program first; "{NAME}" stands for a parameter
+    std::map<std::string, std::string> params = {};  // the pattern that each must match as a whole
+    std::string user = {};                           // default: the agent's
+    std::chrono::milliseconds timeout{300'000};
+    // How long the host's services may take to serve again afterwards, including a reboot.
+    std::chrono::milliseconds recovery{600'000};
+    bool reboots = false;          // it is done only when the host has booted again
+    std::uint64_t memory_max = 0;  // bytes; 0: no limit
+    std::uint64_t tasks_max = 0;   // 0: systemd's default
+    unsigned cpu_percent_max = 0;  // of one processor; 0: no limit
+
+    bool operator==(const CommandConfig&) const = default;
+};
+
+// [[files]]: a set of files that this host takes.
+struct FilesConfig {
+    std::string set;
+    std::vector<std::string> services = {};  // of this host: they wait for the decided version
+    // By name in the set. A name that ends with a slash is a folder.
+    std::map<std::string, std::string> into = {};
+    std::vector<std::string> check = {};  // "{dir}" stands for the folder of the staged version
+    std::vector<std::string> reload = {};
+    std::chrono::milliseconds timeout{30'000};  // of each command
+    bool as_root = false;  // the root helper writes the files and runs the commands
+
+    bool operator==(const FilesConfig&) const = default;
+};
+
+// `repair` in a [[service]] or [[check]]. It is no field of theirs, so no request can set it.
+struct RepairRule {
+    std::string service;  // its id; empty: a check of the host
+    std::string check;    // its id; empty: every check of the service
+    std::string action;   // "restart", or the name of a [[command]]
+
+    bool operator==(const RepairRule&) const = default;
+};
+
+// [repair]: the budgets of what `repair` in a service or check allows.
+struct RepairConfig {
+    bool observe = false;       // only say what would be done
+    unsigned attempts_max = 3;  // for one instance, within `window`
+    std::chrono::milliseconds window{600'000};
+    std::chrono::milliseconds pause{10'000};         // after the first attempt; doubles with each
+    std::chrono::milliseconds cool_down{1'800'000};  // after the last attempt
+    unsigned share_percent = 10;                     // of all hosts may repair at the same time
+
+    bool operator==(const RepairConfig&) const = default;
+};
+
 struct Config {
     std::string node;     // default: the hostname
     std::string node_id;  // uuid; default: generated and kept in the data directory
@@ -269,10 +325,14 @@ struct Config {
     LogConfig log;
     GuardConfig guard;
     AlertsConfig alerts;
+    RepairConfig repair;
     std::vector<Grant> grants;                 // [[grant]]
     std::vector<ServiceDefinition> services;   // [[service]]
     std::vector<CheckDefinition> node_checks;  // [[check]]
     std::vector<SinkConfig> sinks;             // [[sink]]
+    std::vector<CommandConfig> commands;       // [[command]]
+    std::vector<FilesConfig> files;            // [[files]]
+    std::vector<RepairRule> repairs;           // of `services` and `node_checks`
 };
 
 struct ConfigError {
@@ -287,6 +347,7 @@ using Configured = std::variant<T, std::vector<ConfigError>>;
 struct ServicesFile {
     std::vector<ServiceDefinition> services;
     std::vector<CheckDefinition> node_checks;
+    std::vector<RepairRule> repairs = {};
 };
 
 // Whether files may declare script checks: ChecksConfig::enable_local_script_checks.

@@ -10,7 +10,8 @@ namespace {
 constexpr std::size_t grants_max = 1'000;
 
 Kind<Right> right() {
-    return {R"("read", "register", "register NAME", "kv", "kv PREFIX" or "operate")",
+    return {R"("read", "register", "register NAME", "kv", "kv PREFIX", "run", "run COMMAND", )"
+            R"("push", "push SET" or "operate")",
             [](const toml::node& node) {
                 const auto text = node.value_exact<std::string>();
                 return text ? parse_right(*text) : std::nullopt;
@@ -54,6 +55,8 @@ std::optional<Right> parse_right(std::string_view text) {
     if (space != std::string_view::npos && of.empty()) return std::nullopt;
     if (verb == "register") return Right{Right::Kind::register_services, of};
     if (verb == "kv") return Right{Right::Kind::write_keys, of};
+    if (verb == "run") return Right{Right::Kind::run_commands, of};
+    if (verb == "push") return Right{Right::Kind::push_files, of};
     if (text == "read") return Right{Right::Kind::read};
     if (text == "operate") return Right{Right::Kind::operate};
     return std::nullopt;

@@ -20,9 +20,19 @@
 namespace agent::journal {
 
 // The subject of an entry decides who may read it.
-enum class Subject : std::uint8_t { cluster, service, instance, host, key, lock, token };
-constexpr std::array<std::string_view, 7> words(Subject) {
-    return {"cluster", "service", "instance", "host", "key", "lock", "token"};
+enum class Subject : std::uint8_t {
+    cluster,
+    service,
+    instance,
+    host,
+    key,
+    lock,
+    token,
+    job,
+    files
+};
+constexpr std::array<std::string_view, 9> words(Subject) {
+    return {"cluster", "service", "instance", "host", "key", "lock", "token", "job", "files"};
 }
 
 // Words for `what`. People's actions have others.
@@ -42,7 +52,7 @@ struct Entry {
     std::string service = {};
     std::string instance = {};  // its id; `host` has it
     std::string host = {};
-    std::string key = {};      // also the name of a lock or a token
+    std::string key = {};      // also the name of a lock, token, command or set
     std::string what = {};     // "registered", "state", "drained"
     std::string from = {};     // "passing"
     std::string to = {};       // "critical"

@@ -81,8 +81,9 @@ enum class FindingKind : std::uint8_t {
     host_unreachable,
     network_part,
     own_network,
+    repair_failed,
 };
-constexpr std::array<std::string_view, 9> words(FindingKind) {
+constexpr std::array<std::string_view, 10> words(FindingKind) {
     return {"check_failed",
             "process_ended",
             "port_blocked",
@@ -91,7 +92,8 @@ constexpr std::array<std::string_view, 9> words(FindingKind) {
             "agent_gone",
             "host_unreachable",
             "network_part",
-            "own_network"};
+            "own_network",
+            "repair_failed"};
 }
 
 struct Evidence {

@@ -39,7 +39,9 @@ Rules rules_of(const config::Right& right) {
                                         Resource::event,
                                         Resource::query,
                                         Resource::agent,
-                                        Resource::operations})
+                                        Resource::operations,
+                                        Resource::command,
+                                        Resource::files})
                 rules.set_prefix(resource, "", Access::read);
             break;
         case Kind::register_services:
@@ -51,6 +53,12 @@ Rules rules_of(const config::Right& right) {
         case Kind::write_keys:
             rules.set_prefix(Resource::key, right.of, Access::write);
             rules.set_prefix(Resource::session, "", Access::own);  // for locks
+            break;
+        case Kind::run_commands:
+            allow(rules, Resource::command, right.of.empty() ? "*" : right.of, Access::write);
+            break;
+        case Kind::push_files:
+            allow(rules, Resource::files, right.of.empty() ? "*" : right.of, Access::write);
             break;
         case Kind::operate: return Rules::everything();
     }

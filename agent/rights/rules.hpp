@@ -17,9 +17,30 @@
 
 namespace agent::rights {
 
-enum class Resource { key, service, node, session, event, query, agent, operations, acl };
-inline constexpr std::array<std::string_view, 9> resource_names{
-    "key", "service", "node", "session", "event", "query", "agent", "operator", "acl"};
+enum class Resource {
+    key,
+    service,
+    node,
+    session,
+    event,
+    query,
+    agent,
+    operations,
+    acl,
+    command,
+    files
+};
+inline constexpr std::array<std::string_view, 11> resource_names{"key",
+                                                                 "service",
+                                                                 "node",
+                                                                 "session",
+                                                                 "event",
+                                                                 "query",
+                                                                 "agent",
+                                                                 "operator",
+                                                                 "acl",
+                                                                 "command",
+                                                                 "files"};
 constexpr std::string_view format(Resource resource) {
     return resource_names.at(static_cast<std::size_t>(resource));
 }

@@ -80,6 +80,8 @@ agent::journal::Entry name_deed(const Request& request) {
         case Subject::instance: entry.instance = request.parameter; break;
         case Subject::key:
         case Subject::lock:
+        case Subject::job:
+        case Subject::files:
         case Subject::token: entry.key = request.parameter; break;
         case Subject::host:
             if (entry.host.empty()) entry.host = request.parameter;

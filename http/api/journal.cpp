@@ -98,6 +98,8 @@ bool is_hidden(const Principal& who, const agent::journal::Entry& entry) {
         case Subject::host: return who.is_hidden(agent::rights::Resource::node, entry.host);
         case Subject::key: return who.is_hidden(agent::rights::Resource::key, entry.key);
         case Subject::lock: return who.is_hidden(agent::rights::Resource::session, "");
+        case Subject::job: return who.is_hidden(agent::rights::Resource::command, entry.key);
+        case Subject::files: return who.is_hidden(agent::rights::Resource::files, entry.key);
         case Subject::token: return who.is_hidden(agent::rights::Resource::acl, "");
         case Subject::cluster: break;
     }
