@@ -47,8 +47,7 @@ bool follows_all(const config::SinkConfig& config, const DesiredSet& set) {
 
 }  // namespace
 
-Parsed<config::SinkConfig> find_root_sink(const std::filesystem::path& config,
-                                          const std::string& name) {
+Parsed<config::Config> read_trusted_config(const std::filesystem::path& config) {
     const auto texts = config::read_texts(config);
     if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&texts))
         return {{}, config::format(errors->front())};
@@ -59,7 +58,14 @@ Parsed<config::SinkConfig> find_root_sink(const std::filesystem::path& config,
     auto parsed = config::parse_config(files);
     if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&parsed))
         return {{}, config::format(errors->front())};
-    auto& sinks = std::get<config::Config>(parsed).sinks;
+    return {std::move(std::get<config::Config>(parsed)), {}};
+}
+
+Parsed<config::SinkConfig> find_root_sink(const std::filesystem::path& config,
+                                          const std::string& name) {
+    auto trusted = read_trusted_config(config);
+    if (!trusted.value) return {{}, std::move(trusted.error)};
+    auto& sinks = trusted.value->sinks;
     const auto found = std::find_if(sinks.begin(), sinks.end(), [&](const auto& sink) {
         return sink.name == name && sink.as_root;
     });
@@ -122,10 +128,17 @@ struct RootHelper::State {
             *client, asio::dynamic_buffer(line, request_bytes_max), '\n', coord::use_tuple);
         deadline.cancel();
         line.resize(error ? 0 : size);
-        Outcome outcome{"only root and the agent's user may use the root helper"};
-        if (is_heard(*client)) outcome = co_await perform(std::move(line));
-        const auto reply = encode(outcome);
+        auto reply = encode(Outcome{"only root and the agent's user may use the root helper"});
+        if (is_heard(*client)) reply = co_await answer(std::move(line));
         co_await asio::async_write(*client, asio::buffer(reply), coord::use_tuple);
+    }
+
+    // The request of a sink is JSON alone, without the name of a duty.
+    coord::Task<std::string> answer(std::string line) {
+        const auto duty = options.duties.find(std::string_view(line).substr(0, line.find(' ')));
+        if (duty == options.duties.end()) co_return encode(co_await perform(std::move(line)));
+        line.erase(0, duty->first.size() + 1);
+        co_return co_await duty->second(std::move(line));
     }
 
     bool is_heard(Client& client) const {
