@@ -74,7 +74,7 @@ Combined combine(const Files& files) {
     std::map<std::string, std::string> services;
     std::map<std::string, std::string> checks;
     for (const auto& [file, declared] : files) {
-        const auto& [from_services, from_checks] = declared.content;
+        const auto& [from_services, from_checks, repairs] = declared.content;
         take_new(from_services, "service", file, services, result.all.services, result.complaints);
         if (result.all.node_checks.size() + from_checks.size() > checks_per_service_max) {
             result.complaints.push_back(file + ": its checks of the node are ignored: a node can " +

@@ -72,7 +72,7 @@ std::variant<Registrations, ApiFailure> from_file(const std::string& file) {
             text += (text.empty() ? "" : "\n") + config::format(error);
         return ApiFailure{exit_failed, text};
     }
-    const auto& [services, node_checks] = std::get<config::ServicesFile>(declared);
+    const auto& [services, node_checks, repairs] = std::get<config::ServicesFile>(declared);
     for (const auto& service : services) read.all.push_back(registration_of(service));
     for (const auto& check : node_checks) read.all.push_back(registration_of(check));
     if (read.all.empty()) return ApiFailure{exit_failed, file + " declares no services or checks"};
