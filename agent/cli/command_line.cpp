@@ -206,10 +206,29 @@ std::optional<std::int64_t> read_port_alone(std::string_view text) {
     return port && *port >= 1 && *port <= 65535 ? port : std::nullopt;
 }
 
+// CLI11 takes an argument in brackets for a list, and splits it at its commas. The words after "--"
+// must stay as they are, so they get a mark that no real argument has.
+constexpr char literal_mark = '\0';
+
+void unmark_literals(CLI::App& command) {
+    for (auto* option : command.get_options([](CLI::Option* one) { return one->get_positional(); }))
+        option->transform([](const std::string& word) {
+            return word.starts_with(literal_mark) ? word.substr(1) : word;
+        });
+    for (auto* below : command.get_subcommands(nullptr)) unmark_literals(*below);
+}
+
+std::vector<std::string> mark_literals(CLI::App& app, std::vector<std::string> words) {
+    for (auto word = std::find(words.begin(), words.end(), "--"); word != words.end(); ++word)
+        if (word->starts_with('[') && word->ends_with(']')) word->insert(0, 1, literal_mark);
+    unmark_literals(app);
+    return words;
+}
+
 std::variant<config::AgentArguments, int>
 parse(CLI::App& app, const std::vector<std::string>& arguments, Choice& choice) {
     try {
-        auto reversed = arguments;
+        auto reversed = mark_literals(app, arguments);
         std::reverse(reversed.begin(), reversed.end());  // As CLI11 wants them.
         app.parse(reversed);
     } catch (const CLI::Success& asked) {  // --help, --version

@@ -18,6 +18,14 @@ TEST(HeldRun, the_program_gets_a_fence_and_its_exit_code_is_returned) {
     EXPECT_EQ(ran.code, 7) << ran.err;
 }
 
+TEST(HeldRun, an_argument_in_brackets_reaches_the_program_whole) {
+    const tests::AgentWithCore agent;
+
+    const auto ran = agent.run({"lock", "a", "--", "sh", "-c", "[ $# = 1 ]", "sh", "[1,2]"});
+
+    EXPECT_EQ(ran.code, 0) << ran.err;
+}
+
 TEST(HeldRun, who_does_not_wait_is_told_who_owns_the_lock) {
     const tests::AgentWithCore agent;
     boost::asio::io_context io;
