@@ -13,6 +13,7 @@
 #include <csignal>
 #include <cstring>
 #include <fcntl.h>
+#include <set>
 #include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -28,6 +29,12 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr std::chrono::milliseconds orphan_patience{50};
+
+// The guards that this thread has started and not yet reaped. None of them is an orphan of another.
+std::set<::pid_t>& living_guards() {
+    thread_local std::set<::pid_t> guards;
+    return guards;
+}
 
 // A descriptor that closes itself.
 class Descriptor {
@@ -137,7 +144,10 @@ struct ChildProcess::State {
     State(asio::io_context& context, ChildOptions given)
         : io(context), options(std::move(given)), process(io), output(io) {}
 
-    ~State() { kill(); }
+    ~State() {
+        kill();
+        living_guards().erase(id);
+    }
 
     std::string start() {
         if (options.args.empty() || options.args.front().empty()) return "no program given";
@@ -155,6 +165,7 @@ struct ChildProcess::State {
         const auto arguments = pointers(words);
         const auto settings = pointers(variables);
         if (options.is_guarded) others = children_of(::getpid());
+        std::erase_if(others, [](::pid_t child) { return living_guards().contains(child); });
         const int error = options.is_guarded ? spawn_guarded(&id, arguments.data(), settings.data())
                                              : ::posix_spawnp(&id,
                                                               words.front().c_str(),
@@ -169,6 +180,7 @@ struct ChildProcess::State {
         const int descriptor = ::pidfd_open(id, 0);
         if (descriptor < 0) return abandon(failed("a process descriptor"));
         process.assign(descriptor);
+        if (options.is_guarded) living_guards().insert(id);
         if (options.capture) {
             ::fcntl(read_end.get(), F_SETFL, O_NONBLOCK);
             output.assign(read_end.release());
@@ -229,13 +241,19 @@ struct ChildProcess::State {
         ::siginfo_t info{};
         ::waitid(P_PIDFD, static_cast<::id_t>(process.native_handle()), &info, WEXITED | WNOHANG);
         (info.si_code == CLD_EXITED ? end.exit_code : end.signal) = info.si_status;
-        id = -1;
+        living_guards().erase(std::exchange(id, -1));
         process.close();
+    }
+
+    [[nodiscard]] std::vector<::pid_t> spared() const {
+        auto all = others;
+        all.insert(all.end(), living_guards().begin(), living_guards().end());
+        return all;
     }
 
     static coord::Task<void> end_orphans(std::shared_ptr<State> self) {
         asio::steady_timer timer(self->io);
-        while (kill_orphans(self->others)) {
+        while (kill_orphans(self->spared())) {
             timer.expires_after(orphan_patience);
             co_await timer.async_wait(coord::use_tuple);
         }

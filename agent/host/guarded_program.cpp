@@ -5,12 +5,15 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstring>
 #include <fcntl.h>
+#include <new>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,6 +29,10 @@ constexpr auto term_patience = 5s;      // then SIGKILL
 constexpr auto kill_again_after = 50ms;
 constexpr int report_descriptor = STDERR_FILENO + 1;  // for the errno of a program that cannot run
 constexpr const char* guard_name = "program-guard";
+
+using GuardDeadline = std::atomic<std::chrono::steady_clock::time_point>;
+static_assert(GuardDeadline::is_always_lock_free);
+GuardDeadline* guard_deadline = nullptr;  // in memory that the guards share with us; null: none
 
 ::sigset_t guard_signals() {
     ::sigset_t set;
@@ -104,12 +111,20 @@ private:
 
     void take_signal(std::chrono::nanoseconds patience) {
         ::siginfo_t info{};
-        const int signal = await_signal(patience, info);
+        const int signal =
+            await_signal(must_kill_ ? patience : std::min(patience, time_left()), info);
         if (signal == SIGCHLD || signal < 0)
             reap();
         else if (info.si_pid == owner_)
             obey(signal);
-        must_kill_ = must_kill_ || ::getppid() != owner_;
+        must_kill_ = must_kill_ || ::getppid() != owner_ || time_left() == 0s;
+    }
+
+    static std::chrono::nanoseconds time_left() {
+        const auto now = Clock::now();
+        const auto end =
+            guard_deadline == nullptr ? Clock::time_point::max() : guard_deadline->load();
+        return std::max(end, now) - now;
     }
 
     void obey(int signal) {
@@ -206,6 +221,15 @@ template <class Run>
 
 int signal_terminate_all() { return SIGRTMIN; }
 int signal_kill_all() { return SIGRTMIN + 1; }
+
+void set_guard_deadline(std::chrono::steady_clock::time_point time) {
+    if (guard_deadline != nullptr) return guard_deadline->store(time);
+    void* const shared = ::mmap(
+        nullptr, sizeof(GuardDeadline), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED)
+        throw std::bad_alloc();  // NOLINT(performance-no-int-to-ptr): libc's macro
+    guard_deadline = new (shared) GuardDeadline(time);
+}
 
 int spawn_guarded(::pid_t* guard, char* const* words, char* const* variables) {
     std::array<int, 2> ends{};

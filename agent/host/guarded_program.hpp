@@ -11,6 +11,7 @@
 //          We are always allowed to kill them: see program_rights.hpp.
 // Fails:   like posix_spawnp, with an errno.
 
+#include <chrono>
 #include <sys/types.h>
 #include <vector>
 
@@ -20,12 +21,16 @@ namespace agent::host {
 // the signals that we send to it, and returns the program's exit code, or 128 + N if signal N ended it.
 int spawn_guarded(::pid_t* guard, char* const* words, char* const* variables);
 
+// The guards kill their programs at this time, even if we are paused then. Make the first call before
+// spawn_guarded(). Guards notice a later time in any case, and an earlier one only with a signal.
+void set_guard_deadline(std::chrono::steady_clock::time_point time);
+
 // Signals to the guard. They concern the program and everything that it has started.
 int signal_terminate_all();
 int signal_kill_all();
 
 // For a guard that was killed. Kills what the program has started, but none of `others`: the
-// children that we had before spawn_guarded(). Call it again while it returns true: some still run.
+// children that we had before spawn_guarded(), and other guards. Call it again while it returns true: some still run.
 bool kill_orphans(const std::vector<::pid_t>& others);
 
 }  // namespace agent::host
