@@ -22,6 +22,7 @@
 #include "http/api/quarantine.hpp"
 #include "http/api/query.hpp"
 #include "http/api/session.hpp"
+#include "http/api/shares.hpp"
 #include "http/api/sinks.hpp"
 #include "http/api/status.hpp"
 #include "http/api/txn.hpp"
@@ -219,6 +220,12 @@ constexpr Route table[] = {
 
     {.pattern = "/v1/roster/servers/finish-upgrade", .put = {operate, put_finish_upgrade}},
     {.pattern = "/v1/roster/services", .get = {list_services, get_service_sums}},
+
+    {.pattern = "/v1/roster/shares", .get = {read_sessions, get_shares}},
+    {.pattern = "/v1/roster/shares/",
+     .get = {read_sessions, get_share},
+     .put = {use_sessions, put_share},
+     .remove = {operate, delete_share}},
 
     {.pattern = "/v1/roster/sinks", .get = {read_agent, get_sinks}},
     {.pattern = "/v1/roster/sinks/render/", .get = {operate, get_sink_rendering}},

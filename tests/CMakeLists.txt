@@ -39,7 +39,7 @@ room_test(coord_client_test coord/client USES coord_client coord_server)
 room_test(coord_recipe_test coord/recipe USES coord_recipe coord_server)
 room_test(agent_test agent/model agent/net agent/host agent/config agent/sources agent/registry
   agent/dns_updates agent/catalog agent/journal agent/consul agent/checks agent/sinks agent/rights agent/authority
-  agent/coordination agent/overview USES agent coord_server)
+  agent/coordination agent/overview agent/shares USES agent coord_server)
 target_compile_definitions(agent_test PRIVATE TEMPLATES="${PROJECT_SOURCE_DIR}/packaging/templates/")
 room_test(agent_cli_test agent/cli BELOW agent/cli/services agent/cli/programs agent/cli/cluster
   agent/cli/host agent/cli/resolver USES agent_cli)
@@ -52,7 +52,7 @@ room_test(nss_roster_test packaging/nss USES nss_roster_inside)
 # Clusters on simulated machines, from seeds; minutes by hand: see its first lines.
 file(GLOB simulation CONFIGURE_DEPENDS coord/simulation/*.cpp)
 add_executable(simulation_test coord/simulation_test.cpp ${simulation})
-target_link_libraries(simulation_test PRIVATE coord_server house tests_support GTest::gtest)
+target_link_libraries(simulation_test PRIVATE agent coord_server house tests_support GTest::gtest)
 target_precompile_headers(simulation_test REUSE_FROM house)
 gtest_discover_tests(simulation_test PROPERTIES LABELS cluster TIMEOUT 1800 COST 200 PROCESSORS 2 DISCOVERY_TIMEOUT 60)
 

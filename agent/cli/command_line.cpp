@@ -48,6 +48,7 @@ struct HelpGroups {
     row(programs, run)        \
     row(programs, lock)       \
     row(programs, elect)      \
+    row(programs, share)      \
     row(programs, barrier)    \
     row(programs, queue)      \
     row(programs, id)         \

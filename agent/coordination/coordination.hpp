@@ -1,11 +1,12 @@
 #pragma once
-// Locks, ids and queues for programs without a ZooKeeper client.
+// Locks, ids, queues and shares for programs without a ZooKeeper client.
 //
-// Fed by:  http/api/coordination.
+// Fed by:  http/api/coordination, http/api/shares.
 // Thread:  agent.
 // Fails:   like the recipes, and with Errc::operation_timeout if the core does not answer in time.
 
 #include "agent/model/process_label.hpp"
+#include "agent/shares/share_store.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/note.hpp"
 #include "coord/recipe/queue.hpp"
@@ -54,6 +55,16 @@ public:
     coord::Task<coord::Result<std::size_t>> put(std::string queue, std::string data);
     coord::Task<coord::Result<std::optional<std::string>>> take(std::string queue);
     coord::Task<coord::Result<std::vector<coord::QueueEntry>>> list(std::string queue);
+
+    coord::Task<coord::Result<std::vector<shares::ListedShare>>> list_shares() {
+        return shares::list_shares(client_);
+    }
+    coord::Task<coord::Result<shares::ListedShare>> read_share(std::string name) {
+        return shares::read_share(client_, std::move(name));
+    }
+    coord::Task<coord::Error> forget_share(std::string name) {
+        return shares::forget_share(client_, std::move(name));
+    }
 
 private:
     coord::Client& client_;

@@ -52,7 +52,7 @@ struct Place {
     }
     // Programs use them with sessions of their own.
     [[nodiscard]] bool is_for_coordination() const {
-        return is_any({"locks", "elections", "barriers", "queues"});
+        return is_any({"locks", "elections", "barriers", "queues", "shares"});
     }
     // Everybody may use them.
     [[nodiscard]] bool is_open() const {

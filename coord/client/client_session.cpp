@@ -269,11 +269,13 @@ void ClientSession::joined(const ConnectResponse& response) {
     next_xid_ = 1;
     state_ = SessionState::connected;
     connects_.add();
+    // A client without state callbacks connects for a few requests, and may do so every second.
     logger("coord.client")
-        .info("session connected session={} new={} timeout_ms={}",
-              hex(identity_.id),
-              fresh,
-              response.timeout_ms);
+        .log(state_callbacks_.empty() ? spdlog::level::debug : spdlog::level::info,
+             "session connected session={} new={} timeout_ms={}",
+             hex(identity_.id),
+             fresh,
+             response.timeout_ms);
     // A new session has seen no changes yet, so the server reports every watched znode that exists.
     set_watches(fresh ? Zxid{} : last_zxid_);
     send_waiting();

@@ -176,6 +176,10 @@ Task<void> Lease::runs_out(int percent) {
         co_await state->wait_until(state->end_of(percent));
 }
 
+Clock::time_point Lease::runs_out_at(int percent) const {
+    return state_->path.empty() ? Clock::time_point::min() : state_->end_of(percent);
+}
+
 void Lease::end() { state_->end(); }
 
 }  // namespace coord

@@ -4,7 +4,7 @@
 //
 // Fed by:  the Client's states and events; a request every twelfth of the session timeout, or every
 //          quarter while we wait for the lock.
-// Read by: Lock, Semaphore.
+// Read by: Lock, Semaphore; the workers of a share.
 // Thread:  the Client's.
 // Holds:   the session lives for at least its timeout after the last proof, unless this machine was
 //          paused or its clock is wrong. Fencing numbers protect against these two.
@@ -67,6 +67,8 @@ public:
     // session timeout have passed since the last proof, when the znode is gone, or on end() or the
     // next begin().
     Task<void> runs_out(int percent);
+    // When runs_out() would complete without another proof; long ago if the znode is gone.
+    [[nodiscard]] std::chrono::steady_clock::time_point runs_out_at(int percent) const;
     void end();
 
 private:

@@ -32,6 +32,7 @@ constexpr DeedWord deed_words[] = {
     {"PUT /v1/kv/", Subject::key, "set"},
     {"DELETE /v1/kv/", Subject::key, "removed"},
     {"DELETE /v1/roster/locks/", Subject::lock, "broken"},
+    {"DELETE /v1/roster/shares/", Subject::lock, "share forgotten"},
     {"PUT /v1/session/destroy/", Subject::lock, "session ended"},
     {"PUT /v1/acl/token", Subject::token, "set"},
     {"DELETE /v1/acl/token/", Subject::token, "removed"},

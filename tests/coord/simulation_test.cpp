@@ -118,6 +118,9 @@ std::vector<std::string_view> expected_of_servers() {
                              "semaphore lost",
                              "barrier passed",
                              "program killed",
+                             "part owned",
+                             "part stopped",
+                             "part killed",
                              "register judged",
                              "snapshots compared"}) {
         names.push_back(name);

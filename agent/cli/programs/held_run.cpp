@@ -240,27 +240,28 @@ private:
     int code_ = exit_ok;
 };
 
-// Reports, before anything is done, what cannot work in a program that is limited to its user's rights.
-std::optional<ApiFailure> check_rights(const Console& console, const HeldRunOptions& options) {
+}  // namespace
+
+std::optional<ApiFailure> check_rights(const Console& console,
+                                       const std::string& name,
+                                       const std::vector<std::string>& words) {
     if (!host::is_program_limited()) return std::nullopt;
     const auto why =
         ": under a lock, programs have only your rights, so that roster can stop them. "
         "Use 'sudo roster " +
-        options.command + "' instead";
-    const auto& program = options.program.front();
+        name + "' instead";
+    const auto& program = words.front();
     if (host::runs_as_other_user(program))
         return ApiFailure{exit_cannot_run, "cannot run " + program + why};
-    const auto command = host::find_limited_command(options.program);
+    const auto command = host::find_limited_command(words);
     if (!command.empty())
-        console.err << "roster " << options.command << ": " << command
-                    << " will not work in this program" << why << std::endl;
+        console.err << "roster " << name << ": " << command << " will not work in this program"
+                    << why << std::endl;
     return std::nullopt;
 }
 
-}  // namespace
-
 int run_while_held(const Console& console, const HeldRunOptions& options) {
-    const auto refusal = check_rights(console, options);
+    const auto refusal = check_rights(console, options.command, options.program);
     if (refusal) return complain(console, options.command, *refusal);
     coord::set_log_levels("off", {});
     auto core = ask_for_core(ApiClient(options.http_addr), options.wait);

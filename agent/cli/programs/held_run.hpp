@@ -9,6 +9,7 @@
 //          process and its guard are killed at once.
 // Fails:   exit codes: exit_late, exit_no_core, exit_lost, exit_cannot_run, 128 + N for signal N.
 
+#include "agent/cli/api_client.hpp"
 #include "agent/cli/console.hpp"
 #include "agent/model/service.hpp"
 
@@ -33,5 +34,11 @@ struct HeldRunOptions {
 };
 
 int run_while_held(const Console& console, const HeldRunOptions& options);
+
+// Reports, before anything is done, what cannot work in a program that is limited to its user's
+// rights. `name` is that of the command.
+std::optional<ApiFailure> check_rights(const Console& console,
+                                       const std::string& name,
+                                       const std::vector<std::string>& words);
 
 }  // namespace agent::cli

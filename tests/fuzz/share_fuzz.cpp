@@ -1,0 +1,30 @@
+// The znodes below /roster/shares, and the ticket of a worker that speaks HTTP.
+//
+// The input is tried as each of them; its lines are the names of znodes.
+
+#include "agent/shares/records.hpp"
+#include "agent/shares/visit.hpp"
+#include "tests/fuzz/fuzz_input.hpp"
+
+#include <numeric>
+#include <sstream>
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
+    namespace shares = agent::shares;
+    using fuzz::expect;
+    const std::string text(fuzz::Input(bytes, size).rest());
+
+    if (const auto worker = shares::decode_worker(text))
+        expect(shares::decode_worker(encode(*worker)).value().parts == worker->parts);
+    if (const auto ticket = shares::parse_ticket(text))
+        expect(shares::parse_ticket(format(*ticket)).value().version == ticket->version);
+
+    const auto parts = shares::decode_size(text).value_or(100);
+    std::vector<std::string> names;
+    std::istringstream lines(text);
+    for (std::string line; std::getline(lines, line);) names.push_back(line);
+    const auto quotas = shares::deal(parts, shares::read_seats(names));
+    expect(std::reduce(quotas.begin(), quotas.end(), std::uint64_t{0}) <= parts);
+    expect(shares::order_free(parts, names, 0, 1).size() <= parts);
+    return 0;
+}
