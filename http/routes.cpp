@@ -26,6 +26,12 @@
 #include "http/api/sinks.hpp"
 #include "http/api/status.hpp"
 #include "http/api/txn.hpp"
+#include "http/page/hosts.hpp"
+#include "http/page/instances.hpp"
+#include "http/page/keys.hpp"
+#include "http/page/pulse.hpp"
+#include "http/page/services.hpp"
+#include "http/page/site.hpp"
 
 namespace http {
 namespace {
@@ -49,6 +55,7 @@ constexpr Need list_services{Resource::service, Access::read, Which::listed};
 constexpr Need read_services{Resource::service, Access::read};
 constexpr Need read_service{Resource::service, Access::read, Which::named};
 constexpr Need change_service{Resource::service, Access::own, Which::found};
+constexpr Need list_keys{Resource::key, Access::read, Which::listed};
 constexpr Need read_key{Resource::key, Access::read, Which::named};
 constexpr Need write_key{Resource::key, Access::write, Which::named};
 constexpr Need read_acl{Resource::acl, Access::read};
@@ -75,8 +82,10 @@ constexpr Route unserved(std::string_view pattern) {
 }
 
 constexpr Route table[] = {
-    {.pattern = "/", .get = {anybody, get_root}},
+    {.pattern = "/", .get = {anybody, page::get_entrance}},
     {.pattern = "/metrics", .get = {anybody, get_metrics}},
+    {.pattern = "/ui", .get = {anybody, page::get_file}},
+    {.pattern = "/ui/", .get = {anybody, page::get_file}},
 
     {.pattern = "/v1/acl/",
      .get = {anybody, refuse_acl},
@@ -206,6 +215,15 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/master", .get = {read_agent, get_master}},
 
     {.pattern = "/v1/roster/overview", .get = {list_services, get_overview}},
+
+    {.pattern = "/v1/roster/page/balancers", .get = {list_nodes, page::get_balancers}},
+    {.pattern = "/v1/roster/page/causes", .get = {list_services, page::get_causes}},
+    {.pattern = "/v1/roster/page/changes", .get = {list_services, page::get_changes}},
+    {.pattern = "/v1/roster/page/hosts", .get = {list_nodes, page::get_hosts}},
+    {.pattern = "/v1/roster/page/instances", .get = {list_services, page::get_instances}},
+    {.pattern = "/v1/roster/page/keys", .get = {list_keys, page::get_keys}},
+    {.pattern = "/v1/roster/page/pulse", .get = {list_services, page::get_pulse}},
+    {.pattern = "/v1/roster/page/services", .get = {list_services, page::get_services}},
 
     {.pattern = "/v1/roster/prometheus", .get = {list_services, get_prometheus_targets}},
 

@@ -6,9 +6,11 @@
 #include "http/api/event.hpp"
 #include "http/connection.hpp"
 #include "http/cross_origin.hpp"
+#include "http/page/site.hpp"
 #include "http/router.hpp"
 #include "http/routes.hpp"
 #include "http/tls_relay.hpp"
+#include "http/tls_sessions.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -67,6 +69,7 @@ struct Listener {
     Acceptor acceptor;
     std::string unix_path;  // empty: TCP
     std::uint16_t port = 0;
+    bool has_tls = false;
 };
 
 Protocol::endpoint endpoint_of(asio::io_context& io, const std::string& where, Listener& listener) {
@@ -165,6 +168,7 @@ struct Server::Parts {
           router(api, routes()),
           cross_origin(cross_origin_rules(options)),
           connection(connection_options(options)),
+          tls_connection(connection),
           memory(options.config.clients_bytes_max) {}
     ~Parts();
     Parts(const Parts&) = delete;
@@ -174,7 +178,8 @@ struct Server::Parts {
     coord::Task<void> sweep();
     [[nodiscard]] bool has_room(std::size_t reserve, const agent::host::Caller& caller) const;
     void begin(Connection::Socket socket, Who who, std::shared_ptr<TlsRelay> relay = nullptr);
-    void begin(std::shared_ptr<coord::EstablishedTls> client);
+    void begin(std::shared_ptr<coord::EstablishedTls> client, Who who);
+    coord::Task<Response> answer(Request& request, bool has_tls);
     coord::Task<void>
     serve(std::shared_ptr<Connection> client, std::string account, std::shared_ptr<TlsRelay> relay);
     void refuse(Connection::Socket socket);
@@ -196,6 +201,8 @@ struct Server::Parts {
     Router router;
     CrossOrigin cross_origin;
     ConnectionOptions connection;
+    ConnectionOptions tls_connection;
+    std::optional<TlsSessions> tls;  // for http.tls_listen
     ClientMemory memory;
     ConnectionCounters counters;
     std::unordered_set<std::shared_ptr<Connection>> connections;
@@ -211,6 +218,7 @@ Server::Parts::~Parts() {
     }
     listeners.clear();
     connections.clear();
+    tls.reset();
     gate.stop();
     io.reset();
 }
@@ -230,21 +238,27 @@ coord::Task<void> Server::Parts::accept(Listener& listener) {
         auto caller = gate.meet(socket.native_handle());
         const auto reserve = listener.unix_path.empty() ? 0 : unix_reserve;
         if (!has_room(reserve, caller->caller)) {
-            refuse(std::move(socket));
+            if (listener.has_tls)
+                counters.refused.add();  // An answer would need a handshake first.
+            else
+                refuse(std::move(socket));
             continue;
         }
         error_code ignored;
         if (listener.unix_path.empty()) {
             socket.set_option(asio::ip::tcp::no_delay(true), ignored);
         }
-        begin(std::move(socket), std::move(caller));
+        if (listener.has_tls)
+            begin(tls->begin(std::move(socket)), std::move(caller));
+        else
+            begin(std::move(socket), std::move(caller));
     }
 }
 
 void Server::Parts::begin(Connection::Socket socket, Who who, std::shared_ptr<TlsRelay> relay) {
     const auto account = agent::host::account_of(who->caller);
     auto client = std::make_shared<Connection>(
-        std::move(socket), std::move(who), connection, memory, counters);
+        std::move(socket), std::move(who), relay ? tls_connection : connection, memory, counters);
     connections.insert(client);
     ++per_account[account];
     coord::spawn(*io, "http connection", [this, client, account, relay] {
@@ -252,16 +266,32 @@ void Server::Parts::begin(Connection::Socket socket, Who who, std::shared_ptr<Tl
     });
 }
 
-void Server::Parts::begin(std::shared_ptr<coord::EstablishedTls> client) {
-    auto who = gate.meet(*client);
+void Server::Parts::begin(std::shared_ptr<coord::EstablishedTls> client, Who who) {
     asio::local::stream_protocol::socket near(*io);
     asio::local::stream_protocol::socket far(*io);
     error_code failed;
-    if (has_room(0, who->caller)) asio::local::connect_pair(near, far, failed);
+    if (client && has_room(0, who->caller)) asio::local::connect_pair(near, far, failed);
     if (!near.is_open()) return counters.refused.add();
     auto relay = std::make_shared<TlsRelay>(*io, std::move(client), std::move(far));
     relay->start();
     begin(std::move(near), std::move(who), std::move(relay));
+}
+
+coord::Task<Response> Server::Parts::answer(Request& request, bool has_tls) {
+    if (has_tls) request.is_local = false;  // The relay's unix socket is not the client's.
+    auto refusal = cross_origin.refuse(request);
+    if (!refusal && !has_tls && options.config.page) refusal = page::refuse_without_tls(request);
+    if (refusal) co_return std::move(*refusal);
+    try {
+        co_return co_await router.answer(request);
+    } catch (const std::exception& escaped) {  // Only this request fails, not the agent.
+        coord::logger("http.server")
+            .error("request failed method={} path={} what=\"{}\"",
+                   request.method,
+                   request.target.path,
+                   escaped.what());
+    }
+    co_return plain(500, "Internal Server Error: see the agent's log");
 }
 
 // One user or host gets at most half of the connections. Root and the agent's user are exempt.
@@ -323,22 +353,19 @@ void Server::Parts::close_all() {
 Server::Server(ServerOptions options, Backend backend)
     : parts_(std::make_unique<Parts>(std::move(options), std::move(backend))) {
     auto& parts = *parts_;
-    parts.connection.answer = [&parts](Request& request) -> coord::Task<Response> {
-        if (auto refusal = parts.cross_origin.refuse(request)) co_return std::move(*refusal);
-        try {
-            co_return co_await parts.router.answer(request);
-        } catch (const std::exception& escaped) {  // Only this request fails, not the agent.
-            coord::logger("http.server")
-                .error("request failed method={} path={} what=\"{}\"",
-                       request.method,
-                       request.target.path,
-                       escaped.what());
-        }
-        co_return plain(500, "Internal Server Error: see the agent's log");
+    parts.connection.answer = [&parts](Request& request) { return parts.answer(request, false); };
+    parts.tls_connection.answer = [&parts](Request& request) {
+        return parts.answer(request, true);
     };
     parts.api.own_metrics = [this] { return own_metrics(); };
     for (const auto& where : parts.options.config.listen) {
         parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
+    }
+    const auto& config = parts.options.config;
+    if (!config.tls_listen.empty()) parts.tls.emplace(*parts.io, config);
+    for (const auto& where : config.tls_listen) {
+        parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
+        parts.listeners.back().has_tls = true;
     }
 }
 
@@ -350,7 +377,10 @@ void Server::start() {
     for (auto& listener : parts.listeners) {
         coord::spawn(*parts.io, "http accept", [&] { return parts.accept(listener); });
         coord::logger("http.server")
-            .info("listening address={} port={}", listener.where, listener.port);
+            .info("listening address={} port={}{}",
+                  listener.where,
+                  listener.port,
+                  listener.has_tls ? " tls=true" : "");
     }
     coord::spawn(*parts.io, "http sweep", [&] { return parts.sweep(); });
     parts.thread = std::thread([&io = *parts.io] { io.run(); });
@@ -367,7 +397,8 @@ void Server::stop() {
 }
 
 void Server::serve(const std::shared_ptr<coord::EstablishedTls>& client) {
-    parts_->door.post([&parts = *parts_, client] { parts.begin(client); });
+    parts_->door.post(
+        [&parts = *parts_, client] { parts.begin(client, parts.gate.meet(*client)); });
 }
 
 void Server::publish(const std::shared_ptr<const agent::catalog::Publication>& publication) {
@@ -443,6 +474,7 @@ std::vector<coord::Metric> Server::own_metrics() const {
     append(metrics, parts_->cross_origin.metrics());
     append(metrics, parts_->gate.metrics());
     append(metrics, parts_->queries.metrics());
+    if (parts_->tls) append(metrics, parts_->tls->metrics());
     return metrics;
 }
 

@@ -46,7 +46,7 @@ room_test(agent_cli_test agent/cli BELOW agent/cli/services agent/cli/programs a
 target_compile_definitions(agent_cli_test PRIVATE COMMANDS="${PROJECT_SOURCE_DIR}/agent/cli")
 room_test(dns_test dns dns/wire dns/names dns/answering dns/forward dns/update dns/transfer
   USES dns PkgConfig::ldns)
-room_test(http_test http http/api USES http)
+room_test(http_test http http/api http/page USES http)
 room_test(nss_roster_test packaging/nss USES nss_roster_inside)
 
 # Clusters on simulated machines, from seeds; minutes by hand: see its first lines.

@@ -30,6 +30,20 @@ bool is_name_pattern(std::string_view text) {
     return net::is_domain(text);
 }
 
+void read_http_tls(TableReader& in, HttpConfig& http) {
+    in.take_list("tls_listen",
+                 http.tls_listen,
+                 text_that("an address such as \"10.0.0.1:8501\"", net::is_listen_address));
+    auto certificate = http.tls_certificate.string();
+    auto key = http.tls_key.string();
+    in.take("tls_certificate", certificate, text());
+    in.take("tls_key", key, text());
+    http.tls_certificate = certificate;
+    http.tls_key = key;
+    if (!http.tls_listen.empty() && (certificate.empty() || key.empty()))
+        in.report("HTTPS needs \"tls_certificate\" and \"tls_key\"", "tls_listen");
+}
+
 void read_http(TableReader& in, HttpConfig& http) {
     in.take_list(
         "listen",
@@ -47,6 +61,8 @@ void read_http(TableReader& in, HttpConfig& http) {
                  http.names,
                  text_that("a name such as \"roster.example\", \"*.corp.example\" or \"*\"",
                            is_name_pattern));
+    in.take("page", http.page, boolean());
+    read_http_tls(in, http);
     in.finish();
 }
 

@@ -7,6 +7,7 @@
 #include "coord/base/journal.hpp"
 #include "coord/base/log.hpp"
 #include "dns/settings.hpp"
+#include "http/tls_sessions.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -35,8 +36,11 @@ void raise_descriptor_limit() {
 }
 
 std::vector<std::string> find_faults(const agent::config::Config& config) {
-    if (!config.dns.enabled) return {};
-    return dns::find_faults(config.dns, config.domain, config.datacenter);
+    std::vector<std::string> faults;
+    if (config.dns.enabled) faults = dns::find_faults(config.dns, config.domain, config.datacenter);
+    if (auto fault = http::find_tls_fault(config.http); !fault.empty())
+        faults.push_back(std::move(fault));
+    return faults;
 }
 
 void complain(const std::string& line) {

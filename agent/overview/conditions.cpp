@@ -66,17 +66,20 @@ double find_metric(const HostNotes& notes, std::string_view name) {
 void note_certificates(const HostNotes& notes, Conditions& to) {
     constexpr std::chrono::seconds notice = std::chrono::hours(24 * 14);
     double first = 0;
+    std::string_view use = "the core";
     for (const auto& metric : notes.metrics) {
         const bool is_end = metric.name.ends_with("_certificate_expiry_seconds");
-        if (is_end && metric.value > 0 && (first == 0 || metric.value < first))
-            first = metric.value;
+        if (!is_end || metric.value <= 0 || (first != 0 && metric.value >= first)) continue;
+        first = metric.value;
+        use = metric.name.starts_with("roster_http_") ? "HTTPS" : "the core";
     }
     const auto now = static_cast<double>(notes.now_ms) / second_ms;
     if (first == 0 || first - now > static_cast<double>(notice.count())) return;
     const std::chrono::sys_seconds end{std::chrono::seconds(static_cast<std::int64_t>(first))};
     const std::chrono::year_month_day day{std::chrono::floor<std::chrono::days>(end)};
     to.emplace(certificate_ends,
-               fmt::format("its certificate for the core expires on {}-{:02}-{:02}",
+               fmt::format("its certificate for {} expires on {}-{:02}-{:02}",
+                           use,
                            static_cast<int>(day.year()),
                            static_cast<unsigned>(day.month()),
                            static_cast<unsigned>(day.day())));

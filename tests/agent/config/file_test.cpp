@@ -54,6 +54,10 @@ only_passing = true
 reverse = ["10.0.0.0/8"]
 [http]
 listen = ["unix:/run/roster/http.sock"]
+page = false
+tls_listen = ["10.0.0.1:8501"]
+tls_certificate = "/etc/roster/http.crt"
+tls_key = "/etc/roster/http.key"
 connections_max = 10
 body_bytes_max = 2048
 clients_bytes_max = 33554432
@@ -91,6 +95,9 @@ levels = { "dns.update" = "trace" }
     EXPECT_TRUE(config.dns.only_passing);
     EXPECT_EQ(config.dns.reverse, Lines{"10.0.0.0/8"});
     EXPECT_EQ(config.http.listen, Lines{"unix:/run/roster/http.sock"});
+    EXPECT_FALSE(config.http.page);
+    EXPECT_EQ(config.http.tls_listen, Lines{"10.0.0.1:8501"});
+    EXPECT_EQ(config.http.tls_key, "/etc/roster/http.key");
     EXPECT_EQ(config.http.connections_max, 10U);
     EXPECT_EQ(config.http.clients_bytes_max, 33'554'432U);
     EXPECT_EQ(config.http.body_bytes_max, 2048U);
@@ -135,6 +142,8 @@ TEST(Config, a_value_out_of_range_is_refused) {
                              "[dns]\nunverified_bytes_max = 100",
                              "[http]\nlisten = [\"unix:relative\"]",
                              "[http]\nconnections_max = -1",
+                             "[http]\ntls_listen = [\"10.0.0.1:8501\"]",
+                             "[http]\npage = 1",
                              "[coord]\nsession_timeout = \"1ms\"",
                              "[coord]\nconnect = \"zk1:0\"",
                              "[coord]\nfour_letter_words = [\"zzzz\"]",

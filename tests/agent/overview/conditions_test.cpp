@@ -63,5 +63,15 @@ TEST(Conditions, only_some_are_problems_now) {
     EXPECT_FALSE(is_wrong_now("of_a_later_release"));
 }
 
+TEST(Conditions, names_the_certificate_that_expires_first) {
+    const HostNotes notes{
+        .metrics = {metric("roster_client_tls_certificate_expiry_seconds", now_s + 3 * day_s),
+                    metric("roster_http_tls_certificate_expiry_seconds", now_s + day_s)},
+        .now_ms = now_ms};
+
+    EXPECT_EQ(note_conditions(notes, {}).at("certificate_ending"),
+              "its certificate for HTTPS expires on 2026-12-24");
+}
+
 }  // namespace
 }  // namespace agent::overview

@@ -1,0 +1,102 @@
+#include "http/page/listing.hpp"
+
+#include "agent/model/field_json.hpp"
+#include "agent/net/decimal.hpp"
+#include "http/api/api.hpp"
+#include "http/api/json.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <boost/json.hpp>
+
+namespace http::page {
+namespace {
+
+constexpr std::size_t instances_at_once = 5'000;
+
+// Returns 0 for a missing parameter, and nothing for a malformed one.
+std::optional<std::int64_t> read_count(const Request& request, std::string_view key) {
+    if (!request.has(key)) return 0;
+    const auto number = agent::net::parse_decimal(request.query(key));
+    return number && *number >= 0 ? number : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Response> refuse_if_off(const Api& api) {
+    if (api.options.config.page) return std::nullopt;
+    return plain(404, "The web page is switched off: see http.page");
+}
+
+std::variant<Listing, Response> parse_listing(const Api& api, const Request& request) {
+    if (auto refusal = refuse_if_off(api)) return std::move(*refusal);
+    const auto offset = read_count(request, "offset");
+    if (!offset || static_cast<std::uint64_t>(*offset) > offset_max)
+        return plain(400, "Invalid offset: use a number from 0 to " + std::to_string(offset_max));
+    const auto from_ms = read_count(request, "from");
+    if (!from_ms) return plain(400, "Invalid time: from is milliseconds since 1970");
+    if (!api.catalog.synced())
+        return plain(500, "No cluster leader: this agent has not read the catalog yet");
+    return Listing{Search(request.query("q")),
+                   request.has("trouble"),
+                   static_cast<std::size_t>(*offset),
+                   *from_ms};
+}
+
+Views visible_services(const Api& api, const Principal& who) {
+    Views views;
+    for (const auto& [name, service] : api.catalog.services()) {
+        if (name == agent::servers_service || service.view->instances.empty()) continue;
+        if (!who.is_hidden(agent::rights::Resource::service, name)) views.push_back(service.view);
+    }
+    return views;
+}
+
+coord::Task<void> walk(const Views& services, const Principal& who, const Visit& visit) {
+    const auto executor = co_await boost::asio::this_coro::executor;
+    std::size_t seen = 0;
+    for (const auto& service : services) {
+        for (const auto& instance : service->instances) {
+            if (!who.is_hidden(service->name, instance.record.node())) visit(instance);
+            if (++seen % instances_at_once == 0)
+                co_await boost::asio::post(executor, boost::asio::use_awaitable);
+        }
+    }
+}
+
+bool has_every_right(const Principal& who) {
+    return who.from->access_control() != agent::config::AccessControl::on;
+}
+
+bool may_drain_host(const Principal& who, std::string_view host) {
+    return has_every_right(who) ||
+           who.rules->find(agent::rights::Resource::node, host) >= agent::rights::Access::write;
+}
+
+json::string short_text(std::string_view from) {
+    return json::string(agent::valid_utf8(from, text_bytes_max));
+}
+
+json::object encode_counts(const Counts& counts) {
+    json::object out;
+    for (std::size_t state = 0; state < state_names.size(); ++state)
+        out[state_names.at(state)] = counts.by_state.at(state);
+    return out;
+}
+
+json::object encode_census(const Census& census, Census::Compared compared) {
+    const auto common = census.find_common(compared);
+    json::array traits;
+    for (const auto& trait : common.traits) {
+        traits.push_back(json::object{{"Kind", trait.kind},
+                                      {"Key", short_text(trait.key)},
+                                      {"Value", short_text(trait.value)},
+                                      {"Others", trait.others}});
+    }
+    return {{"Counts", encode_counts(census.counts())},
+            {"Steady", encode_counts(census.steady())},
+            {"Common",
+             {{"Ill", common.ill}, {"Healthy", common.healthy}, {"Traits", std::move(traits)}}}};
+}
+
+}  // namespace http::page

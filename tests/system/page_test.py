@@ -1,0 +1,262 @@
+#!/usr/bin/python3
+"""The web page in a real Chromium: every view during an incident, drains, keys and screens, and what it says when it does not know."""
+
+import os
+import re
+import signal
+import subprocess
+import unittest
+
+from browser import ARROW_DOWN, ARROW_UP, ENTER, ESCAPE, TAB, Browser
+from roster import BINARY, wait_until
+from shop import Shop, register
+
+NAMES = "main tbody th[scope=row]"
+VIEWS = {"overview": "ledger", "services": "payments", "services/web": "4.18.0", "hosts": "app-3", "hosts/app-1": "Memory",
+         "core": "leader", "balancers": "host not found", "changes": "postgres", "locks": "nightly-report", "shares": "thumbnails",
+         "keys": "shop/", "key/shop/banner": "Free delivery", "search?q=web": "web-6"}
+
+# Returns the texts whose contrast is below 4.5 (WCAG 2, level AA).
+FAINT_TEXTS = """
+const context = new OffscreenCanvas(1, 1).getContext('2d', {willReadFrequently: true});
+const pixel = colour => {
+  context.clearRect(0, 0, 1, 1); context.fillStyle = colour; context.fillRect(0, 0, 1, 1);
+  return context.getImageData(0, 0, 1, 1).data;
+};
+const linear = value => value <= 10 ? value / 3294 : (value / 269 + 0.052) ** 2.4;
+const light = ([r, g, b]) => 0.2126 * linear(r) + 0.7152 * linear(g) + 0.0722 * linear(b) + 0.05;
+const ground = one => { const own = pixel(getComputedStyle(one).backgroundColor); return own[3] ? own : ground(one.parentElement); };
+return [...document.querySelectorAll('body *')].filter(one => [...one.childNodes].some(node => node.data?.trim())).filter(one => {
+  const ratio = light(pixel(getComputedStyle(one).color)) / light(ground(one));
+  return Math.max(ratio, 1 / ratio) < 4.5;
+}).map(one => one.textContent);
+"""
+
+
+def setUpModule():
+    global browser
+    browser = unittest.enterModuleContext(Browser())
+
+
+class PageTest(unittest.TestCase):
+    def setUp(self):
+        browser.start_afresh()
+
+    def show(self, view, text=None):
+        browser.open(f"{self.shop.url}#/{view}")
+        browser.wait_text("main", text or VIEWS[view])
+
+    def cells(self, name):
+        """Returns the text of the row with this name."""
+        return next((row for row in browser.texts("main tbody tr") if row.startswith(name)), "")
+
+    def state(self):
+        return browser.run("return document.body.dataset.state")
+
+    def focused(self):
+        return browser.run("return document.activeElement.textContent")
+
+
+class DuringAnIncident(PageTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.shop = cls.enterClassContext(Shop())
+        cls.first = cls.shop.servers[0]
+        cls.shop.start_programs()
+        cls.shop.have_incident()
+
+    def tearDown(self):
+        self.assertEqual(browser.console(), [], "no error, and nothing that the content policy refuses")
+
+    def streams(self):
+        return self.first.metric("roster_http_waiting_queries")
+
+    def test_the_root_leads_to_the_page_which_loads_nothing_from_elsewhere(self):
+        browser.open(self.shop.url.removesuffix("ui/"))
+        browser.wait_text("h1", "ledger")
+
+        loaded = browser.run("return performance.getEntriesByType('resource').map(one => [one.name, one.transferSize])")
+        self.assertEqual([name for name, _ in loaded if not name.startswith(self.shop.url.removesuffix("ui/"))], [])
+        self.assertLess(sum(size for name, size in loaded if "/ui/" in name), 60_000)
+
+    def test_the_overview_names_what_is_wrong_what_fell_first_and_what_came_before(self):
+        self.show("overview")
+
+        browser.wait_texts("tbody:nth-of-type(-n + 2) th a", ["ledger", "web", "postgres", "checkout", "app-1", "search"])
+        self.assertEqual(browser.texts(".first a"), ["web"])
+        browser.wait_texts(".before a", ["web"])
+        browser.wait_for("the release is named", lambda: "version 4.18.0" in self.cells("web"))
+        self.assertIn("3 of 6", self.cells("web"))
+        self.assertIn("on host app-2", self.cells("checkout"))
+        self.assertIn("disk replaced", self.cells("search"))
+        heights = browser.run("return [...document.querySelectorAll('.board .lane')].map(lane => [...lane.querySelectorAll('.bar')].at(-1))"
+                              ".slice(0, 4).map(bar => [bar.classList[1], parseInt(bar.getAttribute('height'))])")
+        self.assertEqual(heights, [["failing", 100], ["failing", 50], ["failing", 50], ["warning", 33]])
+
+    def test_every_view_has_an_address_names_for_screen_readers_and_fits_a_phone(self):
+        for view in VIEWS:
+            with self.subTest(view):
+                browser.emulate(390, 800)
+                self.show(view)
+                self.assertEqual(browser.run("return [document.documentElement, ...document.querySelectorAll('.card')]"
+                                             ".filter(one => one.scrollWidth > one.clientWidth).length"), 0)
+                nodes = [node for node in browser.devtools("Accessibility.getFullAXTree")["nodes"] if not node["ignored"]]
+                roles = [node["role"]["value"] for node in nodes]
+                self.assertLessEqual({"main", "navigation", "search", "heading", "status"}, set(roles))
+                nameless = [role for role, node in zip(roles, nodes) if not node.get("name", {}).get("value")]
+                self.assertEqual(set(nameless) & {"link", "button", "image", "searchbox", "heading", "rowheader"}, set())
+
+    def test_text_can_be_read_on_light_and_dark_screens_and_at_twice_the_size(self):
+        grounds = set()
+        for scheme in ("light", "dark"):
+            browser.emulate(640, 450, scheme, scale=2)  # 1280 pixels at 200 %
+            for view in ("overview", "services/web"):
+                self.show(view)
+                self.assertEqual(browser.run(FAINT_TEXTS), [])
+                self.assertLessEqual(browser.run("return document.documentElement.scrollWidth"), 640)
+            grounds.add(browser.run("return getComputedStyle(document.body).backgroundColor"))
+        self.assertEqual(len(grounds), 2)
+
+    def test_states_differ_in_shape_and_not_only_in_colour(self):
+        self.show("services")
+
+        shapes = dict(browser.run("return [...document.querySelectorAll('tbody th .mark')].map(one => [one.ariaLabel, one.innerHTML])"))
+
+        self.assertEqual(len(shapes), 4)
+        self.assertEqual(len(set(shapes.values())), 4)
+
+    def test_search_finds_names_tags_addresses_and_lines_of_logs(self):
+        self.show("overview")
+        network = self.shop.network
+        for typed, found in {"pci": ["ledger", "payments"], "APP-2": ["app-2"], f"{network}.11:5432": ["postgres-1"], "banner": ["shop/banner"],
+                             f'connect() failed (111) upstream: "http://{network}.15:8020/cart"': ["checkout-5"],
+                             "lookup ledger.service.roster.internal: no such host": ["ledger"]}.items():
+            browser.run("document.activeElement.blur()")
+            browser.press("/")
+            browser.devtools("Input.insertText", text=typed)
+            browser.wait_texts(f"{NAMES} :is(a, button)", found)
+
+    def test_the_keyboard_reaches_a_row_and_back_returns_to_the_search(self):
+        self.show("overview")
+        browser.press(TAB)
+        self.assertEqual(browser.run("return document.activeElement.id"), "skip")
+        entries = browser.run("return history.length")
+
+        browser.press("/pci")
+        browser.wait_texts(f"{NAMES} a", ["ledger", "payments"])
+        self.assertEqual(browser.run("return history.length"), entries + 1)
+        browser.press(ARROW_DOWN + ARROW_DOWN + ARROW_UP + ARROW_DOWN + ENTER)
+        browser.wait_texts("h1:focus", ["payments"])
+        browser.call("POST", "/back")
+
+        browser.wait_texts(f"{NAMES} a", ["ledger", "payments"])
+        self.assertEqual(browser.run("return document.querySelector('#search input').value"), "pci")
+
+    def test_focus_an_open_row_and_the_scroll_position_survive_a_change(self):
+        browser.emulate(1400, 500)
+        self.show("services/payments", "payments-3")
+        browser.click(".opener", "payments-3")
+        browser.wait_text(".details", "passing")
+        position = browser.run("document.body.style.overflowAnchor = 'none'; scrollTo(0, 150); return scrollY")
+
+        self.shop.report("payments", 3, "critical", "out of memory")
+        self.addCleanup(self.shop.report, "payments", 3, "passing")
+
+        browser.wait_texts(NAMES, ["payments-3", "payments-1", "payments-2"])
+        browser.wait_text(".details pre", "out of memory")
+        self.assertEqual((self.focused(), browser.run("return scrollY"), position), ("payments-3", 150, 150))
+        browser.run("document.querySelector('tbody td a').click()")
+        browser.wait_texts("h1", ["app-3"])
+        browser.call("POST", "/back")
+        browser.wait_for("it is where it was", lambda: browser.texts(".details pre") and browser.run("return scrollY") == 150)
+
+    def test_only_the_visible_one_of_seven_tabs_holds_a_connection_and_hidden_ones_ask_nothing(self):
+        self.show("locks")
+        oldest = browser.call("GET", "/window")
+        browser.run("window.askedHidden = 0; const real = fetch; fetch = (...all) => { askedHidden += document.hidden; return real(...all); }")
+        for _ in range(6):
+            browser.new_tab()
+            self.show("core")
+        wait_until("one stream is open", lambda: self.streams() == 1)
+        browser.wait_for("the visible tab has asked three times", lambda: browser.run(
+            "return performance.getEntriesByType('resource').filter(one => one.name.endsWith('/pulse')).length") >= 3)
+
+        browser.go_to_tab(oldest)
+
+        browser.wait_for("it is live again", lambda: self.state() == "live")
+        self.assertEqual(browser.run("return askedHidden"), 0)
+        wait_until("one stream is open", lambda: self.streams() == 1)
+
+    def test_an_instance_is_drained_with_a_reason_and_undrained(self):
+        self.show("services/api-orders", "api-orders-2")
+        browser.click("[aria-label^='Drain api-orders-2']")
+        browser.press(ENTER)
+        self.assertEqual(browser.texts("dialog[open] input:invalid"), [""], "it wants a reason")
+
+        browser.press("it's slow" + TAB + "1 h")
+        self.assertEqual(browser.text("dialog code"), "roster drain api-orders-2 --node app-2 --reason 'it'\\''s slow' --until 1h")
+        browser.click("dialog .primary")
+
+        browser.wait_for("it is drained", lambda: re.search("drained.*it's slow until", self.cells("api-orders-2")))
+        self.assertEqual(len(self.first.request("GET", "/v1/health/service/api-orders?passing").json()), 2)
+        browser.click("[aria-label^='Undrain api-orders-2']")
+        browser.click("dialog .primary")
+        browser.wait_for("it serves", lambda: "passing" in self.cells("api-orders-2"))
+
+    def test_a_host_is_drained_and_the_command_that_the_page_shows_undrains_it(self):
+        self.show("hosts/app-2", "Zone")
+        browser.click("[aria-label='Drain host app-2']")
+        browser.press("kernel update" + ENTER)
+        browser.wait_text(".title", "kernel update")
+
+        browser.click("[aria-label='Undrain host app-2']")
+        command = browser.text("dialog code")
+        browser.press(ESCAPE)
+        subprocess.run(["bash", "-c", f'roster() {{ "$0" "$@"; }}; {command}', BINARY], check=True, capture_output=True, timeout=60,
+                       env={**os.environ, "ROSTER_HTTP_ADDR": f"{self.first.host}:8500"})
+
+        browser.find("[aria-label='Drain host app-2']")
+
+
+class WhenThingsGo(PageTest):
+    def expect_unknown(self, state):
+        browser.wait_for(f"the page is {state}", lambda: self.state() == state, 30)
+        self.assertEqual(browser.texts(".verdict.well"), [])
+        self.assertEqual(len(browser.texts(".verdict.unknown")), 1)
+        self.assertNotEqual(browser.text("#alarm"), "")
+        self.assertTrue(browser.run("return document.title").startswith("?"))
+
+    def test_the_page_never_says_that_all_is_well_when_it_does_not_know(self):
+        self.shop = self.enterContext(Shop())
+        first, second, third = self.shop.servers
+        register(third, "cron", "cron-1", Address=f"{self.shop.network}.13", Port=8010)
+        self.show("overview", "All 10 services work")
+        browser.find(".verdict.well")
+
+        first.process.send_signal(signal.SIGSTOP)
+        self.expect_unknown("lost")
+        first.process.send_signal(signal.SIGCONT)
+        browser.wait_for("all is well again", lambda: browser.texts(".verdict.well"), 30)
+
+        third.kill()  # The checks of its instances still pass.
+        browser.wait_for("the host is named", lambda: self.cells("host app-3") and browser.texts(".verdict.failing"), 30)
+        self.show("services/cron", "held")
+        self.show("hosts/app-3", "It ran")
+        self.show("core", "unreachable")
+        self.assertIn("No: ", self.cells("app-2"))
+
+        self.show("overview", "app-3")
+        second.kill()
+        self.expect_unknown("cut-off")
+        self.show("services", "payments")  # The last known state is still there.
+
+        self.show("overview", "app-3")
+        first.kill()
+        self.expect_unknown("lost")
+        for server in self.shop.servers:
+            server.start()
+        browser.wait_for("all is well again", lambda: browser.texts(".verdict.well"), 30)
+
+
+if __name__ == "__main__":
+    unittest.main()

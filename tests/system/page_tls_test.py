@@ -1,0 +1,142 @@
+#!/usr/bin/python3
+"""The web page and the API from another host: only over TLS, with a token that stays in its tab, and within that token's rights."""
+
+import json
+import pathlib
+import ssl
+import subprocess
+import unittest
+import urllib.request
+
+import private_host
+from browser import ENTER, Browser
+from roster import Agent, wait_until
+
+private_host.enter()
+
+HOST = "10.78.0.2"  # in a namespace of its own
+THERE = ["ip", "netns", "exec", "there"]
+FOLDER = pathlib.Path("/run/page")
+URL = f"https://{HOST}:8501/ui/"
+CONFIG = f"""node = "host1"
+data_dir = "{FOLDER}/data"
+[http]
+listen = ["0.0.0.0:8500"]
+tls_listen = ["{HOST}:8501"]
+tls_certificate = "{FOLDER}/http.crt"
+tls_key = "{FOLDER}/http.key"
+"""
+
+
+def run(*command):
+    return subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout
+
+
+def make_certificate():
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90", "-subj", "/CN=host1",
+        "-addext", f"subjectAltName=IP:{HOST}", "-keyout", FOLDER / "http.key", "-out", FOLDER / "http.crt")
+
+
+def as_root(method, path, body=None):
+    """Sends a request on the agent's own host."""
+    text = run(*THERE, "curl", "-sf", "--noproxy", "*", "-X", method, "-d", json.dumps(body) if body else "", f"http://127.0.0.1:8500/v1/{path}")
+    return text and json.loads(text)
+
+
+def make_token(name, rules):
+    as_root("PUT", "acl/policy", {"Name": name, "Rules": rules})
+    return as_root("PUT", "acl/token", {"Policies": [{"Name": name}]})
+
+
+class FromAnotherHost(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        for command in ("ip link add here type veth peer name there", "ip addr add 10.78.0.1/24 dev here", "ip link set here up",
+                        "mkdir -p /run/netns", "ip netns add there", "ip link set there netns there",
+                        f"ip -n there addr add {HOST}/24 dev there", "ip -n there link set there up", "ip -n there link set lo up"):
+            run(*command.split())
+        private_host.write_file(FOLDER / "roster.toml", CONFIG)
+        make_certificate()
+        cls.enterClassContext(Agent(config=FOLDER / "roster.toml", prefix=THERE))
+        for name in ("web", "secret"):
+            as_root("PUT", "agent/service/register", {"Name": name})
+            as_root("PUT", f"kv/{name}", "value")
+        as_root("PUT", "acl/bootstrap")
+        cls.browser = cls.enterClassContext(Browser(also_reaches=HOST))
+
+    def setUp(self):
+        self.browser.start_afresh()
+
+    def sign_in(self, token, view):
+        self.browser.open(f"{URL}#/{view}")
+        self.browser.click("main button", "Use a token")
+        self.browser.press(token["SecretID"] + ENTER)
+
+    def test_without_tls_there_is_no_page(self):
+        self.browser.open(f"http://{HOST}:8500/")
+
+        self.assertIn("http.tls_listen", self.browser.text("body"))
+        self.assertEqual(self.browser.texts("script"), [])
+
+    def test_a_token_shows_what_it_may_read_stays_in_its_tab_and_can_be_withdrawn(self):
+        browser = self.browser
+        token = make_token("reader", 'service "web" { policy = "read" } node_prefix "" { policy = "read" } key "web" { policy = "read" }')
+        self.sign_in(token, "services")
+
+        for view, names in {"services": ["web"], "hosts/host1": ["web"], "keys": ["web"], "search?q=e": ["web"] * 3}.items():
+            browser.open(f"{URL}#/{view}")
+            browser.wait_texts("tbody th", names)
+            self.assertNotIn("secret", browser.text("body"))
+        browser.click("td .drain")
+        self.assertEqual(browser.texts("dialog .primary"), [])
+        browser.call("POST", "/refresh")
+        browser.find("tbody th")
+        elsewhere = browser.run("return [location.href, document.cookie, JSON.stringify(localStorage), document.body.outerHTML,"
+                                "...performance.getEntries().map(one => one.name)].join()")
+        self.assertNotIn(token["SecretID"], elsewhere)
+
+        own = browser.call("GET", "/window")
+        browser.new_tab()
+        browser.open(URL)
+        browser.wait_text("#alarm", "Permission denied")
+        browser.go_to_tab(own)
+        browser.wait_text("#source", "Live")
+        as_root("DELETE", f"acl/token/{token['AccessorID']}")
+
+        browser.wait_text("#alarm", "ACL not found")
+        self.assertEqual(browser.texts("tbody th, .verdict.well"), [])
+
+    def test_a_token_with_the_right_drains(self):
+        self.sign_in(make_token("deployer", 'service "web" { policy = "write" } node_prefix "" { policy = "read" }'), "services/web")
+
+        self.browser.click("td .drain")
+        self.browser.press("release" + ENTER)
+
+        self.browser.wait_text("td .status", "drained")
+        as_root("DELETE", "roster/drain/web")
+
+    def test_other_clients_verify_the_certificate_also_after_it_is_renewed(self):
+        def scrape():
+            context = ssl.create_default_context(cafile=FOLDER / "http.crt")
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
+            try:
+                with opener.open(f"https://{HOST}:8501/metrics", timeout=30) as reply:
+                    return reply.read().decode()
+            except urllib.error.URLError:
+                return ""
+
+        self.assertIn("roster_http_tls_reloads_total 0", scrape())
+        make_certificate()
+        wait_until("the new one is in use", lambda: "roster_http_tls_reloads_total 1" in scrape(), every=0.2)
+
+    def test_validate_names_a_key_that_is_missing(self):
+        private_host.write_file(FOLDER / "wrong/roster.toml", CONFIG.replace("http.key", "missing.key"))
+
+        result = private_host.roster("validate", FOLDER / "wrong/roster.toml")
+
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn(f"{FOLDER}/missing.key", result.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
