@@ -12,12 +12,14 @@
 #include "http/api/event_stream.hpp"
 #include "http/api/health.hpp"
 #include "http/api/hosts.hpp"
+#include "http/api/jobs.hpp"
 #include "http/api/journal.hpp"
 #include "http/api/kv.hpp"
 #include "http/api/members.hpp"
 #include "http/api/metrics.hpp"
 #include "http/api/operator.hpp"
 #include "http/api/overview.hpp"
+#include "http/api/progress.hpp"
 #include "http/api/prometheus.hpp"
 #include "http/api/quarantine.hpp"
 #include "http/api/query.hpp"
@@ -41,7 +43,8 @@ using agent::rights::Resource;
 using Which = Need::Which;
 
 // The rights that callers need. `list_…`: the handler omits or refuses items that the request's
-// token cannot read. `change_service`: the handler looks up the service's owner.
+// token cannot read. `change_service`: the handler looks up the service's owner. To cancel a job,
+// the handler asks for the right that placed it.
 constexpr Need anybody{Resource::agent, Access::deny};
 constexpr Need read_agent{Resource::agent, Access::read, Which::here};
 constexpr Need change_agent{Resource::agent, Access::write, Which::here};
@@ -69,6 +72,8 @@ constexpr Need fire_event{Resource::event, Access::write, Which::named};
 constexpr Need list_queries{Resource::query, Access::read, Which::listed};
 constexpr Need change_queries{Resource::query, Access::write, Which::found};
 constexpr Need use_sessions{Resource::session, Access::own};
+constexpr Need list_commands{Resource::command, Access::read, Which::listed};
+constexpr Need run_command{Resource::command, Access::write, Which::named};
 constexpr Need read_all{Resource::acl, Access::write};  // includes secrets
 constexpr Need operate{Resource::operations, Access::write};
 
@@ -187,6 +192,8 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/cluster/host/", .remove = {operate, delete_cluster_host}},
     {.pattern = "/v1/roster/cluster/invite", .put = {operate, put_cluster_invite}},
     {.pattern = "/v1/roster/cluster/join", .put = {operate, put_cluster_join}},
+    {.pattern = "/v1/roster/commands", .get = {list_commands, get_commands}},
+    {.pattern = "/v1/roster/commands/", .put = {run_command, put_command}},
     {.pattern = "/v1/roster/core", .get = {read_agent, get_core}},
 
     {.pattern = "/v1/roster/drain",
@@ -204,6 +211,11 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/hosts/", .get = {read_node, get_hosts}},
 
     {.pattern = "/v1/roster/ids/", .put = {use_sessions, put_ids}},
+
+    {.pattern = "/v1/roster/jobs", .get = {list_commands, get_jobs}},
+    {.pattern = "/v1/roster/jobs/",
+     .get = {list_commands, get_job},
+     .remove = {list_commands, delete_job}},
 
     {.pattern = "/v1/roster/journal", .get = {list_services, get_journal}},
 
@@ -224,6 +236,8 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/page/keys", .get = {list_keys, page::get_keys}},
     {.pattern = "/v1/roster/page/pulse", .get = {list_services, page::get_pulse}},
     {.pattern = "/v1/roster/page/services", .get = {list_services, page::get_services}},
+    {.pattern = "/v1/roster/progress/", .put = {use_sessions, put_progress}},
+    {.pattern = "/v1/roster/progress/job/", .put = {anybody, put_job_progress}},
 
     {.pattern = "/v1/roster/prometheus", .get = {list_services, get_prometheus_targets}},
 

@@ -78,6 +78,7 @@ struct Slot {
     asio::steady_timer timer;           // the next run; for a TTL check, its expiry
     asio::steady_timer critical_timer;  // deregistration, once it has been critical for too long
     Clock::time_point started;          // of the current run
+    Clock::time_point passed;           // when the last run began, if it was not critical
     bool is_running = false;
     bool is_removed = false;
     bool has_timed_out = false;  // the last run
@@ -169,6 +170,18 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         counters.waiting.set(waiting.size());
     }
 
+    bool confirm(const std::string& id, Clock::time_point since) {
+        const auto found = slots.find(id);
+        if (found == slots.end() || !is_polled(found->second->definition.kind)) return true;
+        const auto slot = found->second;
+        if (slot->passed >= since) return true;
+        const bool is_due =
+            slot->started < since || Clock::now() - slot->started >= options.interval_min;
+        // A check without a pending timer is running, or about to.
+        if (is_due && slot->timer.cancel() > 0) due(slot);
+        return false;
+    }
+
     void start(const SlotPtr& slot) {
         slot->is_running = true;
         slot->started = Clock::now();
@@ -229,6 +242,8 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         if (result.status.health == Health::critical) counters.failures[kind].add();
         if (result.timed_out) counters.timeouts.add();
         slot->has_timed_out = result.timed_out;
+        slot->passed =
+            result.status.health == Health::critical ? Clock::time_point() : slot->started;
         start_waiting();
         if (slot->is_removed) return;
 
@@ -350,6 +365,10 @@ void CheckRunner::reported(const std::string& check_id, CheckStatus status) {
 bool CheckRunner::timed_out(const std::string& check_id) const {
     const auto found = state_->slots.find(check_id);
     return found != state_->slots.end() && found->second->has_timed_out;
+}
+
+bool CheckRunner::confirm(const std::string& check_id, Clock::time_point since) {
+    return state_->confirm(check_id, since);
 }
 
 void CheckRunner::stop() { state_->stop(); }

@@ -61,6 +61,9 @@ public:
     void reported(const std::string& check_id, CheckStatus status = {Health::passing, {}});
     // Whether the last run of the check timed out, or its reports did not come in time.
     [[nodiscard]] bool timed_out(const std::string& check_id) const;
+    // Returns whether a run that began at `since` or later has found the check not critical. If not,
+    // the check runs now, but once a second at most. True for checks that are not run at intervals.
+    bool confirm(const std::string& check_id, std::chrono::steady_clock::time_point since);
     void stop();
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;

@@ -23,6 +23,7 @@ struct HelpGroups {
     static constexpr const char* look = "See what is running";
     static constexpr const char* services = "Register and drain services";
     static constexpr const char* programs = "Coordinate programs";
+    static constexpr const char* fleet = "Act on many hosts";
     static constexpr const char* cluster = "Manage the cluster";
     static constexpr const char* host = "Manage this host";
     static constexpr const char* hidden = "";  // for packages and scripts
@@ -53,6 +54,7 @@ struct HelpGroups {
     row(programs, queue)      \
     row(programs, id)         \
     row(programs, kv)         \
+    row(fleet, jobs)          \
     row(cluster, invite)      \
     row(cluster, join)        \
     row(cluster, authority)   \

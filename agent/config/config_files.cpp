@@ -19,8 +19,8 @@ namespace {
 namespace json = boost::json;
 
 // The tables that Agent::take() applies.
-constexpr std::array<std::string_view, 8> reloaded{
-    "access_control", "alerts", "authority", "check", "grant", "log", "service", "sink"};
+constexpr std::array reloaded{
+    "access_control", "alerts", "authority", "check", "command", "grant", "log", "service", "sink"};
 
 // The copy: a list of pairs, the path and the text of each file.
 std::string encode(const std::vector<ConfigText>& texts) {
@@ -69,8 +69,7 @@ Configured<Config> ConfigFiles::check(const std::vector<ConfigText>& texts) cons
     auto configured = configure(arguments_, texts);
     if (const auto* config = std::get_if<Config>(&configured)) {
         std::vector<ConfigError> errors;
-        const auto file = texts.empty() ? "the command line"
-                                        : arguments_.config.value_or(default_config).string();
+        const auto file = texts.empty() ? "the command line" : path().string();
         for (auto& fault : find_faults_(*config)) errors.push_back({file, 0, std::move(fault)});
         if (!errors.empty()) return errors;
     }

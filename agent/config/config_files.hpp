@@ -30,6 +30,9 @@ public:
     [[nodiscard]] std::vector<std::string> awaiting_restart() const;
 
     [[nodiscard]] bool is_dev() const { return arguments_.dev; }
+    [[nodiscard]] std::filesystem::path path() const {
+        return arguments_.config.value_or(default_config);
+    }
 
 private:
     [[nodiscard]] Configured<Config> check(const std::vector<ConfigText>& texts) const;

@@ -1,5 +1,6 @@
 #include "agent/config/file.hpp"
 
+#include "agent/config/commands.hpp"
 #include "agent/config/consul_services.hpp"
 #include "agent/config/coord.hpp"
 #include "agent/config/dns.hpp"
@@ -215,6 +216,7 @@ Config read_config(TableReader& in) {
     config.services = std::move(declared.services);
     config.node_checks = std::move(declared.node_checks);
     read_sinks(in, config.sinks);
+    read_commands(in, config.commands);
     in.finish();
     complete_names(config);
     return config;

@@ -292,6 +292,8 @@ std::string ChildProcess::start() { return state_->start(); }
 
 coord::Task<ChildEnd> ChildProcess::wait() { return State::wait(state_); }
 
+const ChildEnd& ChildProcess::so_far() const { return state_->end; }
+
 void ChildProcess::send(int signal) { state_->send(signal); }
 
 void ChildProcess::kill() { state_->kill(); }

@@ -16,6 +16,9 @@ struct sd_bus_message;
 
 namespace agent::host {
 
+inline constexpr const char* systemd_name = "org.freedesktop.systemd1";
+inline constexpr const char* systemd_path = "/org/freedesktop/systemd1";
+
 struct BusEvents {
     std::function<void(::sd_bus*)> connected;  // time to subscribe and to ask
     std::function<void()> settled;             // all messages so far have been processed

@@ -18,8 +18,6 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr const char* systemd_name = "org.freedesktop.systemd1";
-constexpr const char* systemd_path = "/org/freedesktop/systemd1";
 constexpr const char* manager = "org.freedesktop.systemd1.Manager";
 constexpr const char* unit_prefix = "/org/freedesktop/systemd1/unit";
 constexpr const char* properties = "org.freedesktop.DBus.Properties";

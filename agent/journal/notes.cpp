@@ -37,6 +37,12 @@ private:
     std::chrono::steady_clock::time_point counted_ = std::chrono::steady_clock::now();
 };
 
+// The author always ends with the host that wrote the note. Those of orders name their own host.
+void add_writer(Entry& entry, const std::string& host) {
+    if (entry.by.ends_with(" on " + host)) return;
+    entry.by += (entry.by.find(" on ") == std::string::npos ? " on " : " through ") + host;
+}
+
 Parsed<Entry> read_note(const std::string& name, const coord::CachedZnode& znode) {
     if (name.size() <= number_bytes) return {{}, "its name has no host"};
     auto read = decode_fields<Entry>(znode.data);
@@ -44,7 +50,7 @@ Parsed<Entry> read_note(const std::string& name, const coord::CachedZnode& znode
     auto& entry = *read.value;
     entry.time_ms = znode.stat.ctime;
     entry.index = entry.origin = static_cast<std::uint64_t>(znode.stat.czxid);
-    entry.by += " on " + name.substr(0, name.size() - number_bytes);
+    add_writer(entry, name.substr(0, name.size() - number_bytes));
     cut_texts(entry);
     return read;
 }
@@ -77,7 +83,7 @@ struct Notes::State : std::enable_shared_from_this<Notes::State> {
         entry.time_ms = options.clock_ms();
         // No transaction has it. Without this, equal actions would count as one.
         entry.origin = static_cast<std::uint64_t>(entry.time_ms) * 1000 + ++kept_here % 1000;
-        entry.by += " on " + options.node;
+        add_writer(entry, options.node);
         cut_texts(entry);
         unshared.add();
         journal.add({std::move(entry)});

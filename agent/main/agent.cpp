@@ -6,8 +6,12 @@
 #include "agent/dns_updates/lease_reaper.hpp"
 #include "agent/host/core_session.hpp"
 #include "agent/host/process.hpp"
+#include "agent/orders/allowed_command.hpp"
+#include "agent/orders/child_launcher.hpp"
+#include "agent/orders/unit_launcher.hpp"
 #include "agent/registry/member_znode.hpp"
 #include "agent/registry/shutdown_drain.hpp"
+#include "agent/sinks/root_sink.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
@@ -91,6 +95,8 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
     warn_of_open_doors(config_);
     declared_.configure({config_.services, config_.node_checks});
     status_.set_refused(std::move(refused));
+    orders_.add(orders::command_kind, commands_);
+    orders_.offer(orders::command_kind, commands_.offers());
     list_parts();
     if (restored_) {
         http_.publish(restored_);
@@ -98,6 +104,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         sinks_.publish(*restored_);
         journal_.restored();
         core_.publish(*restored_);
+        orders_.publish(*restored_);
         if (stands_for_master()) hosts_.publish(*restored_);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
@@ -160,6 +167,7 @@ void Agent::list_parts() {
     parts_.add(polling_sinks_);
     parts_.add(sinks_);
     parts_.add(observation_);
+    parts_.add(orders_);
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
     if (stands_for_master()) parts_.add(master_);
@@ -281,6 +289,29 @@ Surroundings Agent::surroundings() {
             [this] { master_.step_down(); }};
 }
 
+orders::OrdersOptions Agent::orders_options() {
+    orders::OrdersOptions options{
+        .node = node_.name,
+        .is_server = core_.is_embedded(),
+        .is_guarded = [this] { return config_.access_control == config::AccessControl::on; },
+        .clock_ms = [this] { return clock_.is_known() ? clock_.now_ms() : 0; }};
+    if (!membership_.cluster().empty() && config_.coord.connect_tls.enabled) {
+        options.certificate = config_.coord.connect_tls.files;
+        options.servers = split_servers(config_.coord.connect);
+    }
+    return options;
+}
+
+// Only a service of systemd has a root helper.
+std::unique_ptr<orders::Launcher> Agent::make_launcher() {
+    if (sockets_ && !config_files_.is_dev())
+        return std::make_unique<orders::UnitLauncher>(io_, sinks::root_helper_socket);
+    return std::make_unique<orders::ChildLauncher>(io_, disk_, config_files_.path(), [this] {
+        const auto listen = with_ports(config_.http.listen, http_.ports());
+        return listen.empty() ? "" : listen.front();
+    });
+}
+
 sinks::NameLinkOptions Agent::link_options() const {
     auto options = name_link_options(config_);
     if (config_files_.is_dev() && !options.wanted) options.wanted = false;
@@ -340,7 +371,8 @@ http::Backend Agent::http_backend() {
             &coordination_,
             &hosts_,
             &notes_,
-            &observation_.questions()};
+            &observation_.questions(),
+            &orders_};
 }
 
 // How long resolvers may cache an answer with the service.
@@ -449,6 +481,8 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     core_.reload(rights);
     coord::set_log_levels(next.log.level, next.log.levels);
     observation_.configure(next.alerts);
+    config_.commands = next.commands;
+    orders_.offer(orders::command_kind, commands_.offers());
     declared_.configure({next.services, next.node_checks});
     declared_.reload();
     co_await take_sinks(next.sinks);

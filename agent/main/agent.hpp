@@ -31,6 +31,8 @@
 #include "agent/main/options.hpp"
 #include "agent/main/parts.hpp"
 #include "agent/net/kept_sockets.hpp"
+#include "agent/orders/command_performer.hpp"
+#include "agent/orders/orders.hpp"
 #include "agent/overview/bulletin_store.hpp"
 #include "agent/overview/host_keeper.hpp"
 #include "agent/registry/registrar.hpp"
@@ -82,6 +84,8 @@ private:
     [[nodiscard]] checks::CheckRunnerOptions runner_options();
     [[nodiscard]] checks::CheckReports check_reports();
     [[nodiscard]] Surroundings surroundings();
+    [[nodiscard]] orders::OrdersOptions orders_options();
+    [[nodiscard]] std::unique_ptr<orders::Launcher> make_launcher();
     [[nodiscard]] sinks::NameLinkOptions link_options() const;
     [[nodiscard]] host::AgentStatusOptions status_options();
     [[nodiscard]] http::ServerOptions http_options();
@@ -125,7 +129,8 @@ private:
     overview::BulletinStore bulletins_{client_, node_.name};
     overview::HostKeeper hosts_{client_, bulletins_, host_keeper_options()};
     Observation observation_{surroundings()};
-    Master master_{client_, node_.name, session_keeper_, bulletins_, hosts_, observation_};
+    orders::Orders orders_{client_, catalog_, orders_options()};
+    Master master_{client_, node_.name, session_keeper_, bulletins_, hosts_, observation_, orders_};
     dns_updates::DynamicNames dynamic_names_{client_};
     dns_updates::DynamicEntries dynamic_entries_{client_, catalog_, dynamic_names_};
 
@@ -143,6 +148,11 @@ private:
     journal::Notes notes_{
         client_, journal_, {node_.name, [this] { return clock_.now_ms(); }, core_.is_embedded()}};
     coordination::Coordination coordination_{client_};
+    std::unique_ptr<orders::Launcher> launcher_ = make_launcher();
+    orders::CommandPerformer commands_{
+        io_,
+        *launcher_,
+        {config_.commands, orders::OwnServices{node_.name, registrar_, runner_, catalog_}}};
     sinks::SinkReports sink_reports_{client_, node_.name};
     sinks::SinkOptions sink_options_;
     sinks::Sinks sinks_{io_, config_.sinks, sink_options_};

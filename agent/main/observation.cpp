@@ -2,20 +2,9 @@
 
 #include "agent/main/options.hpp"
 
-#include <sstream>
 #include <utility>
 
 namespace agent::main {
-namespace {
-
-std::vector<std::string> split(const std::string& connect) {
-    std::vector<std::string> servers;
-    std::istringstream in(connect);
-    for (std::string server; std::getline(in, server, ',');) servers.push_back(server);
-    return servers;
-}
-
-}  // namespace
 
 Observation::Observation(Surroundings surroundings)
     : around_(std::move(surroundings)),
@@ -101,7 +90,7 @@ overview::QuestionsOptions Observation::questions_options() {
     if (around_.cluster.empty()) return options;
     if (coord.connect_tls.enabled) {
         options.certificate = coord.connect_tls.files;
-        options.servers = split(coord.connect);
+        options.servers = split_servers(coord.connect);
     } else if (!coord.tls.listen.empty()) {
         options.certificate = coord.tls.files;
         options.at = coord.tls.listen.front();

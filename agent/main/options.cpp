@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <ctime>
 #include <random>
+#include <sstream>
 
 namespace agent::main {
 namespace {
@@ -168,6 +169,13 @@ http::ServerOptions http_options(const config::Config& config, const NodeRecord&
         };
     options.clock_ms = wall_clock_ms;
     return options;
+}
+
+std::vector<std::string> split_servers(const std::string& connect) {
+    std::vector<std::string> servers;
+    std::istringstream in(connect);
+    for (std::string server; std::getline(in, server, ',');) servers.push_back(server);
+    return servers;
 }
 
 }  // namespace agent::main

@@ -44,4 +44,7 @@ sinks::NameLinkOptions name_link_options(const config::Config& config);
 std::shared_ptr<const rights::Permissions> permissions(const config::Config& config);
 http::ServerOptions http_options(const config::Config& config, const NodeRecord& node);
 
+// Returns each server of a connection string.
+std::vector<std::string> split_servers(const std::string& connect);
+
 }  // namespace agent::main

@@ -39,7 +39,8 @@ constexpr std::array<std::string_view, 5> words(RunVerb) {
 
 struct RunRequest {
     RunVerb verb{};
-    std::string id = {};  // of this run alone: up to 100 small letters, digits and hyphens
+    std::string id =
+        {};  // of this run alone: "job-" or "repair-", then small letters, digits, hyphens
     std::string command = {};
     Params params = {};
     Number job = 0;           // for $ROSTER_JOB and $ROSTER_PROGRESS; 0: none
@@ -107,6 +108,8 @@ run_to_end(boost::asio::io_context& io, Launcher& launcher, RunRequest request);
 void add_output(std::string& output, std::int64_t& bytes, const RunStatus& news);
 // How long to wait before the next look at a command that has run for this time.
 std::chrono::milliseconds next_look(std::chrono::steady_clock::duration running);
+// "exit code 3", or without one "ended by SIGKILL"; empty for success.
+std::string describe_exit(std::optional<std::uint32_t> exit_code, int signal);
 std::string boot_id();
 
 }  // namespace agent::orders

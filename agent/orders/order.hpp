@@ -56,10 +56,13 @@ struct Order {
     std::string kind = {};  // selects the Performer on each host: "command", "files"
     std::string name = {};  // of the command or the set
     Params params = {};
-    std::vector<std::string> steps = {"run"};
+    std::vector<std::string> steps = {};  // at least one
     std::vector<std::string> hosts = {};
     std::vector<std::string> away = {};  // chosen, but without an agent: they get no turn
     std::uint32_t batch = 0;             // hosts that act at the same time; 0: all
+    // Places in `hosts`. The hosts of a group must not act all at once: they have all instances of a
+    // service, or are servers of the core.
+    std::vector<std::vector<std::uint32_t>> groups = {};
     bool stops_on_failure = false;
     std::vector<Write> decision = {};    // committed when the last of several steps begins
     std::vector<Write> retraction = {};  // committed if that step ends before all had their turn
@@ -161,6 +164,7 @@ constexpr auto fields_of(const Order*) {
         Field{&Order::hosts, {.znode = "hosts"}},
         Field{&Order::away, {.consul = "Away", .znode = "away"}},
         Field{&Order::batch, {.consul = "Batch", .znode = "batch"}},
+        Field{&Order::groups, {.znode = "groups"}},
         Field{&Order::stops_on_failure, {.consul = "StopOnFailure", .znode = "stopOnFailure"}},
         Field{&Order::decision, {.znode = "decision"}},
         Field{&Order::retraction, {.znode = "retraction"}},
@@ -210,6 +214,13 @@ std::string encode(const Offers& offers);
 Parsed<Order> decode_order(std::string_view json);
 Parsed<Turn> decode_turn(std::string_view json);
 Parsed<Offers> decode_offers(std::string_view json);  // empty: there are none
+
+// Returns the end of an output, with a question mark for each byte that is not UTF-8. So readers can
+// find the new part by counting bytes.
+std::string output_as_text(std::string_view output);
+
+// Whether an agent of this version takes turns, and whether its server guards the znodes.
+bool knows_orders(const std::string& version);
 
 std::string order_path(Number number);
 std::string offers_path(std::string_view node);

@@ -8,16 +8,20 @@
 // Holds:   orders are off unless the core keeps others from writing them: see why_off().
 
 #include "agent/catalog/catalog.hpp"
+#include "agent/net/http_client.hpp"
 #include "agent/orders/performer.hpp"
 #include "agent/orders/placement.hpp"
 #include "agent/overview/bulletins.hpp"
 #include "coord/base/metrics.hpp"
+#include "coord/base/tls_context.hpp"
 #include "coord/client/client.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 namespace agent::orders {
@@ -28,9 +32,11 @@ class OwnProgress;
 struct OrdersOptions {
     std::string node;
     bool is_server = false;                  // this agent runs a server of the core
-    bool is_member = false;                  // it has joined a cluster, and has its certificate
     std::function<bool()> is_guarded;        // whether access_control is "on"
     std::function<std::int64_t()> clock_ms;  // the core's, since 1970
+    // For a plain member of a cluster: its certificate, and the servers that it was told of.
+    std::optional<coord::TlsOptions> certificate = {};
+    std::vector<std::string> servers = {};  // "10.0.0.1:2281"
 };
 
 class Orders {
@@ -58,6 +64,9 @@ public:
     // These two need a server's agent.
     coord::Task<Placed> place(Placement placement);
     coord::Task<Placed> cancel(Number number, std::string by, coord::Note note);
+    [[nodiscard]] bool is_member() const;  // a plain one, with a certificate
+    // For plain members: sends the request to a server's agent. Its `url` is only the target.
+    coord::Task<std::variant<net::HttpReply, net::HttpFailure>> pass_on(net::HttpRequest request);
     // All orders, turns and offers. Null unless this agent runs a server.
     [[nodiscard]] Board* board() const;
     // Whether this host carries out that order now.

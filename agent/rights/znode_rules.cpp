@@ -24,6 +24,7 @@ struct Place {
     bool is_service = false;  // otherwise, below /roster
     std::string_view area;
     std::string_view item;
+    bool is_below = false;  // the path has further names
 
     // The node that owns the znode, escaped; empty: none.
     [[nodiscard]] std::string_view owner() const {
@@ -43,16 +44,18 @@ struct Place {
     }
     // Only agents may read or write these.
     [[nodiscard]] bool is_secret() const {
-        return is_any({"kv", "consul", "acl", "renewals", "journal"});
+        return is_any({"kv", "consul", "acl", "renewals", "journal", "orders", "turns"});
     }
     // Only servers may write these, so that a revoked host cannot leave a token behind, and no host
     // can say that others are lost.
     [[nodiscard]] bool is_of_servers() const {
-        return is_any({"acl", "authority", "asks", "findings", "hosts"});
+        return is_any({"acl", "authority", "asks", "findings", "hosts", "orders"});
     }
+    // A host's folder has what it offers, and its turns in orders.
+    [[nodiscard]] bool is_turn() const { return is_any({"turns"}); }
     // Programs use them with sessions of their own.
     [[nodiscard]] bool is_for_coordination() const {
-        return is_any({"locks", "elections", "barriers", "queues", "shares"});
+        return is_any({"locks", "elections", "barriers", "queues", "shares", "progress"});
     }
     // Everybody may use them.
     [[nodiscard]] bool is_open() const {
@@ -83,6 +86,7 @@ std::optional<Place> find_place(std::string_view path) {
     path.remove_prefix(place.is_service ? services_root.size() : own_root.size());
     place.area = take_name(path);
     place.item = take_name(path);
+    place.is_below = !path.empty();
     return place;
 }
 
@@ -103,6 +107,13 @@ bool has_agent(const CoreClient& client, const Place& place) {
     return client.hosts != nullptr && client.hosts->contains(host);
 }
 
+// Only servers give turns. A host may create its folder, and write it and the turns in it.
+bool may_change_turn(const CoreClient& client, const Place& place, const coord::ZnodeUse& use) {
+    if (client.is_server) return true;
+    if (place.item != escape_component(client.node) || use.is_ephemeral) return false;
+    return use.kind == Kind::write || (use.kind == Kind::create && !place.is_below);
+}
+
 Ruling judge_agent(const CoreClient& client, const Place& place, const coord::ZnodeUse& use) {
     if (use.kind == Kind::read) return {};
     if (locks_out(place, use)) return refused;
@@ -110,6 +121,7 @@ Ruling judge_agent(const CoreClient& client, const Place& place, const coord::Zn
     if (place.is_open()) return allowed;
     if (!use.is_open) return refused;
     if (place.is_of_servers() && !client.is_server) return refused;
+    if (place.is_turn()) return may_change_turn(client, place, use) ? allowed : refused;
     if (place.is_note()) {
         // Nobody may change what is written. Servers remove what is old.
         const bool may = use.kind == Kind::remove

@@ -6,7 +6,7 @@
 // Thread:  any; a pure function.
 // Holds:   an instance, a node, its figures and its sinks belong to the agent of that node. All other
 //          znodes of Roster belong to the agents, and those with secrets are hidden from others. Only
-//          servers admit hosts, write tokens, and tell how all hosts are.
+//          servers admit hosts, write tokens and orders, and tell how all hosts are.
 //          Locks, barriers, queues, shares and the instances of Curator's clients are open. ACLs hold besides.
 
 #include "agent/rights/rules.hpp"

@@ -16,8 +16,8 @@ from systemd_host import SystemdHost, install, settle
 class InstalledHost(Operator, SystemdHost):
     binary = "/host/usr/local/bin/roster"
 
-    def __init__(self, number, share):
-        super().__init__(share)
+    def __init__(self, number, share, lasting=False):
+        super().__init__(share, lasting=lasting)
         self.number, self.name, self.address = number, f"host{number}", f"{machines.NETWORK}.{number}"
         settle(self, share)
 
@@ -37,7 +37,7 @@ class InstalledHost(Operator, SystemdHost):
 
 
 @contextlib.contextmanager
-def installed_hosts(count):
+def installed_hosts(count, lasting=False):
     """A host. Needs root, and machines.enter() must have been called."""
     share = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-"))
     share.chmod(0o755)
@@ -48,7 +48,7 @@ def installed_hosts(count):
         stack.callback(switch.remove)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             hosts = []
-            for booting in [pool.submit(InstalledHost, number, share) for number in range(1, count + 1)]:
+            for booting in [pool.submit(InstalledHost, number, share, lasting) for number in range(1, count + 1)]:
                 hosts.append(booting.result())
                 stack.callback(hosts[-1].close)
         for host in hosts:

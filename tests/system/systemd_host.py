@@ -18,12 +18,18 @@ SANITIZERS = ["ASAN_OPTIONS=detect_leaks=0", "TSAN_OPTIONS=halt_on_error=1"]
 
 
 class SystemdHost:
-    """The folder `share` is /host there. `tree` is a folder with a Debian system to boot."""
+    """The folder `share` is /host there. `tree` is a folder with a Debian system to boot. A `lasting` host can boot() again."""
 
-    def __init__(self, share, tree=""):
+    def __init__(self, share, tree="", lasting=False):
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="roster-systemd-"))
+        self.root.chmod(0o755)
+        self.settings = {"SHARE": str(share), "TREE": str(tree), "LASTING": "yes" if lasting else ""}
+        self.boot()
+
+    def boot(self):
+        self.remove_groups()
         script = pathlib.Path(__file__).with_name("systemd-host")
-        self.unshare = subprocess.Popen([str(script), str(self.root)], env={**os.environ, "SHARE": str(share), "TREE": str(tree)},
+        self.unshare = subprocess.Popen([str(script), str(self.root)], env={**os.environ, **self.settings},
                                         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.pid = wait_until("the host's first process", self.first_process, 60)
         try:
@@ -65,6 +71,10 @@ class SystemdHost:
         if self.unshare.poll() is None:
             os.kill(self.pid, signal.SIGKILL)
             self.unshare.wait()
+        self.remove_groups()
+        shutil.rmtree(self.root, ignore_errors=True)
+
+    def remove_groups(self):
         groups = pathlib.Path("/sys/fs/cgroup")
         if not (groups / "cgroup.procs").exists():
             groups = groups / "unified"
@@ -76,7 +86,6 @@ class SystemdHost:
                     group.rmdir()
                 except OSError:
                     pass  # Its processes are still ending.
-        shutil.rmtree(self.root, ignore_errors=True)
 
 
 def install(folder):

@@ -1,4 +1,5 @@
 #include "agent/cli/commands.hpp"
+#include "agent/orders/unit_launcher.hpp"
 #include "agent/sinks/root_helper.hpp"
 
 #include <CLI/CLI.hpp>
@@ -30,8 +31,11 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
     }
     asio::io_context io;
     sinks::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
-    sinks::RootHelper helper(
-        io, std::move(acceptor), {.config = arguments.config, .user = user->pw_uid});
+    asio::thread_pool pool(4);  // for duties that wait for systemd or a disk
+    sinks::RootHelperOptions options{.config = arguments.config, .user = user->pw_uid};
+    options.duties[orders::command_duty_name] =
+        orders::make_command_duty(io, pool, arguments.config, arguments.user);
+    sinks::RootHelper helper(io, std::move(acceptor), std::move(options));
     helper.start();
     io.run();
     return exit_ok;
@@ -40,7 +44,7 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
 }  // namespace
 
 void add_root_helper_command(CLI::App& app, Choice& choice) {
-    auto* command = app.add_subcommand("root-helper", "Apply sinks that have as_root = true");
+    auto* command = app.add_subcommand("root-helper", "Do for the agent what needs root");
     const auto arguments = std::make_shared<RootHelperArguments>();
     command->add_option("--config,-c", arguments->config, "The agent's configuration file");
     command->add_option("--user", arguments->user, "The agent's user");

@@ -1,5 +1,6 @@
 #include "agent/cli/programs/held_run.hpp"
 
+#include "agent/cli/fleet/progress_report.hpp"
 #include "agent/cli/programs/core_session.hpp"
 #include "agent/cli/programs/kept_registration.hpp"
 #include "agent/host/program_rights.hpp"
@@ -193,6 +194,9 @@ private:
         host::RunnerOptions runner{.program = options_.program, .is_guarded = true};
         runner.environment = {{"ROSTER_LOCK", options_.name},
                               {"ROSTER_FENCE", std::to_string(static_cast<std::int64_t>(fence))}};
+        const auto progress = progress_name(options_.command, options_.name);
+        for (auto& variable : progress_environment(progress, options_.http_addr))
+            runner.environment.push_back(std::move(variable));
         if (registration_) runner.before_end = [this] { return registration_->end(); };
         const auto round = std::make_shared<Round>(io_, std::move(runner));
         const auto why = round->runner.start();
@@ -204,7 +208,9 @@ private:
         const auto code = co_await round->runner.wait();
         round->has_ended = true;
         if (registration_) co_await registration_->end();
-        co_return round->is_lost ? static_cast<int>(exit_lost) : code;
+        const auto result = round->is_lost ? static_cast<int>(exit_lost) : code;
+        co_await end_progress(io_, progress, options_.http_addr, result);
+        co_return result;
     }
 
     coord::Task<void> guard(std::shared_ptr<Round> round) {

@@ -1,4 +1,7 @@
 #include "agent/cli/commands.hpp"
+#include "agent/cli/fleet/job_lines.hpp"
+#include "agent/cli/fleet/job_tables.hpp"
+#include "agent/cli/fleet/progress_report.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "agent/model/process_label.hpp"
@@ -64,16 +67,52 @@ Row row_of_owner(const Console& console, const HeldLock& lock, const LockOwner& 
             or_dash(process.command)};
 }
 
+// Empty if the owner's program has reported no progress. A host's agent may have another name.
+std::string
+bar_of(const std::vector<ShownProgress>& all, const HeldLock& lock, const LockOwner& owner) {
+    constexpr std::string_view elections = "/roster/elections/";
+    const auto name = lock.name.starts_with(elections)
+                          ? progress_name("elect", lock.name.substr(elections.size()))
+                          : progress_name("lock", lock.name);
+    const auto found = std::find_if(all.begin(), all.end(), [&](const auto& one) {
+        return one.name == name && one.state == "running" &&
+               (one.node == owner.process.host || lock.owners.size() == 1);
+    });
+    return found == all.end() ? "" : format_progress(found->percent, as_plain_text(found->text));
+}
+
+// There is a column for progress if a program has reported any.
+std::vector<Row>
+rows_of_locks(const Console& console, const ApiClient& api, const std::vector<HeldLock>& locks) {
+    const auto jobs = read_object(api.get("/v1/roster/jobs"), read_jobs);
+    const auto progress = std::holds_alternative<ShownJobs>(jobs)
+                              ? std::get<ShownJobs>(jobs).progress
+                              : std::vector<ShownProgress>();
+    std::vector<Row> rows{{"LOCK", "HOST", "PID", "USER", "HELD FOR", "WAITING", "COMMAND"}};
+    std::vector<std::string> bars{"PROGRESS"};
+    for (const auto& lock : locks) {
+        for (const auto& owner : lock.owners) {
+            rows.push_back(row_of_owner(console, lock, owner));
+            bars.push_back(bar_of(progress, lock, owner));
+        }
+    }
+    if (std::all_of(bars.begin() + 1, bars.end(), [](const auto& bar) { return bar.empty(); }))
+        return rows;
+    for (std::size_t i = 0; i < rows.size(); ++i)
+        rows[i].insert(rows[i].end() - 1, or_dash(bars[i]));
+    return rows;
+}
+
 int list_locks(const Console& console, const LocksOptions& options) {
     const auto reply = ApiClient(options.http_addr).get("/v1/roster/locks");
     const auto locks = read_objects(reply, read_held_lock);
     if (const auto* failure = std::get_if<ApiFailure>(&locks))
         return complain(console, "locks", *failure);
     if (options.json) return print_json(console, reply);
-    std::vector<Row> rows{{"LOCK", "HOST", "PID", "USER", "HELD FOR", "WAITING", "COMMAND"}};
-    for (const auto& lock : std::get<std::vector<HeldLock>>(locks))
-        for (const auto& owner : lock.owners) rows.push_back(row_of_owner(console, lock, owner));
-    console.out << (rows.size() == 1 ? "no locks are held\n" : format_table(rows));
+    const auto& held = std::get<std::vector<HeldLock>>(locks);
+    console.out << (held.empty()
+                        ? "no locks are held\n"
+                        : format_table(rows_of_locks(console, ApiClient(options.http_addr), held)));
     return exit_ok;
 }
 

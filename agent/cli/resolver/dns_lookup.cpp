@@ -7,6 +7,8 @@
 #include <boost/asio/ip/udp.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
+// Without this, ldns defines `true` and `false` as numbers, also for the sources compiled after it.
+#define HAVE_STDBOOL_H
 #include <ldns/ldns.h>
 
 #include <array>

@@ -317,4 +317,18 @@ TEST_F(CheckRunner, after_stop_nothing_is_reported) {
     EXPECT_TRUE(reported_.empty());
 }
 
+TEST_F(CheckRunner, confirm_runs_a_check_before_its_time) {
+    start();
+    auto well = script("well", "true");
+    well.definition.interval = std::chrono::hours(1);
+    runner_->set_checks({well, script("ill", "exit 2"), check("ttl", CheckKind::ttl)});
+    ASSERT_TRUE(wait([this] { return reported_.contains("well"); }));
+    const auto since = std::chrono::steady_clock::now();
+
+    EXPECT_FALSE(runner_->confirm("well", since));
+    EXPECT_TRUE(wait([&] { return runner_->confirm("well", since) && reported_.contains("ill"); }));
+    EXPECT_FALSE(runner_->confirm("ill", since));
+    EXPECT_TRUE(runner_->confirm("ttl", since));
+}
+
 }  // namespace

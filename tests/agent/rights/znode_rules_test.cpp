@@ -195,5 +195,21 @@ TEST(ZnodeRules, who_operates_does_everything_and_a_strange_host_nothing) {
     EXPECT_EQ(allowed(another_host(), "/kafka"), "rcwda");
 }
 
+TEST(ZnodeRules, only_servers_write_orders_and_a_host_only_reports_on_its_own_turns) {
+    const auto agent = agent_of("host1");
+    const CoreClient server{"host2", true, {}};
+
+    for (const auto* path :
+         {"/roster/orders", "/roster/orders/7", "/roster/turns/host3", "/roster/turns/host3/7"}) {
+        EXPECT_EQ(allowed(agent, path), "r") << path;
+        EXPECT_EQ(allowed(server, path), "rcwd") << path;
+        EXPECT_EQ(allowed(user(1000), path), "") << path;
+    }
+    EXPECT_EQ(allowed(agent, "/roster/turns"), "r");
+    EXPECT_EQ(allowed(agent, "/roster/turns/host1"), "rcw");
+    EXPECT_EQ(allowed(agent, "/roster/turns/host1/7"), "rw");
+    EXPECT_EQ(allowed(user(1000), "/roster/progress/import"), "rcwd");
+}
+
 }  // namespace
 }  // namespace agent::rights

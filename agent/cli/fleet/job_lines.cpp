@@ -1,0 +1,62 @@
+#include "agent/cli/fleet/job_lines.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::cli {
+
+std::string as_plain_text(std::string_view text) {
+    std::string plain(text);
+    std::replace(plain.begin(), plain.end(), '\033', '?');
+    return printable(plain, "\t");
+}
+
+std::string JobLines::take_output(const ShownTurn& turn, Printed& printed) {
+    const auto host = as_plain_text(turn.node);
+    std::string lines;
+    std::string_view news = turn.output;
+    const auto unread = std::max<std::int64_t>(turn.output_bytes - printed.output_bytes, 0);
+    if (std::cmp_greater(unread, news.size())) {
+        if (const auto end = news.find('\n'); end < news.size() - 1) news.remove_prefix(end + 1);
+        const auto missed = unread - static_cast<std::int64_t>(news.size());
+        lines += host + " | [" + std::to_string(missed) + " bytes left out]\n";
+        printed.output_bytes += missed;
+    } else {
+        news.remove_prefix(news.size() - static_cast<std::size_t>(unread));
+    }
+    const bool is_whole = turn.state != orders::TurnState::running;
+    while (!news.empty() && (is_whole || news.find('\n') != std::string_view::npos)) {
+        const auto line = news.substr(0, news.find('\n'));
+        const auto bytes = std::min(line.size() + 1, news.size());
+        lines += host + " | " + as_plain_text(line) + "\n";
+        printed.output_bytes += static_cast<std::int64_t>(bytes);
+        news.remove_prefix(bytes);
+    }
+    return lines;
+}
+
+std::string JobLines::take(const ShownJob& job) {
+    std::string lines;
+    for (const auto& turn : job.turns) {
+        using State = orders::TurnState;
+        // The summary counts these.
+        if (turn.state == State::waiting || turn.state == State::ordered ||
+            turn.state == State::skipped)
+            continue;
+        auto& printed = printed_[turn.node];
+        if (printed.step != turn.step) printed = {turn.step, {}, 0};
+        auto state = paint_job_state(console_, orders::word(turn.state));
+        if (!turn.why.empty()) state += ": " + as_plain_text(turn.why);
+        if (turn.percent && turn.why.empty())
+            state += " " + format_progress(*turn.percent, as_plain_text(turn.text));
+        const auto step = job.step.empty() ? "" : as_plain_text(turn.step) + " ";
+        const auto line = std::exchange(printed.state, state) == state
+                              ? ""
+                              : as_plain_text(turn.node) + ": " + step + state + "\n";
+        const auto output = take_output(turn, printed);
+        lines += turn.state == State::running ? line + output : output + line;
+    }
+    return lines;
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,40 @@
+#pragma once
+// Turns the successive states of a job into lines for a terminal or a log.
+//
+// Fed by:  follow_job().
+// Thread:  any; it has no clock.
+// Holds:   each line of a host's output is printed once, whole, and with the host's name. Output
+//          that was replaced before it was read is counted. No text controls the terminal.
+
+#include "agent/cli/fleet/job_reply.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace agent::cli {
+
+class JobLines {
+public:
+    explicit JobLines(const Console& console) : console_(console) {}
+
+    // Returns what is new in these turns.
+    std::string take(const ShownJob& job);
+
+private:
+    struct Printed {
+        std::string step;
+        std::string state;  // with its reason or progress
+        std::int64_t output_bytes = 0;
+    };
+
+    static std::string take_output(const ShownTurn& turn, Printed& printed);
+
+    const Console& console_;
+    std::map<std::string, Printed> printed_;  // by host
+};
+
+// Replaces control characters, also those of colours, which could hide the lines after them.
+std::string as_plain_text(std::string_view text);
+
+}  // namespace agent::cli

@@ -1,0 +1,113 @@
+#include "agent/cli/fleet/job_reply.hpp"
+
+#include "agent/cli/reply.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace agent::cli {
+namespace {
+
+constexpr std::int64_t whole_percent = 100;
+
+ShownTurn read_turn(const JsonReader& in) {
+    ShownTurn turn{in.text("Node"),
+                   in.text("Step"),
+                   {},
+                   in.text("Why"),
+                   in.text("Output"),
+                   in.number("OutputBytes"),
+                   {},
+                   in.text("Text")};
+    if (const auto* state = in.find("State")) read_value(in, "State", *state, turn.state);
+    if (in.has("Percent")) turn.percent = in.number("Percent");
+    return turn;
+}
+
+std::string read_title(const JsonReader& in) {
+    const auto kind = in.text("Kind");
+    auto title = (kind == "command" ? "" : kind + " ") + in.text("Name");
+    orders::Params params;
+    if (const auto* given = in.find("Params")) read_value(in, "Params", *given, params);
+    for (const auto& [name, value] : params) title += " " + name + "=" + value;
+    return title;
+}
+
+std::map<orders::TurnState, std::int64_t> read_counts(const JsonReader& in) {
+    std::map<orders::TurnState, std::int64_t> counts;
+    constexpr auto states = words(orders::TurnState());
+    for (std::size_t i = 0; i < states.size(); ++i)
+        if (in.has(states[i])) counts[static_cast<orders::TurnState>(i)] = in.number(states[i]);
+    return counts;
+}
+
+}  // namespace
+
+ShownJob read_job(const JsonReader& in) {
+    require(in, "State");
+    return {in.number("ID"),
+            read_title(in),
+            in.text("State"),
+            in.list("Steps").size() > 1 ? in.text("Step") : "",
+            in.text("Why"),
+            in.text("By"),
+            in.text("Reason"),
+            in.number("Hosts"),
+            in.number("Batch"),
+            in.number("CreatedMs"),
+            read_inner(in, "Counts", read_counts),
+            read_texts(in, "Nodes"),
+            read_texts(in, "Away"),
+            read_list(in, "Turns", read_turn)};
+}
+
+ShownProgress read_progress(const JsonReader& in) {
+    return {in.text("Name"),
+            in.text("Node"),
+            in.text("State"),
+            in.number("Percent"),
+            in.text("Text"),
+            in.number("UpdatedMs")};
+}
+
+std::string format_bar(std::int64_t percent) {
+    constexpr std::int64_t width = 20;
+    const auto shown = std::clamp<std::int64_t>(percent, 0, whole_percent);
+    const std::string filled(static_cast<std::size_t>(shown * width / whole_percent), '#');
+    return fmt::format("[{:-<{}}] {:3}%", filled, width, shown);
+}
+
+std::string format_progress(std::int64_t percent, const std::string& text) {
+    return format_bar(percent) + (text.empty() ? "" : " " + text);
+}
+
+std::string format_counts(const ShownJob& job) {
+    std::string ended;
+    std::string open;
+    for (const auto& [state, count] : job.counts) {
+        const auto part = fmt::format(", {} {}", count, orders::word(state));
+        if (orders::is_over(state))
+            ended += part;
+        else
+            open.insert(0, part);
+    }
+    return job.counts.empty() ? "" : (ended + open).substr(2);
+}
+
+std::int64_t percent_of(const ShownJob& job) {
+    std::int64_t over = 0;
+    for (const auto& [state, count] : job.counts)
+        if (orders::is_over(state) && state != orders::TurnState::skipped) over += count;
+    return job.hosts == 0 ? 0 : over * whole_percent / job.hosts;
+}
+
+std::string paint_job_state(const Console& console, std::string_view state) {
+    if (state == "done") return paint(console, Colour::green, state);
+    if (state == "waiting" || state == "skipped") return paint(console, Colour::dim, state);
+    if (state == "ordered" || state == "running" || state == "recovering")
+        return std::string(state);
+    return paint(console, state == "cancelled" ? Colour::yellow : Colour::red, state);
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,112 @@
+#include "agent/cli/fleet/job_tables.hpp"
+
+#include "agent/cli/fleet/job_lines.hpp"
+#include "agent/cli/moment.hpp"
+#include "agent/cli/reply.hpp"
+#include "agent/cli/table.hpp"
+
+#include <sstream>
+
+namespace agent::cli {
+namespace {
+
+std::string
+format_job_table(const Console& console, const std::vector<ShownJob>& jobs, std::size_t ended_max) {
+    std::vector<Row> rows{{"JOB", "WHAT", "STATE", "PROGRESS", "HOSTS", "AGE", "BY"}};
+    std::size_t ended = 0;
+    for (const auto& job : jobs) {
+        if (job.state != "running" && ++ended > ended_max) continue;
+        rows.push_back({std::to_string(job.id),
+                        as_plain_text(job.title),
+                        paint_job_state(console, job.state),
+                        format_bar(percent_of(job)),
+                        format_counts(job),
+                        format_since(console, job.created_ms),
+                        as_plain_text(job.by)});
+    }
+    if (rows.size() == 1) return {};
+    return format_table(std::move(rows)) + (ended > ended_max
+                                                ? "and " + std::to_string(ended - ended_max) +
+                                                      " earlier ones: 'roster jobs --all'\n"
+                                                : "");
+}
+
+std::string format_progress_table(const Console& console, const std::vector<ShownProgress>& all) {
+    std::vector<Row> rows{{"PROGRAM", "HOST", "STATE", "REPORTED", "PROGRESS"}};
+    for (const auto& one : all)
+        rows.push_back({as_plain_text(one.name),
+                        or_dash(as_plain_text(one.node)),
+                        paint_job_state(console, one.state),
+                        format_since(console, one.updated_ms) + " ago",
+                        format_progress(one.percent, as_plain_text(one.text))});
+    return rows.size() == 1 ? "" : format_table(std::move(rows));
+}
+
+}  // namespace
+
+ShownJobs read_jobs(const JsonReader& in) {
+    require(in, "Jobs");
+    return {read_list(in, "Jobs", read_job), read_list(in, "Progress", read_progress)};
+}
+
+ShownCommand read_allowed_command(const JsonReader& in) {
+    ShownCommand command{in.text("Name"), {}, read_texts(in, "Nodes")};
+    if (const auto* params = in.find("Params")) read_value(in, "Params", *params, command.params);
+    return command;
+}
+
+std::string format_jobs(const Console& console, const ShownJobs& all, std::size_t ended_max) {
+    const auto jobs = format_job_table(console, all.jobs, ended_max);
+    const auto progress = format_progress_table(console, all.progress);
+    return jobs + (jobs.empty() || progress.empty() ? "" : "\n") + progress;
+}
+
+std::string format_job(const Console& console, const ShownJob& job) {
+    auto text = "job " + std::to_string(job.id) + ": " + as_plain_text(job.title) + "\n";
+    text += "ordered at " + format_moment(job.created_ms, console.clock_ms()) + " by " +
+            as_plain_text(job.by) + (job.reason.empty() ? "" : ": " + as_plain_text(job.reason)) +
+            "\n";
+    text += paint_job_state(console, job.state) +
+            (job.step.empty() ? "" : " at " + as_plain_text(job.step)) + ": " + format_counts(job) +
+            "\n";
+    if (!job.why.empty()) text += "why: " + as_plain_text(job.why) + "\n";
+    if (!job.away.empty()) text += "away, and so left out: " + as_plain_text(join(job.away)) + "\n";
+    std::vector<Row> rows{{"HOST", "STATE", "DETAILS"}};
+    std::string outputs;
+    for (const auto& turn : job.turns) {
+        const auto node = as_plain_text(turn.node);
+        const auto details =
+            turn.percent && turn.why.empty() ? format_progress(*turn.percent, turn.text) : turn.why;
+        rows.push_back({node,
+                        paint_job_state(console, orders::word(turn.state)),
+                        or_dash(as_plain_text(details))});
+        if (std::cmp_greater(turn.output_bytes, turn.output.size()))
+            outputs +=
+                node + " | [only the end of " + std::to_string(turn.output_bytes) + " bytes]\n";
+        std::istringstream lines(turn.output);
+        for (std::string line; std::getline(lines, line);)
+            outputs += node + " | " + as_plain_text(line) + "\n";
+    }
+    return text + "\n" + format_table(std::move(rows)) + (outputs.empty() ? "" : "\n" + outputs);
+}
+
+std::string format_commands(const std::vector<ShownCommand>& commands) {
+    constexpr std::size_t named_max = 10;
+    if (commands.empty()) return "no host allows a command: see [[command]] in 'man roster.toml'\n";
+    std::vector<Row> rows{{"COMMAND", "PARAMETERS", "HOSTS"}};
+    for (const auto& command : commands) {
+        std::string params;
+        for (const auto& [name, pattern] : command.params)
+            params += (params.empty() ? "" : " ") + name + "=" + pattern;
+        auto named = command.nodes;
+        named.resize(std::min(named.size(), named_max));
+        const auto more = command.nodes.size() - named.size();
+        rows.push_back({as_plain_text(command.name),
+                        or_dash(as_plain_text(params)),
+                        as_plain_text(join(named)) +
+                            (more == 0 ? "" : " and " + std::to_string(more) + " more")});
+    }
+    return format_table(std::move(rows));
+}
+
+}  // namespace agent::cli

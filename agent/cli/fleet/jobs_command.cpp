@@ -1,0 +1,170 @@
+#include "agent/cli/commands.hpp"
+#include "agent/cli/fleet/job_lines.hpp"
+#include "agent/cli/fleet/job_tables.hpp"
+#include "agent/cli/fleet/order_follower.hpp"
+#include "agent/cli/fleet/progress_report.hpp"
+#include "agent/cli/reply.hpp"
+#include "agent/cli/whole_number.hpp"
+#include "agent/model/field_json.hpp"
+#include "agent/orders/allowed_command.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <CLI/CLI.hpp>
+#include <limits>
+#include <memory>
+
+namespace agent::cli {
+namespace {
+
+constexpr std::size_t ended_jobs_shown = 10;
+
+struct JobsOptions {
+    OrderFlags flags;
+    bool all = false;
+    bool follows = false;
+    std::int64_t id = 0;
+    std::string command;
+    std::vector<std::string> params;  // "instance=a"
+
+    [[nodiscard]] ApiClient api() const { return ApiClient(flags.http_addr); }
+    [[nodiscard]] std::string job_route() const { return "/v1/roster/jobs/" + std::to_string(id); }
+};
+
+int list_jobs(const Console& console, const JobsOptions& options) {
+    const auto reply = options.api().get("/v1/roster/jobs");
+    const auto read = read_object(reply, read_jobs);
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, "jobs", *failure);
+    warn_if_old(console, "jobs", reply);
+    if (options.flags.json) return print_json(console, reply);
+    const auto ended_max = options.all ? std::numeric_limits<std::size_t>::max() : ended_jobs_shown;
+    const auto text = format_jobs(console, std::get<ShownJobs>(read), ended_max);
+    console.out << (text.empty() ? "no jobs\n" : text);
+    return exit_ok;
+}
+
+int run_job(const Console& console, const JobsOptions& options) {
+    const auto misused = [&](std::string why) {
+        return complain(console, "jobs run", {exit_usage, std::move(why)});
+    };
+    if (options.flags.targets.on.empty())
+        return misused("say where with --on, such as --on service=web, --on host1 or --on all");
+    orders::Params params;
+    for (const auto& param : options.params) {
+        const auto equals = param.find('=');
+        if (equals == std::string::npos)
+            return misused("a parameter is NAME=VALUE, not \"" + as_plain_text(param) + "\"");
+        if (!params.emplace(param.substr(0, equals), param.substr(equals + 1)).second)
+            return misused("the parameter " + as_plain_text(param.substr(0, equals)) +
+                           " is given twice");
+    }
+    if (auto fault = orders::find_fault(params); !fault.empty()) return misused(std::move(fault));
+    auto body = targets_json(options.flags.targets);
+    body["Params"] = value_json(params, &Keys::consul);
+    const auto placed =
+        options.api().put("/v1/roster/commands/" + coord::percent_encode(options.command),
+                          boost::json::serialize(body));
+    return follow_order(console, "jobs run", options.flags, placed);
+}
+
+int show_job(const Console& console, const JobsOptions& options) {
+    const auto reply = options.api().get(options.job_route());
+    const auto read = read_object(reply, read_job);
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, "jobs show", *failure);
+    if (options.follows) return follow_job(console, "jobs show", options.flags, options.id);
+    warn_if_old(console, "jobs show", reply);
+    if (options.flags.json) return print_json(console, reply);
+    console.out << format_job(console, std::get<ShownJob>(read));
+    return exit_ok;
+}
+
+int cancel_job(const Console& console, const JobsOptions& options) {
+    const auto reply = options.api().send("DELETE", options.job_route());
+    if (const auto* failure = std::get_if<ApiFailure>(&reply))
+        return complain(console, "jobs cancel", *failure);
+    console.out << "cancelled job " << options.id
+                << ": no further host begins, and running commands are stopped\n";
+    return exit_ok;
+}
+
+int list_allowed_commands(const Console& console, const JobsOptions& options) {
+    const auto reply = options.api().get("/v1/roster/commands");
+    const auto read = read_objects(reply, read_allowed_command);
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, "jobs commands", *failure);
+    if (options.flags.json) return print_json(console, reply);
+    console.out << format_commands(std::get<std::vector<ShownCommand>>(read));
+    return exit_ok;
+}
+
+// Makes `act` the command unless a subcommand is chosen, and returns its options.
+JobsOptions&
+on_choice(CLI::App& command, Choice& choice, int (*act)(const Console&, const JobsOptions&)) {
+    const auto options = std::make_shared<JobsOptions>();
+    command.callback([&command, options, &choice, act] {
+        if (!command.get_subcommands().empty()) return;
+        choice.command = [options, &console = choice.console, act] {
+            return act(console, *options);
+        };
+    });
+    return *options;
+}
+
+void add_job_number(CLI::App& command, JobsOptions& options) {
+    command.add_option("job", options.id, "Its number")
+        ->type_name("JOB")
+        ->required()
+        ->transform(whole_number(1, std::numeric_limits<orders::Number>::max()));
+}
+
+void add_listing_flags(CLI::App& command, JobsOptions& options) {
+    command.add_flag("--json", options.flags.json, "Print the API's JSON");
+    add_http_addr(command, options.flags.http_addr);
+}
+
+void add_jobs_run(CLI::App& jobs, Choice& choice) {
+    auto& command = *jobs.add_subcommand("run", "Run a command on the hosts that allow it");
+    command.footer(
+        "Each host names its commands in [[command]] of its own configuration. A host is\n"
+        "done when the command has succeeded and its services serve again. The job goes\n"
+        "on if you interrupt this; 'roster jobs cancel' stops it.\n"
+        "Returns 0 if every host is done, 1 if not, and 75 after --wait.");
+    auto& options = on_choice(command, choice, run_job);
+    command.add_option("command", options.command, "Its name: see 'roster jobs commands'")
+        ->type_name("COMMAND")
+        ->required();
+    command.add_option("params", options.params, "Its parameters")->type_name("NAME=VALUE");
+    add_order_flags(command, options.flags);
+}
+
+}  // namespace
+
+void add_jobs_command(CLI::App& app, Choice& choice) {
+    auto& jobs = *app.add_subcommand("jobs", "List jobs and their progress; run commands on hosts");
+    jobs.require_subcommand(0, 1);
+    auto& listing = on_choice(jobs, choice, list_jobs);
+    jobs.add_flag("--all", listing.all, "Also the jobs before the last ten");
+    add_listing_flags(jobs, listing);
+
+    add_jobs_run(jobs, choice);
+
+    auto& show =
+        *jobs.add_subcommand("show", "Show the state and the output of each host of a job");
+    auto& showing = on_choice(show, choice, show_job);
+    add_job_number(show, showing);
+    show.add_flag("--follow,-f", showing.follows, "Follow it to its end, and return its result");
+    add_listing_flags(show, showing);
+
+    auto& cancel = *jobs.add_subcommand("cancel", "Stop a job");
+    auto& cancelling = on_choice(cancel, choice, cancel_job);
+    add_job_number(cancel, cancelling);
+    add_http_addr(cancel, cancelling.flags.http_addr);
+
+    auto& allowed = *jobs.add_subcommand("commands", "List which hosts allow which commands");
+    add_listing_flags(allowed, on_choice(allowed, choice, list_allowed_commands));
+
+    add_progress_command(jobs, choice);
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,31 @@
+#pragma once
+// The flags that every order has: its hosts, its batches, and how long the command waits.
+//
+// Fed by:  `roster jobs run`, `roster files push`.
+// Thread:  main's.
+
+#include "agent/orders/placement.hpp"
+
+#include <boost/json/object.hpp>
+
+#include <string>
+
+namespace CLI {
+class App;
+}
+
+namespace agent::cli {
+
+struct OrderFlags {
+    orders::Targets targets;
+    std::string wait;  // a duration; empty: until the order has ended
+    bool json = false;
+    std::string http_addr;
+};
+
+void add_order_flags(CLI::App& command, OrderFlags& flags);
+
+// The part of a request's body that has them.
+boost::json::object targets_json(const orders::Targets& targets);
+
+}  // namespace agent::cli

@@ -1,0 +1,24 @@
+#pragma once
+// Reads [[command]] of roster.toml.
+//
+// Fed by:  file.cpp.
+// Thread:  any; pure functions.
+// Fails:   see TableReader. A parameter that `run` does not use is an error, too.
+
+#include "agent/config/config.hpp"
+
+#include <string_view>
+#include <vector>
+
+namespace agent::config {
+
+class TableReader;
+void read_commands(TableReader& in, std::vector<CommandConfig>& commands);
+
+// Up to 64 letters, digits, hyphens and underscores; the first is no hyphen.
+bool is_command_name(std::string_view text);
+
+// Returns the pattern that matches only a whole text. `pattern` must be valid by itself.
+std::string as_a_whole(const std::string& pattern);
+
+}  // namespace agent::config

@@ -1,0 +1,43 @@
+#pragma once
+// Runs allowed commands as children of the agent, where no systemd runs.
+//
+// Thread:  agent.
+// Holds:   a command runs as the agent's user, and has no limits but its timeout. It ends with the
+//          agent, and so does everything in its process group.
+
+#include "agent/orders/launcher.hpp"
+
+#include <boost/asio/thread_pool.hpp>
+
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace agent::orders {
+
+class ChildLauncher : public Launcher {
+public:
+    // Reads the file `config` on `disk` for each command. `find_api` returns an address of the agent.
+    ChildLauncher(boost::asio::io_context& io,
+                  boost::asio::thread_pool& disk,
+                  std::filesystem::path config,
+                  std::function<std::string()> find_api);
+    ~ChildLauncher() override;
+
+    coord::Task<RunStatus> call(RunRequest request) override;
+
+private:
+    struct Run;
+
+    RunStatus start(const RunRequest& request, Parsed<config::Config> trusted);
+
+    boost::asio::io_context& io_;
+    boost::asio::thread_pool& disk_;
+    std::filesystem::path config_;
+    std::function<std::string()> find_api_;
+    std::map<std::string, std::shared_ptr<Run>> runs_;  // by id
+};
+
+}  // namespace agent::orders

@@ -1,0 +1,32 @@
+#pragma once
+// Writes orders, turns, offers and progress as the API shows them.
+//
+// Fed by:  the handlers in jobs.cpp.
+// Thread:  agent, which owns the ledger; pure functions.
+
+#include "agent/orders/ledger.hpp"
+#include "agent/rights/rules.hpp"
+#include "http/gate.hpp"
+
+#include <boost/json.hpp>
+
+#include <cstdint>
+#include <string_view>
+
+namespace http {
+
+// The resource whose right covers orders of this kind.
+agent::rights::Resource resource_of(std::string_view kind);
+
+boost::json::object encode_order(agent::orders::Number number, const agent::orders::Order& order);
+// The newest first, without their turns; and all progress outside of orders.
+boost::json::object encode_jobs(const agent::orders::Ledger& ledger, const Principal& who);
+// With the turns that have changed after the stamp `since`. The job must have its order.
+boost::json::object encode_job(const agent::orders::Ledger& ledger,
+                               agent::orders::Number number,
+                               const Principal& who,
+                               std::uint64_t since);
+// Hosts that allow a command with the same parameters are one entry.
+boost::json::array encode_commands(const agent::orders::Ledger& ledger, const Principal& who);
+
+}  // namespace http

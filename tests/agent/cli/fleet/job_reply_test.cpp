@@ -1,0 +1,23 @@
+#include "agent/cli/fleet/job_reply.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::cli {
+namespace {
+
+TEST(JobReply, counts_begin_with_results_and_skipped_hosts_are_no_progress) {
+    const auto job = decode_json<ShownJob>(
+        R"({"State":"running","Hosts":10,"Counts":{"waiting":4,"running":1,"done":2,"lost":1,"skipped":2}})",
+        read_job);
+
+    EXPECT_EQ(format_counts(job.value.value()), "2 done, 1 lost, 2 skipped, 1 running, 4 waiting");
+    EXPECT_EQ(percent_of(*job.value), 30);
+}
+
+TEST(JobReply, a_bar_has_one_width) {
+    EXPECT_EQ(format_bar(40), "[########------------]  40%");
+    EXPECT_EQ(format_bar(900), "[####################] 100%");
+}
+
+}  // namespace
+}  // namespace agent::cli

@@ -1,0 +1,113 @@
+#include "agent/orders/host_choice.hpp"
+
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::orders {
+namespace {
+
+using Hosts = std::vector<std::string>;
+
+class HostChoice : public testing::Test {
+protected:
+    HostChoice() {
+        NodeRecord in_a;
+        in_a.zone = "a";
+        in_a.meta = {{"rack", "7"}};
+        NodeRecord external;
+        external.external = true;
+        const auto web2 = support::make_node("web2", "", in_a);
+        const auto web10 = support::make_node("web10", "");
+        const auto db = support::make_node("DB", "", in_a);
+        const auto printer = support::make_node("printer", "", external);
+        catalog.nodes = {db, printer, web10, web2};
+        catalog.services = {
+            support::make_service("db", {{.node = db}}),
+            support::make_service("web",
+                                  {{.node = web10, .tags = {"canary"}, .meta = {{"rack", "9"}}},
+                                   {.node = web2},
+                                   {.node = printer}}),
+            support::make_service("cache", {{.node = web10}, {.node = db}})};
+    }
+    Parsed<Order> choose(Hosts on, std::string batch = {}) const {
+        return address({}, {std::move(on), std::move(batch)}, {catalog, absent, is_eligible});
+    }
+    Hosts hosts(Hosts on) const { return choose(std::move(on)).value.value_or(Order()).hosts; }
+
+    catalog::SavedCatalog catalog;
+    std::vector<overview::AbsentHost> absent{{.node = "web3", .services = {"web"}},
+                                             {.node = "old", .why = overview::Absence::revoked}};
+    std::function<bool(const std::string&)> is_eligible;
+};
+
+TEST_F(HostChoice, by_each_key) {
+    EXPECT_EQ(hosts({"all"}), (Hosts{"DB", "web2", "web10"}));
+    EXPECT_EQ(hosts({"service=WEB"}), (Hosts{"web2", "web10"}));
+    EXPECT_EQ(hosts({"tag=canary"}), Hosts{"web10"});
+    EXPECT_EQ(hosts({"zone=a"}), (Hosts{"DB", "web2"}));
+    EXPECT_EQ(hosts({"meta.rack=7"}), (Hosts{"DB", "web2"}));
+    EXPECT_EQ(hosts({"web*"}), (Hosts{"web2", "web10"}));
+}
+
+TEST_F(HostChoice, values_of_one_key_widen_and_other_keys_narrow) {
+    EXPECT_EQ(hosts({"db,web2"}), (Hosts{"DB", "web2"}));
+    EXPECT_EQ(hosts({"db", "host=web2"}), (Hosts{"DB", "web2"}));
+    EXPECT_EQ(hosts({"service=web", "zone=a"}), Hosts{"web2"});
+    EXPECT_EQ(hosts({"service=web", "meta.rack=9"}), Hosts{"web10"});
+}
+
+TEST_F(HostChoice, a_choice_of_nothing_is_an_error) {
+    for (const auto* term : {"",
+                             "service=",
+                             "service=web,",
+                             "servise=web",
+                             "meta.=1",
+                             "service=none",
+                             "web2,wbe10",
+                             "printer",
+                             "old"})
+        EXPECT_FALSE(choose({term}).value) << term;
+    EXPECT_FALSE(choose({}).value);
+}
+
+TEST_F(HostChoice, an_absent_host_is_away_unless_it_was_named) {
+    EXPECT_EQ(choose({"service=web"}).value->away, Hosts{"web3"});
+    EXPECT_EQ(choose({"service=db"}).value->away, Hosts{});
+    EXPECT_EQ(hosts({"web2,web3"}), (Hosts{"web2", "web3"}));
+
+    is_eligible = [](const auto& host) { return host.starts_with("web"); };
+
+    EXPECT_EQ(hosts({}), (Hosts{"web2", "web10"}));
+    EXPECT_EQ(choose({"web2,web3"}).value->away, Hosts{"web3"});
+}
+
+TEST_F(HostChoice, a_batch_has_at_least_one_host) {
+    for (const auto& [written, batch] :
+         {std::pair{"", 0U}, {"10%", 1U}, {"70%", 2U}, {"2", 2U}, {"500", 3U}})
+        EXPECT_EQ(choose({"all"}, written).value->batch, batch) << written;
+    for (const auto* written : {"0", "0%", "101%", "-1", "%", "half"})
+        EXPECT_FALSE(choose({"all"}, written).value) << written;
+}
+
+TEST_F(HostChoice, a_service_that_fits_into_a_batch_is_a_group) {
+    using Groups = std::vector<std::vector<std::uint32_t>>;
+
+    EXPECT_EQ(choose({"all"}, "2").value->groups,
+              (Groups{{0, 2}}));  // web has an instance elsewhere
+    EXPECT_EQ(choose({"web*"}, "2").value->groups, Groups{});
+}
+
+TEST_F(HostChoice, no_two_servers_are_in_one_batch) {
+    NodeRecord server;
+    server.raft_id = "1";
+    catalog = {};
+    for (const auto* name : {"a", "b", "c"})
+        catalog.nodes.push_back(support::make_node(name, "", server));
+
+    EXPECT_EQ(choose({"all"}, "3").value->groups,
+              (std::vector<std::vector<std::uint32_t>>{{0, 1}, {0, 2}, {1, 2}}));
+}
+
+}  // namespace
+}  // namespace agent::orders

@@ -1,0 +1,28 @@
+#pragma once
+// A launcher whose answers the test sets.
+
+#include "agent/orders/launcher.hpp"
+
+#include <deque>
+#include <vector>
+
+namespace agent::orders {
+
+struct ScriptedLauncher : Launcher {
+    coord::Task<RunStatus> call(RunRequest request) override {
+        verbs.push_back(request.verb);
+        RunStatus status{request.verb == RunVerb::start ? RunState::running : RunState::missing};
+        if (request.verb == RunVerb::look) {
+            status = looks.front();
+            if (looks.size() > 1) looks.pop_front();
+        }
+        status.boot = boot;
+        co_return status;
+    }
+
+    std::deque<RunStatus> looks{{RunState::ended, "", 0}};  // the last one stays
+    std::string boot = "first";
+    std::vector<RunVerb> verbs;
+};
+
+}  // namespace agent::orders

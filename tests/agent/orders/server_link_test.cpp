@@ -1,0 +1,62 @@
+#include "agent/orders/server_link.hpp"
+
+#include "tests/support/certificate.hpp"
+#include "tests/support/run_until.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+#include <boost/asio/ip/tcp.hpp>
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <list>
+
+namespace agent::orders {
+namespace {
+
+// Servers that never answer. The system test of jobs has real ones.
+class ServerLinkTest : public testing::Test {
+protected:
+    ServerLinkTest() {
+        const tests::Certificate own;
+        std::ofstream(folder / "pem") << own.pem;
+        std::ofstream(folder / "key") << own.key_pem;
+    }
+    std::string add_server() {
+        auto& server = servers.emplace_back(
+            io, boost::asio::ip::tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
+        server.async_accept([this](const auto& error, auto) { accepted += error ? 0 : 1; });
+        return "127.0.0.1:" + std::to_string(server.local_endpoint().port());
+    }
+    bool fails(const std::string& method, std::vector<std::string> configured) {
+        ServerLink link(
+            io, {folder / "pem", folder / "key", folder / "pem"}, std::move(configured));
+        net::HttpRequest request;
+        request.method = method;
+        request.url = "/v1/roster/jobs";
+        return std::holds_alternative<net::HttpFailure>(
+            coord::run_task(io, link.send(request, {})));
+    }
+
+    coord::TemporaryDirectory folder;
+    boost::asio::io_context io;
+    std::list<boost::asio::ip::tcp::acceptor> servers;
+    int accepted = 0;
+};
+
+TEST_F(ServerLinkTest, a_read_tries_every_server) {
+    EXPECT_TRUE(fails("GET", {add_server(), add_server()}));
+
+    EXPECT_EQ(accepted, 2);
+}
+
+TEST_F(ServerLinkTest, a_write_goes_on_to_the_next_server_if_the_first_refuses_the_connection) {
+    const std::vector configured{add_server(), add_server()};
+    servers.pop_front();
+
+    EXPECT_TRUE(fails("PUT", configured));
+
+    EXPECT_EQ(accepted, 1);
+}
+
+}  // namespace
+}  // namespace agent::orders
