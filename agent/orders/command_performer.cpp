@@ -111,7 +111,7 @@ private:
         }
     }
 
-    // Reports the output until the command has ended. `error`: why it may not have started.
+    // Reports the output until the command has ended. `error`: that of its start, if any.
     coord::Task<RunStatus> follow(std::string error) {
         const auto begun = Clock::now();
         bool is_stopped = false;

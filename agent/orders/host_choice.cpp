@@ -67,7 +67,7 @@ struct Terms {
                      instance.zone(),
                      meta.empty() ? Params() : instance.record.meta());
     }
-    // Nobody knows the tags, the zone and the metadata of an absent host.
+    // The tags, the zone and the metadata of an absent host are unknown.
     [[nodiscard]] bool may_allow(const overview::AbsentHost& host) const {
         const auto is_wanted = [this](const auto& name) {
             return services.allows(fold_case(name));

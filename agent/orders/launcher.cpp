@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 #include <fstream>
+#include <sstream>
 #include <utility>
 
 namespace agent::orders {
@@ -60,10 +61,17 @@ std::string describe_exit(std::optional<std::uint32_t> exit_code, int signal) {
                            : std::string("ended by SIG") + name;
 }
 
+// A container that reboots keeps the kernel's id, but gets another first process.
 std::string boot_id() {
-    std::string id;
-    std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
-    return id;
+    constexpr int start_time_field = 20;  // after the name: proc_pid_stat(5)
+    std::string kernel;
+    std::ifstream("/proc/sys/kernel/random/boot_id") >> kernel;
+    std::string status;
+    std::getline(std::ifstream("/proc/1/stat"), status);
+    std::istringstream fields(status.substr(status.rfind(')') + 1));
+    std::string started;
+    for (int i = 0; i < start_time_field; ++i) fields >> started;
+    return kernel + "/" + started;
 }
 
 }  // namespace agent::orders

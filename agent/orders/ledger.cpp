@@ -8,7 +8,7 @@
 namespace agent::orders {
 namespace {
 
-// What a path stands for.
+// The meaning of a path.
 struct LedgerPath {
     enum class Kind { other, order, offers, turn, progress } kind{};
     std::string host = {};

@@ -130,7 +130,7 @@ struct Orders::State {
         auto placed = choose(placement);
         if (placed.refusal != Refusal::none || placement.targets.is_dry_run) co_return placed;
         for (int attempt = 0; attempt < placing_attempts_max; ++attempt) {
-            // Whoever creates the next number has seen all orders before it.
+            // The agent that creates the next number has seen all orders before it.
             const auto& jobs = board->ledger().jobs();
             if (auto why = find_obstacle(board->ledger(), placement); !why.empty())
                 co_return refuse(Refusal::conflict, std::move(why));

@@ -110,7 +110,7 @@ struct CommandDuty {
         if (request.verb != RunVerb::look || status.state == RunState::unreachable)
             co_return status;
         if (status.state != RunState::running) {
-            // The journal may not have read the last lines yet.
+            // The last lines may still be on their way to the journal.
             sinks::Command sync{{"journalctl", "--sync"}, std::chrono::seconds(10)};
             co_await sinks::run_command(io, std::move(sync));
         }

@@ -1,5 +1,5 @@
 #pragma once
-// Runs allowed commands as transient units of systemd. The agent may not start units, so it asks the
+// Runs allowed commands as transient units of systemd. The agent cannot start units, so it asks the
 // root helper.
 //
 // Thread:  UnitLauncher: agent. The duty: the root helper's, which waits for systemd on a pool.

@@ -26,6 +26,10 @@ add_executable(journal_bench journal_bench.cpp)
 target_link_libraries(journal_bench PRIVATE agent house)
 target_precompile_headers(journal_bench REUSE_FROM house)
 
+add_executable(simulated_hosts simulated_hosts.cpp)
+target_link_libraries(simulated_hosts PRIVATE agent house)
+target_precompile_headers(simulated_hosts REUSE_FROM house)
+
 add_executable(dns_face dns_face.cpp)
 target_link_libraries(dns_face PRIVATE dns house)
 target_precompile_headers(dns_face REUSE_FROM house)

@@ -1,6 +1,7 @@
 """Orders in a cluster of three servers and a plain member, without systemd: results, rights, progress, and masters that die."""
 
 import json
+import pathlib
 import subprocess
 import sys
 import textwrap
@@ -182,11 +183,24 @@ class Jobs(BareHosts):
         self.member.kill()
         wait_until("nobody knows the result", lambda: self.states(self.ask("jobs", "show", str(number), host=self.first)) == ["unknown"], 30)
         (self.member.directory / "open").touch()
-        self.assertEqual(self.states(self.order("count", "--on", "host4")), ["lost"])
+        self.assertEqual(self.states(wait_until("it is known as lost", lambda: self.order("count", "--on", "host4"))), ["lost"])
         self.assertEqual(self.order("count", "--on", "all")["Away"], ["host4"])
         self.member.start()
+        wait_until("it is back", lambda: self.first.members() == NAMES)
         self.assertEqual(self.states(self.order("count", "--on", "host4")), ["done"])
         self.assertEqual(self.runs(number), [0, 0, 0, 1])
+
+    def test_a_host_whose_clock_is_wrong_by_a_day_acts_once(self):
+        library = self.directory / "clock.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("wrong_clock.c")], check=True)
+        self.member.stop()
+        self.member.inside += ["env", f"LD_PRELOAD={library}", "CLOCK_AHEAD=86400"]
+        self.member.start()
+        wait_until("it is back", lambda: self.first.members() == NAMES)
+
+        job = self.order("count", "--on", "all")
+
+        self.assertEqual((self.states(job), self.runs(job["ID"])), (["done"] * 4, [1] * 4))
 
     def test_the_master_dies_or_is_cut_off_in_each_phase(self):
         def find_master():

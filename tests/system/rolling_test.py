@@ -98,7 +98,7 @@ class Rolling(unittest.TestCase):
             host.write("/etc/systemd/system/web@.service", WEB_UNIT)
             host.run("systemctl", "enable", "--now", "web@a")
         cls.edge.write("/etc/haproxy/haproxy.cfg", HAPROXY)
-        cls.edge.write("/etc/haproxy/roster.cfg", "")
+        cls.edge.write("/etc/haproxy/roster.cfg", "backend web\n")
         cls.edge.write("/etc/systemd/system/haproxy.service",
                        "[Service]\nExecStart=/usr/sbin/haproxy -db -f /etc/haproxy/haproxy.cfg -f /etc/haproxy/roster.cfg")
         cls.edge.run("systemctl", "start", "haproxy")
@@ -166,7 +166,7 @@ class Rolling(unittest.TestCase):
 
     def test_a_rolling_reboot(self):
         def boots():
-            return {host.run("cat", "/proc/sys/kernel/random/boot_id").stdout for host in self.webs}
+            return {host.run("systemctl", "show", "-P", "UserspaceTimestampMonotonic").stdout for host in self.webs}
 
         before, over, down_together = boots(), threading.Event(), []
 

@@ -19,7 +19,7 @@ format_job_table(const Console& console, const std::vector<ShownJob>& jobs, std:
         rows.push_back({std::to_string(job.id),
                         as_plain_text(job.title),
                         paint_job_state(console, job.state),
-                        format_bar(percent_of(job)),
+                        job.state == "running" ? format_bar(percent_of(job)) : "-",
                         format_counts(job),
                         format_since(console, job.created_ms),
                         as_plain_text(job.by)});

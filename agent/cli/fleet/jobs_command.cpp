@@ -153,7 +153,7 @@ void add_jobs_command(CLI::App& app, Choice& choice) {
         *jobs.add_subcommand("show", "Show the state and the output of each host of a job");
     auto& showing = on_choice(show, choice, show_job);
     add_job_number(show, showing);
-    show.add_flag("--follow,-f", showing.follows, "Follow it to its end, and return its result");
+    show.add_flag("--follow,-f", showing.follows, "Follow it until it ends, and return its result");
     add_listing_flags(show, showing);
 
     auto& cancel = *jobs.add_subcommand("cancel", "Stop a job");

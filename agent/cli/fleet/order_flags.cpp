@@ -29,7 +29,7 @@ void add_order_flags(CLI::App& command, OrderFlags& flags) {
     add_duration(command,
                  "--wait",
                  flags.wait,
-                 "How long to follow it; it goes on afterwards. 0s: not at all [to its end]",
+                 "How long to follow it; it goes on afterwards. 0s: not at all [until it ends]",
                  "10m");
     command.add_flag("--json", flags.json, "Print only the API's JSON, at the end");
     add_http_addr(command, flags.http_addr);

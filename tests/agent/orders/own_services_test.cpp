@@ -18,7 +18,7 @@ TEST_F(OwnServicesTest, counts_what_others_can_use_and_with_a_time_only_what_was
     auto dead = test_service("web", "dead");  // Its check has not noticed yet.
     dead.checks.resize(1);
     dead.checks[0].kind = CheckKind::script;
-    dead.checks[0].args = {"/bin/false"};
+    dead.checks[0].args = {"/bin/sh", "-c", "exit 2"};
     dead.checks[0].interval = std::chrono::hours(1);
     dead.checks[0].initial_status = Health::passing;
     for (const auto& service : {test_service("web", "well"), ill, dead})
