@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <set>
 
 namespace http::page {
 namespace {
@@ -70,10 +71,11 @@ coord::Task<Response> get_services(Api& api, const Request& request) {
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     const auto& listing = std::get<Listing>(parsed);
     const auto& who = *request.principal;
-    const auto wanted = request.query("service");
+    const auto names = request.all("service");
+    const std::set<std::string, agent::catalog::AnyCaseOrder> wanted(names.begin(), names.end());
     Ranked<const Service*> rows(listing.offset);
     for (const auto& [name, service] : api.catalog.services()) {
-        if (!wanted.empty() && !agent::catalog::is_same_name(name, wanted)) continue;
+        if (!wanted.empty() && !wanted.contains(agent::catalog::AnyCase{name})) continue;
         if (!is_listed(service, who) || !is_found(service, listing.search)) continue;
         const auto level = line_of(api, service).level;
         if (listing.only_trouble && level == Level::well) continue;

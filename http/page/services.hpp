@@ -14,7 +14,7 @@ struct Api;
 
 namespace http::page {
 
-// The worst first. The search finds names and tags.
+// The worst first; with one or more `service`, only those. The search finds names and tags.
 coord::Task<Response> get_services(Api& api, const Request& request);
 // {"Services": a census for each that is not well, "All": the census of those with ill instances}
 coord::Task<Response> get_causes(Api& api, const Request& request);

@@ -112,7 +112,7 @@ def with_a_million(browser: Browser, agent: Agent) -> None:
         listed = " ".join(f"{network}.{1 + place % 250}:{1000 + 4 * service + place // 250}" for place in range(1000))
         client.create(f"/services/s{service}", listed.encode(), makepath=True)
     client.stop()
-    wait_until("all are there", lambda: agent.get("/v1/roster/page/services").json()["Total"] == 1000, 300, every=1)
+    wait_until("all are there", lambda: agent.get("/v1/roster/page/instances").json()["Total"] == 1_000_000, 300, every=5)
     for view in ("overview", "services", "services/s7", "hosts", "instances?offset=900000", f"search?q={network}.9:1028"):
         browser.start_afresh()
         begun = time.monotonic()

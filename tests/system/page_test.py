@@ -8,12 +8,13 @@ import subprocess
 import unittest
 
 from browser import ARROW_DOWN, ARROW_UP, ENTER, ESCAPE, TAB, Browser
-from roster import BINARY, wait_until
+from roster import BINARY, Agent, wait_until
 from shop import Shop, register
 
 NAMES = "main tbody th[scope=row]"
 VIEWS = {"overview": "ledger", "services": "payments", "services/web": "4.18.0", "hosts": "app-3", "hosts/app-1": "Memory",
          "core": "leader", "balancers": "host not found", "changes": "postgres", "locks": "nightly-report", "shares": "thumbnails",
+         "jobs": "copying orders", "jobs/1": "out of memory",
          "keys": "shop/", "key/shop/banner": "Free delivery", "search?q=web": "web-6"}
 
 # Returns the texts whose contrast is below 4.5 (WCAG 2, level AA).
@@ -92,6 +93,20 @@ class DuringAnIncident(PageTest):
         heights = browser.run("return [...document.querySelectorAll('.board .lane')].map(lane => [...lane.querySelectorAll('.bar')].at(-1))"
                               ".slice(0, 4).map(bar => [bar.classList[1], parseInt(bar.getAttribute('height'))])")
         self.assertEqual(heights, [["failing", 100], ["failing", 50], ["failing", 50], ["warning", 33]])
+
+    def test_a_service_that_has_recovered_shows_the_share_that_was_out(self):
+        self.show("overview")
+
+        browser.wait_for("its instances are counted", lambda: "3 of 3" in self.cells("images"))
+
+    def test_a_job_lists_the_host_that_failed_first_with_its_output_as_text(self):
+        self.show("jobs", "warm-cache")
+        self.assertIn("2 done, 1 failed", self.cells("1 warm-cache"))
+
+        browser.click(f"{NAMES} a", "warm-cache")
+
+        browser.wait_texts(NAMES, ["app-2", "app-1", "app-3"])
+        self.assertEqual(browser.texts("details[open] pre"), ["loading <b>prices</b>\nout of memory"])
 
     def test_every_view_has_an_address_names_for_screen_readers_and_fits_a_phone(self):
         for view in VIEWS:
@@ -229,7 +244,9 @@ class WhenThingsGo(PageTest):
     def test_the_page_never_says_that_all_is_well_when_it_does_not_know(self):
         self.shop = self.enterContext(Shop())
         first, second, third = self.shop.servers
-        register(third, "cron", "cron-1", Address=f"{self.shop.network}.13", Port=8010)
+        members = [self.enterContext(Agent("--node", f"worker-{number}", connect=second.address, session_timeout="6s")) for number in (1, 2)]
+        for place, member in enumerate(members):
+            register(member, "mail", "mail", Address=f"{self.shop.network}.{11 + place}", Port=8010)
         self.show("overview", "All 10 services work")
         browser.find(".verdict.well")
 
@@ -238,9 +255,11 @@ class WhenThingsGo(PageTest):
         first.process.send_signal(signal.SIGCONT)
         browser.wait_for("all is well again", lambda: browser.texts(".verdict.well"), 30)
 
-        third.kill()  # The checks of its instances still pass.
-        browser.wait_for("the host is named", lambda: self.cells("host app-3") and browser.texts(".verdict.failing"), 30)
-        self.show("services/cron", "held")
+        for host in (third, *members):  # The checks of their instances still pass.
+            host.kill()
+        browser.wait_for("the hosts are named", lambda: all(self.cells(f"host {name}") for name in ("app-3", "worker-1", "worker-2")), 30)
+        browser.find(".verdict.failing")
+        self.show("services/mail", "2 held")
         self.show("hosts/app-3", "It ran")
         self.show("core", "unreachable")
         self.assertIn("No: ", self.cells("app-2"))
@@ -253,9 +272,9 @@ class WhenThingsGo(PageTest):
         self.show("overview", "app-3")
         first.kill()
         self.expect_unknown("lost")
-        for server in self.shop.servers:
-            server.start()
-        browser.wait_for("all is well again", lambda: browser.texts(".verdict.well"), 30)
+        first.start()
+        second.start()
+        browser.wait_for("it is live again", lambda: self.state() == "live", 30)
 
 
 if __name__ == "__main__":

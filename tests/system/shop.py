@@ -25,6 +25,13 @@ kind = "exec"
 services = ["wiki"]
 command = ["/bin/sh", "-c", "cat >/dev/null; test ! -e {directory}/broken || {{ echo host not found in upstream >&2; exit 1; }}"]
 """
+ORDERS = """
+[[command]]
+name = "warm-cache"
+run = ["/bin/sh", "-c", "echo loading $0; test {name} != app-2 || {{ echo out of memory; exit 3; }}", "{{cache}}"]
+params = {{ cache = ".*" }}
+recovery = "0s"
+"""
 # name: instances, port, version, tags
 SERVICES = {"web": (6, 8010, "4.17.2", ["public", "http"]), "checkout": (6, 8020, "2.8.0", ["http"]),
             "payments": (3, 8030, "1.31.4", ["pci"]), "ledger": (2, 8040, "1.9.0", ["pci"]), "postgres": (2, 5432, "16.4", ["sql"]),
@@ -71,9 +78,6 @@ def accepting(addresses):
 class Shop:
     """Three agents, app-1 to app-3, with healthy services. Instance N of a service runs on host (N - 1) % 3 + 1."""
 
-    def __init__(self, more=lambda name: ""):
-        self.more = more
-
     def __enter__(self):
         with contextlib.ExitStack() as stack:
             self.directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="roster-shop-")))
@@ -82,7 +86,8 @@ class Shop:
             self.servers = []
             for number in (1, 2, 3):
                 name = f"app-{number}"
-                more = 'session_timeout = "6s"\n' + (SINKS.format(directory=self.directory) if number == 1 else "") + self.more(name)
+                more = 'session_timeout = "6s"\n' + ORDERS.format(name=name, directory=self.directory)
+                more += SINKS.format(directory=self.directory) if number == 1 else ""
                 self.servers.append(Server(name, f"{network}.{number}", peers, self.directory, (8500, 2181, 2888), more=more))
                 config = self.servers[-1].config
                 config.write_text(f'address = "{network}.{number}"\nzone = "{"abc"[number - 1]}"\n{config.read_text()}')
@@ -132,6 +137,10 @@ class Shop:
         for _ in range(2):
             self.command("lock", "nightly-report", "--", "sleep", "900")
             self.command("share", "thumbnails", "--parts", "8", "--", "sleep", "900")
+        first = self.servers[0]
+        wait_until("all offer the command", lambda: [len(one["Nodes"]) for one in first.request("GET", "/v1/roster/commands").json()] == [3])
+        self.command("jobs", "run", "warm-cache", "cache=<b>prices</b>", "--on", "all", "--reason", "before the sale").wait(120)
+        put(first, "/v1/roster/progress/import", {"Percent": 40, "Text": "copying orders", "TTL": "15m"})
 
     def have_incident(self, wait=lambda: None):
         """A release of web fails, the database fills up, and those that need it follow."""

@@ -32,7 +32,7 @@ function remarks(sink) {
 
 function ownTable(sinks) {
   if (!sinks.length) return empty('This host has no balancers.');
-  return table(['Balancer.name', 'Kind', 'Follows.labelled', 'State', 'Why.why', 'Since.when'], sinks, sink => [
+  return table(['Balancer.name', 'Kind', 'Follows.other', 'State', 'Why.why', 'Last update.when'], sinks, sink => [
     sink.Name, marked(stateOf(sink)[0], h('bdi', sink.Name)), sink.Kind, followed(sink.Services), status(...stateOf(sink)), remarks(sink),
     since(sink.LiveSince),
   ]);

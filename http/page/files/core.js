@@ -18,7 +18,7 @@ export function coreState() {
   const tone = Servers.every(works) ? 'well' : 'warning';
   if (voters.length === 1) return {tone, figure, text: 'The core has one voter'};
   const reserve = MayFail ? `it can lose ${MayFail} more` : 'it cannot lose another one';
-  return {tone, figure, text: `${working} of ${count(voters.length, 'voter')} work: ${reserve}`};
+  return {tone, figure, text: `The core works with ${working} of ${count(voters.length, 'voter')}: ${reserve}`};
 }
 
 function serverRow(server) {

@@ -6,7 +6,7 @@ import {isRelease, lane, laneSince, legend, scale, spanChoices} from './axis.js'
 import {inWords, recentChanges, verbOf} from './changes.js';
 import {h} from './dom.js';
 import {readJournal} from './journal.js';
-import {isCurrent, live} from './live.js';
+import {isCurrent, listen, live} from './live.js';
 import {TONE_OF_LEVEL, command, inCommon, link, marked, quiet, reason, row, share, since, title} from './parts.js';
 import {catalogChanges, read} from './reads.js';
 import {clock, count, duration, number} from './words.js';
@@ -14,6 +14,7 @@ import {clock, count, duration, number} from './words.js';
 const COLUMNS = ['Name.name', 'In service.number', 'Time axis.axis', 'Why.why', 'Since.when'];
 const LINES_MAX = 40; // of a group, until somebody asks for all
 const RECOVERED_MAX = 8;
+const SIZES_MAX = 10000;
 const JUST_BEFORE_MS = 10 * 60000;
 const AT_ONCE_MS = 1000; // The journal may note a release a moment after the failure that it caused.
 
@@ -48,13 +49,18 @@ function story(overview, journal) {
   const first = recent.reduce((a, b) => (b.SinceMs < a.SinceMs ? b : a));
   const endOf = entry => first.SinceMs + (entry.Change === 'changed' && entry.Service === first.Name ? AT_ONCE_MS : 0);
   const before = journal.all.filter(entry => isDeed(entry) && entry.TimeMs < endOf(entry) && entry.TimeMs > first.SinceMs - JUST_BEFORE_MS);
-  const deed = before.findLast(entry => entry.Kind === 'host' && entry.TimeMs > before.at(-1).TimeMs - AT_ONCE_MS) ?? before.at(-1); // not its instances
-  const gap = first.SinceMs - deed?.TimeMs;
-  const detail = deed?.Change !== 'registered' && deed?.Reason;
+  // The drain of a host also drains its instances: name the host.
+  const last = before.findLast(entry => entry.Kind === 'host' && entry.TimeMs > before.at(-1).TimeMs - AT_ONCE_MS) ?? before.at(-1);
+  const own = before.findLast(entry => entry.Service === first.Name && entry.Change === 'changed');
+  const deeds = [...new Set([last, own])].filter(Boolean).map(deed => {
+    const gap = first.SinceMs - deed.TimeMs;
+    const detail = deed.Change !== 'registered' && deed.Reason;
+    return h('div', inWords(deed), detail && [' (', h('bdi', detail), ')'], gap < AT_ONCE_MS ? ', at the same time' : `, ${duration(gap)} earlier`);
+  });
   return [
-    h('li.first', h('b', recent.length > 1 ? 'First' : 'Began'), h('span', nameOf(first), ` at ${clock(first.SinceMs)}`, first.Why && [': ', reason(first.Why)])),
-    deed && h('li.before', h('b', 'Just before'),
-      h('span', inWords(deed), detail && [' (', h('bdi', detail), ')'], gap < AT_ONCE_MS ? ', at the same time' : `, ${duration(gap)} earlier`)),
+    h('li.first', h('b', recent.length > 1 ? 'First' : 'Began'),
+      h('span', nameOf(first), ` at ${clock(first.SinceMs)}`, first.Why && [': ', reason(first.Why)])),
+    deeds.length > 0 && h('li.before', h('b', 'Just before'), h('div', deeds)),
   ];
 }
 
@@ -94,6 +100,20 @@ function lineGroup(heading, lines, toneOf, context) {
   return group(heading, rows);
 }
 
+// The stream tells the size of each service that changes. Only the others have to be read.
+const sizes = new Map();
+
+listen((name, line) => {
+  if (name === 'reset' || name === 'forget' || sizes.size > SIZES_MAX) sizes.clear();
+  if (name === 'service') sizes.set(line.Name, line);
+});
+
+function readSizes(names) {
+  const missing = new URLSearchParams(names.filter(name => !sizes.has(name)).map(name => ['service', name]));
+  const rows = missing.size ? read('sizes', `page/services?${missing}`).value?.Rows : [];
+  return name => sizes.get(name) ?? rows?.find(service => service.Name === name) ?? {};
+}
+
 // Services that have changed and are well: a release or a short failure may explain the others.
 function recovered(overview, {journal, entriesOf}) {
   if (overview.LeftOut > 0 || !isCurrent()) return null; // Any service may be ill then.
@@ -101,10 +121,20 @@ function recovered(overview, {journal, entriesOf}) {
   const isNews = entry => entry.TimeMs >= journal.fromMs && !['draining', 'maintenance'].includes(entry.To);
   const changed = [...entriesOf].filter(([name, entries]) => name && !listed.has(name) && isNews(entries.at(-1)));
   changed.sort(([, a], [, b]) => b.at(-1).TimeMs - a.at(-1).TimeMs);
-  return group('Changed lately', changed.slice(0, RECOVERED_MAX).map(([name, entries]) => row(COLUMNS, name, [
-    marked(entries.at(-1).Change === 'gone' ? verbOf(entries.at(-1))[0] : 'none', link('services', name)), null, lane(journal, entries, null, new Set(entries.map(entry => entry.instance)).size),
-    quiet(verbOf(entries.at(-1))[1]), since(entries.at(-1).TimeMs),
-  ])));
+  const newest = changed.slice(0, RECOVERED_MAX);
+  const sizeOf = readSizes(newest.map(([name]) => name));
+  return group('Changed lately', newest.map(([name, entries]) => {
+    const {Serving, Of = 0} = sizeOf(name);
+    const last = entries.at(-1);
+    const [tone, words] = verbOf(last);
+    return row(COLUMNS, name, [
+      marked(last.Change === 'gone' ? tone : 'none', link('services', name)),
+      Of > 0 && share(Serving, Of, 'plain'),
+      lane(journal, entries, null, Of),
+      quiet(h('bdi', last.ServiceID), ' ', words),
+      since(last.TimeMs),
+    ]);
+  }));
 }
 
 function board(overview, context) {

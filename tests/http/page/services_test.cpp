@@ -15,7 +15,8 @@ TEST(PageServices, lists_the_worst_first_and_filters) {
     EXPECT_EQ(column_of(read_list(face, "services"), "Level"), (Names{"down", "trouble", "well"}));
     EXPECT_EQ(column_of(read_list(face, "services?trouble"), "Name"), (Names{"cache", "web"}));
     EXPECT_EQ(column_of(read_list(face, "services?q=sql"), "Name"), Names{"db"});
-    EXPECT_EQ(column_of(read_list(face, "services?service=WEB"), "Name"), Names{"web"});
+    EXPECT_EQ(column_of(read_list(face, "services?service=WEB&service=db"), "Name"),
+              (Names{"web", "db"}));
 }
 
 TEST(PageServices, finds_causes_within_a_service_and_across_services) {
