@@ -166,13 +166,15 @@ struct ChildProcess::State {
         const auto settings = pointers(variables);
         if (options.is_guarded) others = children_of(::getpid());
         std::erase_if(others, [](::pid_t child) { return living_guards().contains(child); });
-        const int error = options.is_guarded ? spawn_guarded(&id, arguments.data(), settings.data())
-                                             : ::posix_spawnp(&id,
-                                                              words.front().c_str(),
-                                                              files.get(),
-                                                              attributes.get(),
-                                                              arguments.data(),
-                                                              settings.data());
+        const int error =
+            options.is_guarded
+                ? spawn_guarded(&id, arguments.data(), settings.data(), options.own_group)
+                : ::posix_spawnp(&id,
+                                 words.front().c_str(),
+                                 files.get(),
+                                 attributes.get(),
+                                 arguments.data(),
+                                 settings.data());
         if (error != 0) {
             id = -1;
             return "cannot run " + words.front() + ": " + std::strerror(error);
@@ -200,7 +202,7 @@ struct ChildProcess::State {
     }
 
     void send(int signal) const {
-        if (id > 0) ::kill(options.own_group ? -id : id, signal);
+        if (id > 0) ::kill(options.own_group && !options.is_guarded ? -id : id, signal);
     }
 
     void kill() const { send(options.is_guarded ? signal_kill_all() : SIGKILL); }

@@ -231,7 +231,7 @@ void set_guard_deadline(std::chrono::steady_clock::time_point time) {
     guard_deadline = new (shared) GuardDeadline(time);
 }
 
-int spawn_guarded(::pid_t* guard, char* const* words, char* const* variables) {
+int spawn_guarded(::pid_t* guard, char* const* words, char* const* variables, bool own_group) {
     std::array<int, 2> ends{};
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) return errno;
     const auto signals = guard_signals();
@@ -240,6 +240,7 @@ int spawn_guarded(::pid_t* guard, char* const* words, char* const* variables) {
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // kill_orphans() finds them among our children.
     const auto owner = ::getpid();
     *guard = ::fork();
+    if (*guard == 0 && own_group) ::setpgid(0, 0);
     if (*guard == 0) run_guard(owner, ends[1], words, variables);
     int error = *guard < 0 ? errno : 0;
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);

@@ -19,7 +19,11 @@ namespace agent::host {
 
 // As posix_spawnp. The program has our standard streams, and no signal is blocked. The guard passes on
 // the signals that we send to it, and returns the program's exit code, or 128 + N if signal N ended it.
-int spawn_guarded(::pid_t* guard, char* const* words, char* const* variables);
+// With `own_group`, the program is not in our process group, so a terminal's keys do not reach it.
+int spawn_guarded(::pid_t* guard,
+                  char* const* words,
+                  char* const* variables,
+                  bool own_group = false);
 
 // The guards kill their programs at this time, even if we are paused then. Make the first call before
 // spawn_guarded(). Guards notice a later time in any case, and an earlier one only with a signal.

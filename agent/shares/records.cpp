@@ -19,6 +19,10 @@ bool is_share_name(std::string_view name) {
            name.find('/') == std::string_view::npos && coord::is_valid_path(SharePaths(name).root);
 }
 
+std::string progress_name(const std::string& share, Part part) {
+    return std::string(progress_prefix) + share + "/" + std::to_string(part);
+}
+
 SharePaths::SharePaths(std::string_view name)
     : root(std::string(shares_root) + "/" + std::string(name)),
       workers(root + "/workers"),

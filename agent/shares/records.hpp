@@ -30,6 +30,10 @@ inline constexpr std::uint32_t default_capacity = 200;
 
 bool is_share_name(std::string_view name);
 
+// The program of a part reports its progress as "share/index/17".
+inline constexpr std::string_view progress_prefix = "share/";
+std::string progress_name(const std::string& share, Part part);
+
 struct SharePaths {
     explicit SharePaths(std::string_view name);
     [[nodiscard]] std::string part(Part number) const;

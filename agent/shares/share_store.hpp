@@ -35,7 +35,7 @@ inline constexpr std::size_t workers_listed_max = 10'000;  // then further share
 coord::Task<coord::Result<ListedShare>> read_share(coord::Client& client, std::string name);
 coord::Task<coord::Result<std::vector<ListedShare>>> list_shares(coord::Client& client);
 
-// Creates the share with this number of parts, if it is missing. One without workers begins anew if it is
+// Creates the share with this number of parts, if it is missing. One without workers starts over if it is
 // finished, if it has another number of parts, or if the caller asks for it.
 // Fails: bad_arguments if its workers have another number; quota_exceeded for too many shares.
 coord::Task<coord::Error>

@@ -2,6 +2,7 @@
 """`roster share` and workers that speak HTTP: every part runs, none twice at a time, and only those move that must."""
 
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -37,7 +38,8 @@ class WithWorkers(unittest.TestCase):
 
     def start(self, parts, *flags, script=FOR_EVER):
         worker = subprocess.Popen([BINARY, "share", self.name, "--parts", str(parts), *flags, "--http-addr",
-                                   f"127.0.0.1:{self.agent.http_port}", "--", "sh", "-c", script, self.directory])
+                                   f"127.0.0.1:{self.agent.http_port}", "--", "sh", "-c", script, self.directory],
+                                  start_new_session=True)
         self.addCleanup(worker.wait)
         self.addCleanup(worker.kill)
         return worker
@@ -90,6 +92,22 @@ class Shares(WithWorkers):
         self.assertEqual([worker.wait(60 * PATIENCE) for worker in workers], [0, 0, 0])
         self.assertEqual(sorted(part for part, *_ in self.starts()), list(range(60)))
         self.assertEqual(self.agent.get(self.path).status, 404)
+
+    def test_jobs_shows_the_parts_and_their_progress(self):
+        def jobs(*flags):
+            return subprocess.run([BINARY, "jobs", *flags, "--http-addr", f"127.0.0.1:{self.agent.http_port}"],
+                                  capture_output=True, text=True, check=True).stdout
+
+        def progress():
+            return {one["Name"]: (one["Percent"], one["State"]) for one in json.loads(jobs("--json"))["Progress"]}
+
+        worker = self.start(2, script=BEGIN + f'{BINARY} jobs progress 40; until [ -e "$0/go" ]; do sleep 0.1; done')
+        names = [f"share/{self.name}/{part}" for part in (0, 1)]
+        wait_until("both report", lambda: progress() == dict.fromkeys(names, (40, "running")), every=0.1)
+        self.assertRegex(jobs(), rf"pid {worker.pid} .* 40% +0-1\n")
+        self.assertIn(self.name, [share["Name"] for share in json.loads(jobs("--json"))["Shares"]])
+        (self.directory / "go").touch()
+        wait_until("both are done", lambda: [state for _, state in progress().values()] == ["done"] * 2, every=0.1)
 
     def test_a_job_goes_on_where_it_was_stopped(self):
         self.assertEqual(self.start(5, "--at-once=1", "--attempts=1", script=BEGIN + "[ $ROSTER_PART != 3 ] || exit 9").wait(60), 9)

@@ -3,6 +3,7 @@
 #include "agent/cli/fleet/job_tables.hpp"
 #include "agent/cli/fleet/order_follower.hpp"
 #include "agent/cli/fleet/progress_report.hpp"
+#include "agent/cli/fleet/share_tables.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/whole_number.hpp"
 #include "agent/model/field_json.hpp"
@@ -17,6 +18,7 @@ namespace agent::cli {
 namespace {
 
 constexpr std::size_t ended_jobs_shown = 10;
+constexpr std::size_t parts_shown = 20;
 
 struct JobsOptions {
     OrderFlags flags;
@@ -30,15 +32,32 @@ struct JobsOptions {
     [[nodiscard]] std::string job_route() const { return "/v1/roster/jobs/" + std::to_string(id); }
 };
 
+// Without the core, and from an agent of an earlier release, jobs are listed without shares.
 int list_jobs(const Console& console, const JobsOptions& options) {
-    const auto reply = options.api().get("/v1/roster/jobs");
-    const auto read = read_object(reply, read_jobs);
+    auto reply = options.api().get("/v1/roster/jobs");
+    auto read = read_object(reply, read_jobs);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "jobs", *failure);
-    warn_if_old(console, "jobs", reply);
-    if (options.flags.json) return print_json(console, reply);
+    const bool is_old = warn_if_old(console, "jobs", reply);
+    const auto of_shares = is_old ? ApiFailure() : options.api().get("/v1/roster/shares");
+    const auto listed = read_objects(of_shares, read_share);
+    const auto* shares = std::get_if<std::vector<ShownShare>>(&listed);
+    if (options.flags.json) {
+        if (shares != nullptr) {
+            auto& body = std::get<net::HttpReply>(reply).body;
+            auto all = boost::json::parse(body);
+            all.as_object()["Shares"] =
+                boost::json::parse(std::get<net::HttpReply>(of_shares).body);
+            body = boost::json::serialize(all);
+        }
+        return print_json(console, reply);
+    }
+    auto& jobs = std::get<ShownJobs>(read);
+    const auto work = shares == nullptr ? "" : format_shares(*shares, jobs.progress);
+    if (!options.all) thin_out_parts(jobs.progress, parts_shown);
     const auto ended_max = options.all ? std::numeric_limits<std::size_t>::max() : ended_jobs_shown;
-    const auto text = format_jobs(console, std::get<ShownJobs>(read), ended_max);
+    auto text = format_jobs(console, jobs, ended_max);
+    text += (text.empty() || work.empty() ? "" : "\n") + work;
     console.out << (text.empty() ? "no jobs\n" : text);
     return exit_ok;
 }
@@ -144,7 +163,8 @@ void add_jobs_command(CLI::App& app, Choice& choice) {
     auto& jobs = *app.add_subcommand("jobs", "List jobs and their progress; run commands on hosts");
     jobs.require_subcommand(0, 1);
     auto& listing = on_choice(jobs, choice, list_jobs);
-    jobs.add_flag("--all", listing.all, "Also the jobs before the last ten");
+    jobs.add_flag(
+        "--all", listing.all, "Also the jobs before the last ten, and all parts of shares");
     add_listing_flags(jobs, listing);
 
     add_jobs_run(jobs, choice);

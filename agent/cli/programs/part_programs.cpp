@@ -1,8 +1,10 @@
 #include "agent/cli/programs/part_programs.hpp"
 
 #include "agent/cli/console.hpp"
+#include "agent/cli/fleet/progress_report.hpp"
 #include "agent/host/guarded_program.hpp"
 #include "agent/net/short_duration.hpp"
+#include "agent/shares/records.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -55,7 +57,7 @@ coord::Task<void> PartPrograms::live(shares::Part part, std::shared_ptr<Running>
     std::optional<int> code;
     while (!running->is_stopping) {
         code = co_await run_once(part, *running);
-        if (!code || code == 0) break;
+        if (!code || code == 0 || running->is_stopping) break;
         const bool is_last = ++running->failures == options_.attempts_max;
         const auto pause = pause_after(running->failures);
         reports_.say("part " + std::to_string(part) + " failed with exit code " +
@@ -77,15 +79,8 @@ coord::Task<void> PartPrograms::live(shares::Part part, std::shared_ptr<Running>
 coord::Task<std::optional<int>> PartPrograms::run_once(shares::Part part, Running& running) {
     co_await await_turn(running);
     if (running.is_stopping || !reports_.may_start()) co_return std::nullopt;
-    const auto number = std::to_string(part);
-    host::ChildOptions child{.args = options_.program, .is_guarded = true};
-    child.environment = {{"ROSTER_SHARE", options_.share},
-                         {"ROSTER_PART", number},
-                         {"ROSTER_PARTS", std::to_string(options_.parts)},
-                         {"ROSTER_FENCE", std::to_string(running.fence)},
-                         {"ROSTER_PROGRESS", "share/" + options_.share + "/" + number}};
     const auto begun = std::chrono::steady_clock::now();
-    const auto why = running.process.emplace(io_, std::move(child)).start();
+    const auto why = running.process.emplace(io_, child_of(part, running.fence)).start();
     if (!why.empty()) {
         running.process.reset();
         reports_.say(why);
@@ -97,8 +92,25 @@ coord::Task<std::optional<int>> PartPrograms::run_once(shares::Part part, Runnin
     if (std::chrono::steady_clock::now() - begun > restart_pause_max) running.failures = 0;
     const int code = end.signal != 0 ? 128 + end.signal : end.exit_code;
     // The guard has killed it if we were paused for too long.
-    if (running.is_stopping || (code != 0 && !reports_.may_start())) co_return std::nullopt;
-    co_return code;
+    const bool was_stopped = running.is_stopping || (code != 0 && !reports_.may_start());
+    co_await end_progress(io_,
+                          shares::progress_name(options_.share, part),
+                          options_.http_addr,
+                          was_stopped ? static_cast<int>(exit_lost) : code);
+    co_return was_stopped ? std::nullopt : std::optional(code);
+}
+
+host::ChildOptions PartPrograms::child_of(shares::Part part, std::int64_t fence) const {
+    // In our process group, its end would make the kernel send us SIGHUP while we are stopped.
+    host::ChildOptions child{.args = options_.program, .own_group = true, .is_guarded = true};
+    child.environment =
+        progress_environment(shares::progress_name(options_.share, part), options_.http_addr);
+    child.environment.insert(child.environment.end(),
+                             {{"ROSTER_SHARE", options_.share},
+                              {"ROSTER_PART", std::to_string(part)},
+                              {"ROSTER_PARTS", std::to_string(options_.parts)},
+                              {"ROSTER_FENCE", std::to_string(fence)}});
+    return child;
 }
 
 // The next one wakes up only after the caller has started its program.

@@ -29,7 +29,8 @@ struct PartOptions {
     std::uint32_t parts = 0;
     std::vector<std::string> program;
     std::chrono::milliseconds stop_timeout{10'000};
-    unsigned attempts_max = 0;  // failures of one part in a row; 0: no limit
+    unsigned attempts_max = 0;   // failures of one part in a row; 0: no limit
+    std::string http_addr = {};  // for progress
 };
 
 struct PartReports {
@@ -61,6 +62,7 @@ private:
 
     coord::Task<void> live(shares::Part part, std::shared_ptr<Running> running);
     coord::Task<std::optional<int>> run_once(shares::Part part, Running& running);
+    [[nodiscard]] host::ChildOptions child_of(shares::Part part, std::int64_t fence) const;
     coord::Task<void> await_turn(Running& running);
 
     boost::asio::io_context& io_;

@@ -24,7 +24,6 @@ namespace {
 constexpr std::chrono::seconds leave_patience{3};
 
 struct ShareOptions {
-    std::string http_addr;
     shares::Application application;
     PartOptions run;
     std::string stop_timeout;
@@ -147,7 +146,7 @@ int run_share(const Console& console, ShareOptions options) {
     const auto refusal = check_rights(console, "share", options.run.program);
     if (refusal) return complain(console, "share", *refusal);
     coord::set_log_levels("off", {});
-    auto core = ask_for_core(ApiClient(options.http_addr), std::nullopt);
+    auto core = ask_for_core(ApiClient(options.run.http_addr), std::nullopt);
     if (const auto* failure = std::get_if<ApiFailure>(&core))
         return complain(console, "share", {exit_no_core, failure->message});
     close_input();
@@ -196,7 +195,7 @@ void add_share_options(CLI::App& command, ShareOptions& options) {
         command, "--stop-timeout", options.stop_timeout, "From SIGTERM to SIGKILL [10s]", "30s");
     command.add_flag(
         "--anew", options.application.anew, "Forget which parts are done, unless others work");
-    add_http_addr(command, options.http_addr);
+    add_http_addr(command, options.run.http_addr);
 }
 
 }  // namespace
@@ -214,7 +213,12 @@ void add_share_command(CLI::App& app, Choice& choice) {
         "code after --attempts, 127 if it cannot be started, and 69 without a core.");
     const auto options = std::make_shared<ShareOptions>();
     add_share_options(*command, *options);
-    command->callback([options, &choice] {
+    command->callback([command, options, &choice] {
+        const auto& application = options->application;
+        if (command->count("--at-once") == 0 && application.parts > application.capacity)
+            choice.console.err << "roster share: at most " << application.capacity
+                               << " parts run here at a time, and others may have to wait: see "
+                                  "--at-once\n";
         choice.command = [options, &console = choice.console] {
             return run_share(console, *options);
         };

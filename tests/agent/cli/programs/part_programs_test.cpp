@@ -14,7 +14,12 @@ namespace {
 struct OnePart {
     explicit OnePart(const std::string& script, bool may_start = true)
         : programs(io,
-                   {"index", 1, {"sh", "-c", script, folder.path()}, std::chrono::milliseconds(50)},
+                   {"index",
+                    1,
+                    {"sh", "-c", script, folder.path()},
+                    std::chrono::milliseconds(50),
+                    0,
+                    "unix:" + (folder.path() / "none").string()},
                    {.may_start = [may_start] { return may_start; },
                     .ended = [this](shares::Part, bool done) { is_done = done; },
                     .say = [](const auto&) {},
