@@ -19,8 +19,16 @@ namespace {
 namespace json = boost::json;
 
 // The tables that Agent::take() applies.
-constexpr std::array reloaded{
-    "access_control", "alerts", "authority", "check", "command", "grant", "log", "service", "sink"};
+constexpr std::array reloaded{"access_control",
+                              "alerts",
+                              "authority",
+                              "check",
+                              "command",
+                              "grant",
+                              "log",
+                              "repair",
+                              "service",
+                              "sink"};
 
 // The copy: a list of pairs, the path and the text of each file.
 std::string encode(const std::vector<ConfigText>& texts) {

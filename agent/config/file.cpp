@@ -6,6 +6,7 @@
 #include "agent/config/dns.hpp"
 #include "agent/config/hcl_text.hpp"
 #include "agent/config/json_text.hpp"
+#include "agent/config/repairs.hpp"
 #include "agent/config/services.hpp"
 #include "agent/config/sinks.hpp"
 #include "agent/config/table_reader.hpp"
@@ -79,6 +80,25 @@ void read_alerts(TableReader& in, AlertsConfig& alerts) {
     in.take("timeout", alerts.timeout, duration(milliseconds(100), longest));
     if (!alerts.command.empty() && !alerts.command.front().starts_with('/'))
         in.report("\"command\" must begin with the absolute path of a program", "command");
+    in.finish();
+}
+
+void read_repair(TableReader& in, Config& config) {
+    constexpr milliseconds shortest{100};
+    constexpr milliseconds longest = std::chrono::hours(24);
+    auto& repair = config.repair;
+    in.take("observe", repair.observe, boolean());
+    in.take("attempts_max", repair.attempts_max, integer<unsigned>(1, 100));
+    in.take("window", repair.window, duration(std::chrono::seconds(10), longest));
+    in.take("pause", repair.pause, duration(shortest, std::chrono::hours(1)));
+    in.take("cool_down", repair.cool_down, duration(shortest, longest));
+    in.take("share_percent", repair.share_percent, integer<unsigned>(1, 100));
+    std::optional<std::string> command;
+    in.take("full_disk", command, text_that("the name of a command", [](const auto& name) {
+                return is_repair_action(name) && name != restart_action;
+            }));
+    if (command) check_repair_command(in, "full_disk", *command, config.commands);
+    if (command) config.repairs.push_back({"", "", *command});
     in.finish();
 }
 
@@ -212,11 +232,13 @@ Config read_config(TableReader& in) {
     ServicesFile declared;
     const auto scripts =
         config.checks.enable_local_script_checks ? Scripts::allowed : Scripts::refused;
-    read_services(in, declared, scripts);
+    read_commands(in, config.commands);
+    read_services(in, declared, scripts, &config.commands);
+    config.repairs = std::move(declared.repairs);
+    read_section(in, "repair", config, read_repair);
     config.services = std::move(declared.services);
     config.node_checks = std::move(declared.node_checks);
     read_sinks(in, config.sinks);
-    read_commands(in, config.commands);
     in.finish();
     complete_names(config);
     return config;

@@ -1,10 +1,12 @@
 #include "agent/config/services.hpp"
 
+#include "agent/config/repairs.hpp"
 #include "agent/model/addresses.hpp"
 #include "agent/model/check_rules.hpp"
 #include "agent/model/fields.hpp"
 #include "agent/net/decimal.hpp"
 
+#include <algorithm>
 #include <cmath>
 
 namespace agent::config {
@@ -160,13 +162,47 @@ CheckDefinition read_check(TableReader& in) {
     return check;
 }
 
-ServiceDefinition read_service(TableReader& in, Scripts scripts) {
+// Reads `repair` of services and checks.
+struct RepairReader {
+    std::vector<RepairRule>& rules;
+    const std::vector<CommandConfig>* commands;  // null: they are in another file
+
+    [[nodiscard]] std::vector<std::string> take(TableReader& in) const {
+        std::vector<std::string> actions;
+        in.take_one_or_list("repair",
+                            actions,
+                            text_that(R"("restart" or the name of a command)", is_repair_action));
+        for (const auto& action : actions)
+            if (commands != nullptr && action != restart_action)
+                check_repair_command(in, "repair", action, *commands);
+        return actions;
+    }
+
+    // `rule` lacks the action.
+    void add(TableReader& in,
+             RepairRule rule,
+             const std::vector<std::string>& actions,
+             const std::string& unit) const {
+        for (const auto& action : actions) {
+            rule.action = action;
+            rules.push_back(rule);
+            if (action == restart_action && unit.empty())
+                in.report(R"(a restart needs a unit: set "unit", or add one systemd check)",
+                          "repair");
+        }
+    }
+};
+
+ServiceDefinition read_service(TableReader& in, Scripts scripts, const RepairReader& repairs) {
     ServiceDefinition service;
     const auto errors_before = in.error_count();
     take_fields(in, service);
+    const auto actions = repairs.take(in);
     std::vector<TableReader> readers;
+    std::vector<std::vector<std::string>> check_actions;
     for (const auto* table : in.take_tables("check")) {
         readers.push_back(in.inner(*table, "check"));
+        check_actions.push_back(repairs.take(readers.back()));
         service.checks.push_back(read_check(readers.back()));
     }
     in.finish();
@@ -174,8 +210,11 @@ ServiceDefinition read_service(TableReader& in, Scripts scripts) {
     mend_addresses(service);
     complete(service);
     if (in.error_count() != errors_before) return service;
+    const auto unit = unit_to_restart(service);
+    repairs.add(in, {service.id, "", ""}, actions, unit);
     for (std::size_t i = 0; i < readers.size(); ++i) {
         const auto& check = service.checks[i];
+        repairs.add(readers[i], {service.id, check.id, ""}, check_actions[i], unit);
         if (const auto wrong = validate(check); !wrong.empty()) readers[i].report(wrong);
         if (check.kind == CheckKind::script && scripts == Scripts::refused) {
             readers[i].report("script checks are switched off (checks.enable_local_script_checks)");
@@ -186,12 +225,14 @@ ServiceDefinition read_service(TableReader& in, Scripts scripts) {
     return service;
 }
 
-CheckDefinition read_node_check(TableReader& in, Scripts scripts) {
+CheckDefinition read_node_check(TableReader& in, Scripts scripts, const RepairReader& repairs) {
     const auto errors_before = in.error_count();
+    const auto actions = repairs.take(in);
     auto check = read_check(in);
     if (check.name.empty()) check.name = check.id;
     if (check.id.empty()) check.id = check.name;
     if (in.error_count() != errors_before) return check;
+    repairs.add(in, {"", check.id, ""}, actions, check.systemd);
     if (check.id.empty()) {
         in.report("a [[check]] of the node needs a name");
     } else if (const auto wrong = validate(check); !wrong.empty()) {
@@ -204,20 +245,39 @@ CheckDefinition read_node_check(TableReader& in, Scripts scripts) {
 
 }  // namespace
 
-void read_services(TableReader& in, ServicesFile& out, Scripts scripts) {
+void check_repair_command(TableReader& in,
+                          std::string_view key,
+                          const std::string& name,
+                          const std::vector<CommandConfig>& commands) {
+    std::vector<std::string_view> known;
+    for (const auto& command : commands) {
+        known.emplace_back(command.name);
+        if (command.name != name) continue;
+        if (!command.params.empty())
+            in.report("a repair cannot give the command \"" + name + "\" its parameters", key);
+        return;
+    }
+    in.report("there is no [[command]] \"" + name + "\"" + suggestion(name, known), key);
+}
+
+void read_services(TableReader& in,
+                   ServicesFile& out,
+                   Scripts scripts,
+                   const std::vector<CommandConfig>* commands) {
+    const RepairReader repairs{out.repairs, commands};
     DeclaredIds service_ids("service");
     DeclaredIds check_ids("check");
     for (const auto* table : in.take_tables("service")) {
         auto reader = in.inner(*table, "service");
         const auto errors_before = in.error_count();
-        out.services.push_back(read_service(reader, scripts));
+        out.services.push_back(read_service(reader, scripts, repairs));
         in.name_errors(errors_before, "service", out.services.back().name);
         service_ids.declare(out.services.back().id, reader);
         for (const auto& check : out.services.back().checks) check_ids.declare(check.id, reader);
     }
     for (const auto* table : in.take_tables("check")) {
         auto reader = in.inner(*table, "check");
-        out.node_checks.push_back(read_node_check(reader, scripts));
+        out.node_checks.push_back(read_node_check(reader, scripts, repairs));
         check_ids.declare(out.node_checks.back().id, reader);
         if (out.node_checks.size() == checks_per_service_max + 1)
             reader.report("a node may have at most 64 checks");

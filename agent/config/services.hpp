@@ -9,6 +9,16 @@
 
 namespace agent::config {
 
-void read_services(TableReader& in, ServicesFile& out, Scripts scripts);
+// `commands`: those that `repair` may name; null: they are not known here.
+void read_services(TableReader& in,
+                   ServicesFile& out,
+                   Scripts scripts,
+                   const std::vector<CommandConfig>* commands = nullptr);
+
+// Reports an error at `key` unless a repair can run the command of this name.
+void check_repair_command(TableReader& in,
+                          std::string_view key,
+                          const std::string& name,
+                          const std::vector<CommandConfig>& commands);
 
 }  // namespace agent::config

@@ -1,5 +1,6 @@
 #include "agent/config/unit_file.hpp"
 
+#include "agent/config/repairs.hpp"
 #include "agent/config/spelling.hpp"
 #include "agent/config/unit_syntax.hpp"
 #include "agent/model/addresses.hpp"
@@ -7,6 +8,7 @@
 #include "agent/model/fields.hpp"
 #include "agent/net/decimal.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <type_traits>
@@ -96,6 +98,18 @@ std::string take_check(const Written& written, std::vector<CheckDefinition>& to)
     return {};
 }
 
+std::string take_repair(const Written& written, std::vector<std::string>& actions) {
+    auto expected = take(written, {}, actions);
+    const bool are_valid = std::all_of(actions.begin(), actions.end(), is_repair_action);
+    return are_valid ? expected : "restart or the name of a command";
+}
+
+struct Section {
+    bool is_there = false;
+    ServiceDefinition service;
+    std::vector<std::string> repairs;
+};
+
 // Calls visit(key, field) for each field that has an entry in the section.
 template <class Visit>
 void each_entry(Visit visit) {
@@ -109,11 +123,13 @@ void each_entry(Visit visit) {
 }
 
 // Sets the field of that name. Returns an error message, or nothing.
-std::string take(std::string_view key, const Written& written, ServiceDefinition& to) {
-    std::vector<std::string_view> known{"Check"};
+std::string take(std::string_view key, const Written& written, Section& section) {
+    std::vector<std::string_view> known{"Check", "Repair"};
     std::string expected;
-    bool is_taken = key == known.front();
-    if (is_taken) expected = take_check(written, to.checks);
+    auto& to = section.service;
+    bool is_taken = key == "Check" || key == "Repair";
+    if (key == "Check") expected = take_check(written, to.checks);
+    if (key == "Repair") expected = take_repair(written, section.repairs);
     each_entry([&](std::string_view name, const auto& field) {
         known.push_back(name);
         if (name != key) return;
@@ -157,15 +173,12 @@ std::string to_value(const std::map<std::string, std::string>& values) {
 
 // Sets the fields that the section has. Returns an error message that begins with the line number,
 // or nothing.
-std::string take_section(const std::string& text,
-                         std::string_view unit,
-                         bool& is_there,
-                         ServiceDefinition& service) {
+std::string take_section(const std::string& text, std::string_view unit, Section& to) {
     for (const auto& [section, key, value, number] : read_unit_lines(text)) {
         if (section != "X-Roster") continue;
-        is_there = true;
+        to.is_there = true;
         if (key.empty() && !value) continue;
-        const auto fault = value ? take(key, {*value, unit}, service) : "KEY=VALUE expected";
+        const auto fault = value ? take(key, {*value, unit}, to) : "KEY=VALUE expected";
         if (!fault.empty()) return std::to_string(number) + ": " + fault;
     }
     return {};
@@ -208,13 +221,13 @@ std::string write_section(const ServiceDefinition& service) {
 }
 
 UnitDeclaration read_unit_files(std::string_view unit, const std::vector<UnitFile>& files) {
-    ServiceDefinition service;
-    bool is_declared = false;
+    Section section;
     for (const auto& [path, text] : files) {
-        const auto fault = take_section(text, unit, is_declared, service);
+        const auto fault = take_section(text, unit, section);
         if (!fault.empty()) return {{}, path + ":" + fault};
     }
-    if (!is_declared) return {};
+    if (!section.is_there) return {};
+    auto& service = section.service;
     if (service.name.empty()) service.name = expand_specifiers("%p", unit);
     if (service.id.empty()) service.id = expand_specifiers("%N", unit);
     service.unit = unit;
@@ -222,7 +235,9 @@ UnitDeclaration read_unit_files(std::string_view unit, const std::vector<UnitFil
     complete(service);
     if (auto fault = validate(service); !fault.empty())
         return {{}, std::string(unit) + ": " + fault};
-    return {std::move(service), {}};
+    std::vector<RepairRule> repairs;
+    for (auto& action : section.repairs) repairs.push_back({service.id, "", std::move(action)});
+    return {std::move(service), {}, std::move(repairs)};
 }
 
 }  // namespace agent::config

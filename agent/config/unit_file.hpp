@@ -7,6 +7,7 @@
 //          empty value clears.
 // Fails:   a unit with an error declares nothing; `fault` has the file and the line.
 
+#include "agent/config/config.hpp"
 #include "agent/model/service.hpp"
 
 #include <optional>
@@ -24,6 +25,7 @@ struct UnitFile {
 struct UnitDeclaration {
     std::optional<ServiceDefinition> service;
     std::string fault;
+    std::vector<RepairRule> repairs = {};
 };
 
 // `unit`: its name, such as "web@1.service". The service is "web" with the id "web@1" by default.

@@ -6,6 +6,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
+#include <cstdint>
 #include <cstdlib>
 #include <map>
 #include <set>
@@ -45,6 +46,19 @@ void read_text(::sd_bus_message* in, std::string& to) {
 }
 
 void read_number(::sd_bus_message* in, int& to) { ::sd_bus_message_read(in, "v", "i", &to); }
+
+void read_job(::sd_bus_message* in, bool& has_job) {
+    std::uint32_t number = 0;
+    const char* path = nullptr;
+    if (::sd_bus_message_read(in, "v", "(uo)", &number, &path) > 0) has_job = number != 0;
+}
+
+// A unit whose process has crashed is deactivating, too, but without a job.
+void note_stop(Unit& unit) {
+    if (unit.active_state == "deactivating" && unit.has_job) unit.was_stopped = true;
+    if (unit.active_state == "activating" || unit.active_state == "active")
+        unit.was_stopped = false;
+}
 
 void read_file(::sd_bus_message* in, std::vector<std::string>& to) {
     std::string file;
@@ -91,6 +105,8 @@ void read_properties(::sd_bus_message* in, Unit& unit) {
             read_number(in, unit.exit_status);
         else if (name == "ControlGroup")
             read_text(in, unit.control_group);
+        else if (name == "Job")
+            read_job(in, unit.has_job);
         else if (name == "Type")
             read_text(in, unit.type);
         else if (name == "ExecStart")
@@ -250,6 +266,8 @@ struct Units::State {
         if (unit.name.empty()) return;
         unloaded.erase(unit.name);
         loaded.insert(unit.name);
+        unit.was_stopped = units[unit.name].was_stopped;
+        note_stop(unit);
         units[unit.name] = unit;
     }
 
@@ -279,6 +297,7 @@ struct Units::State {
         const char* interface = nullptr;
         ::sd_bus_message_read(signal, "s", &interface);
         read_properties(signal, found->second);
+        note_stop(found->second);
         changed.insert(found->first);
     }
 

@@ -27,6 +27,8 @@ struct Unit {
     std::vector<std::string> files;  // its unit file and its drop-ins; later ones win
     std::string type = {};           // "simple", "notify", …
     std::string program = {};        // of its ExecStart=, the last one
+    bool has_job = false;            // systemd has been told to start or stop it
+    bool was_stopped = false;        // on purpose, since it last started; it may still have failed
 };
 
 struct UnitReports {

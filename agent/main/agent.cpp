@@ -82,18 +82,20 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
       core_(io_, config_, membership_, [this](auto client) { http_.serve(client); }),
       // After a rename, the old session would keep the registrations under the old name.
       session_of_(coord::percent_encode(node_.name) + "@" + core_.ensemble()),
-      declared_(
-          io_,
-          registrar_,
-          {config_.services_dir,
-           config_.checks.enable_local_script_checks ? config::Scripts::allowed
-                                                     : config::Scripts::refused,
-           [this](const auto& check, const auto& status) { runner_.reported(check, status); }}),
+      declared_(io_,
+                registrar_,
+                {config_.services_dir,
+                 config_.checks.enable_local_script_checks ? config::Scripts::allowed
+                                                           : config::Scripts::refused,
+                 [this](const auto& check, const auto& status) {
+                     runner_.reported(check, status);
+                     repairer_.wake();
+                 }}),
       sink_options_{.clock_ms = wall_clock_ms, .report = [this](const auto& sink, auto report) {
                         sink_reports_.put(sink, std::move(report));
                     }} {
     warn_of_open_doors(config_);
-    declared_.configure({config_.services, config_.node_checks});
+    declared_.configure({config_.services, config_.node_checks, config_.repairs});
     status_.set_refused(std::move(refused));
     orders_.add(orders::command_kind, commands_);
     orders_.offer(orders::command_kind, commands_.offers());
@@ -168,6 +170,7 @@ void Agent::list_parts() {
     parts_.add(sinks_);
     parts_.add(observation_);
     parts_.add(orders_);
+    parts_.add(repairer_);
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
     if (stands_for_master()) parts_.add(master_);
@@ -286,6 +289,7 @@ Surroundings Agent::surroundings() {
             declared_,
             sinks_,
             status_,
+            repairer_,
             [this] { master_.step_down(); }};
 }
 
@@ -310,6 +314,10 @@ std::unique_ptr<orders::Launcher> Agent::make_launcher() {
         const auto listen = with_ports(config_.http.listen, http_.ports());
         return listen.empty() ? "" : listen.front();
     });
+}
+
+repair::Clinic Agent::clinic() {
+    return make_clinic(surroundings(), observation_, notes_, *launcher_);
 }
 
 sinks::NameLinkOptions Agent::link_options() const {
@@ -483,7 +491,8 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     observation_.configure(next.alerts);
     config_.commands = next.commands;
     orders_.offer(orders::command_kind, commands_.offers());
-    declared_.configure({next.services, next.node_checks});
+    repairer_.configure(next.repair);
+    declared_.configure({next.services, next.node_checks, next.repairs});
     declared_.reload();
     co_await take_sinks(next.sinks);
     if (dns_) dns_->reload();

@@ -30,6 +30,7 @@
 #include "agent/main/observation.hpp"
 #include "agent/main/options.hpp"
 #include "agent/main/parts.hpp"
+#include "agent/main/repairs.hpp"
 #include "agent/net/kept_sockets.hpp"
 #include "agent/orders/command_performer.hpp"
 #include "agent/orders/orders.hpp"
@@ -86,6 +87,7 @@ private:
     [[nodiscard]] Surroundings surroundings();
     [[nodiscard]] orders::OrdersOptions orders_options();
     [[nodiscard]] std::unique_ptr<orders::Launcher> make_launcher();
+    [[nodiscard]] repair::Clinic clinic();
     [[nodiscard]] sinks::NameLinkOptions link_options() const;
     [[nodiscard]] host::AgentStatusOptions status_options();
     [[nodiscard]] http::ServerOptions http_options();
@@ -160,6 +162,7 @@ private:
     sinks::NameLinks name_links_{
         io_, link_options(), [this] { name_links_.publish(everything()); }};
     host::AgentStatus status_{io_, status_options()};
+    repair::Repairer repairer_{client_, clinic(), config_.repair};
     http::Server http_{http_options(), http_backend()};
     Parts parts_;
 

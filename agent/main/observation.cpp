@@ -1,6 +1,7 @@
 #include "agent/main/observation.hpp"
 
 #include "agent/main/options.hpp"
+#include "agent/model/field_json.hpp"
 
 #include <utility>
 
@@ -64,14 +65,19 @@ overview::HostWatchOptions Observation::host_options() const {
                     append(metrics, around_.client.metrics());
                     return metrics;
                 },
-            .publish = [this](auto now) { around_.registrar.set_conditions(std::move(now)); }};
+            .publish = [this](auto now) { around_.registrar.set_conditions(std::move(now)); },
+            .failed_repair = [this] { return failed_repair(); }};
 }
 
 overview::WitnessOptions Observation::witness_options() {
     return {.node = around_.node.name,
             .address = around_.node.address,
             .look_at_process = [this](const auto& id, auto& saw) { look_at_process(id, saw); },
-            .find_full_disk = [this] { return host_.find_full_disk(); }};
+            .find_full_disk = [this] { return host_.find_full_disk(); },
+            .find_tried =
+                [this](const std::string& id) {
+                    return id.empty() ? failed_repair() : around_.repairer.find_tried(id);
+                }};
 }
 
 overview::InvestigationOptions Observation::investigation_options() const {
@@ -110,6 +116,22 @@ void Observation::look_at_process(const std::string& service_id, overview::Sight
         saw.is_late = saw.is_late || (is_failed && around_.runner.timed_out(id));
     }
     if (const auto* found = around_.declared.find_unit(unit)) overview::look_at(*found, saw);
+}
+
+coord::Task<overview::Sighting> Observation::examine(const std::string& service_id) {
+    const auto& services = around_.registrar.services();
+    const auto found = services.find(service_id);
+    if (found == services.end()) return witness_.examine(service_id, {});
+    const auto& service = found->second.definition;
+    const auto& address = service.address.empty() ? around_.node.address : service.address;
+    return witness_.examine(service_id, {address, service.port});
+}
+
+// A registered instance has a finding of its own.
+std::string Observation::failed_repair() const {
+    const auto failure = around_.repairer.find_other_failure(
+        [this](const auto& id) { return around_.registrar.services().contains(id); });
+    return valid_utf8(failure, condition_bytes_max);
 }
 
 std::vector<std::string> Observation::failing_sinks() const {

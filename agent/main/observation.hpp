@@ -19,6 +19,7 @@
 #include "agent/overview/questions.hpp"
 #include "agent/overview/witness.hpp"
 #include "agent/registry/registrar.hpp"
+#include "agent/repair/repairer.hpp"
 #include "agent/sinks/sinks.hpp"
 #include "agent/sources/declared_services.hpp"
 #include "coord/client/client.hpp"
@@ -41,9 +42,10 @@ struct Surroundings {
     overview::BulletinStore& bulletins;
     registry::Registrar& registrar;
     const checks::CheckRunner& runner;
-    const sources::DeclaredServices& declared;
+    sources::DeclaredServices& declared;
     const sinks::Sinks& sinks;
     const host::AgentStatus& status;
+    const repair::Repairer& repairer;
     std::function<void()> step_down;  // as the master
 };
 
@@ -64,6 +66,11 @@ public:
     [[nodiscard]] overview::Questions& questions() { return questions_; }
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
+    // For repair. An empty id stands for the host.
+    coord::Task<overview::Sighting> examine(const std::string& service_id);
+    [[nodiscard]] bool has_full_disk() const { return host_.has_full_disk(); }
+    [[nodiscard]] const overview::IllList& ill() const { return ill_; }
+
 private:
     [[nodiscard]] overview::HostWatchOptions host_options() const;
     [[nodiscard]] overview::WitnessOptions witness_options();
@@ -71,6 +78,7 @@ private:
     [[nodiscard]] overview::QuestionsOptions questions_options();
     void look_at_process(const std::string& service_id, overview::Sighting& saw) const;
     [[nodiscard]] std::vector<std::string> failing_sinks() const;
+    [[nodiscard]] std::string failed_repair() const;
 
     const Surroundings around_;
     overview::IllList ill_;

@@ -105,12 +105,14 @@ Conditions note_conditions(const HostNotes& notes, const Conditions& before) {
     note_backup(notes, now);
     if (!notes.refused.empty())
         now.emplace(configuration_is_refused, "its configuration is refused: " + notes.refused);
+    if (!notes.failed_repair.empty()) now.emplace(repair_has_failed, notes.failed_repair);
     for (auto& [name, text] : now) text = valid_utf8(text, condition_bytes_max);
     return now;
 }
 
 bool is_wrong_now(std::string_view condition) {
-    constexpr std::array wrong{disk_is_full, clock_is_wrong, sink_fails, configuration_is_refused};
+    constexpr std::array wrong{
+        disk_is_full, clock_is_wrong, sink_fails, configuration_is_refused, repair_has_failed};
     return std::find(wrong.begin(), wrong.end(), condition) != wrong.end();
 }
 

@@ -25,6 +25,7 @@ inline constexpr std::string_view disk_fills = "disk_nearly_full";
 inline constexpr std::string_view clock_is_wrong = "clock_wrong";
 inline constexpr std::string_view sink_fails = "sink_failing";
 inline constexpr std::string_view configuration_is_refused = "configuration_refused";
+inline constexpr std::string_view repair_has_failed = "repair_failed";
 inline constexpr std::string_view certificate_ends = "certificate_ending";
 inline constexpr std::string_view backup_is_late = "backup_overdue";
 
@@ -35,6 +36,7 @@ struct HostNotes {
     std::string refused = {};                 // the first error of a configuration not in use
     std::vector<coord::Metric> metrics = {};  // for certificates and backups
     std::int64_t now_ms = 0;                  // since 1970
+    std::string failed_repair = {};           // of something that is not a registered instance
 };
 
 // `before`: the result of the last call.

@@ -52,6 +52,20 @@ Cause diagnose_reach(const Sighting& own, const Outside& outside, const std::str
     return {FindingKind::check_failed, check};
 }
 
+Cause diagnose_fault(const IllCase& ill) {
+    const auto& own = *ill.own;
+    if (own.process == Process::killed) return name_end(own);
+    if (!own.full_disk.empty()) return {FindingKind::disk_full, own.full_disk};
+    if (own.process == Process::ended) return name_end(own);
+    if (own.port == Port::refused && own.process == Process::runs)
+        return {FindingKind::port_blocked,
+                "its process runs, but nothing listens on " + name_port(own)};
+    if (own.port == Port::refused)
+        return {FindingKind::process_ended,
+                "its process has ended: nothing listens on " + name_port(own)};
+    return diagnose_reach(own, sum_up(ill.others), ill.check);
+}
+
 }  // namespace
 
 std::string encode(const Report& report) {
@@ -94,17 +108,16 @@ void look_at(const host::Unit& unit, Sighting& saw) {
 
 Cause diagnose(const IllCase& ill) {
     if (ill.own == nullptr) return {FindingKind::check_failed, ill.check};
-    const auto& own = *ill.own;
-    if (own.process == Process::killed) return name_end(own);
-    if (!own.full_disk.empty()) return {FindingKind::disk_full, own.full_disk};
-    if (own.process == Process::ended) return name_end(own);
-    if (own.port == Port::refused && own.process == Process::runs)
-        return {FindingKind::port_blocked,
-                "its process runs, but nothing listens on " + name_port(own)};
-    if (own.port == Port::refused)
-        return {FindingKind::process_ended,
-                "its process has ended: nothing listens on " + name_port(own)};
-    return diagnose_reach(own, sum_up(ill.others), ill.check);
+    auto cause = diagnose_fault(ill);
+    if (ill.own->tried.empty()) return cause;
+    // A host's report is a whole sentence, which is one of its conditions as well.
+    const auto& tried = ill.own->tried;
+    const bool is_host = ill.own->service.empty();
+    return {FindingKind::repair_failed, is_host ? tried : describe_failure(cause.text, tried)};
+}
+
+std::string describe_failure(const std::string& cause, const std::string& tried) {
+    return "repair has tried " + tried + ": " + cause;
 }
 
 Cause diagnose_lost(const std::vector<Testimony>& others) {

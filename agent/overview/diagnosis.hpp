@@ -44,6 +44,7 @@ struct Sighting {
     bool has_queue = false;      // connections wait, because the process accepts none
     bool is_late = false;        // its check timed out
     std::uint32_t asked = 0;     // the port that was tried; 0: none is registered
+    std::string tried = {};      // by repair, in vain: "restart 3 times"
 
     bool operator==(const Sighting&) const = default;
 };
@@ -60,6 +61,7 @@ constexpr auto fields_of(const Sighting*) {
         Field{&Sighting::has_queue, {.znode = "queue"}},
         Field{&Sighting::is_late, {.znode = "late"}},
         Field{&Sighting::asked, {.znode = "asked"}},
+        Field{&Sighting::tried, {.znode = "tried"}},
     };
 }
 
@@ -100,6 +102,9 @@ struct IllCase {
     std::vector<Testimony> others = {};
 };
 Cause diagnose(const IllCase& ill);
+
+// The cause of a fault that repair has given up.
+std::string describe_failure(const std::string& cause, const std::string& tried);
 
 // The cause for a host that was lost, and did not announce that it leaves.
 Cause diagnose_lost(const std::vector<Testimony>& others);

@@ -53,7 +53,8 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
                                     .failing_sinks = options.failing_sinks(),
                                     .refused = options.refused(),
                                     .metrics = options.metrics(),
-                                    .now_ms = options.clock_ms()},
+                                    .now_ms = options.clock_ms(),
+                                    .failed_repair = options.failed_repair()},
                                    conditions);
         if (now == conditions) return;
         conditions = now;

@@ -32,6 +32,7 @@ struct HostWatchOptions {
     std::function<std::string()> refused;  // why the configuration files are not in use
     std::function<std::vector<coord::Metric>()> metrics;
     std::function<void(Conditions)> publish;
+    std::function<std::string()> failed_repair = [] { return std::string(); };
 };
 
 class HostWatch {

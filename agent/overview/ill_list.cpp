@@ -68,8 +68,10 @@ void IllList::publish(const catalog::Publication& publication) {
 void IllList::look_at(const catalog::NodeView& host) {
     const auto& record = host.record;
     auto complaint = complaint_of(record.checks);
-    const auto full = record.conditions.find(std::string(disk_is_full));
-    if (complaint.empty() && full != record.conditions.end()) complaint = full->second;
+    for (const auto condition : {disk_is_full, repair_has_failed}) {
+        const auto found = record.conditions.find(std::string(condition));
+        if (complaint.empty() && found != record.conditions.end()) complaint = found->second;
+    }
     if (complaint.empty() || record.drain || ill_.size() >= ill_max) return;
     ill_[{"", "", record.name}] = {{}, std::move(complaint), host.modified_ms};
 }

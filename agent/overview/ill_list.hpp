@@ -6,7 +6,7 @@
 // Thread:  agent.
 // Holds:   an instance is ill if a check of its own fails, unless it is out of service. One whose
 //          check has not run yet is starting. A host is ill if a check of its own fails, or if its
-//          disk is full. All agents have the same list of the same catalog, with ill_max entries at
+//          disk is full or a repair has failed. All agents have the same list of the same catalog, with ill_max entries at
 //          most.
 
 #include "agent/catalog/views.hpp"

@@ -149,10 +149,12 @@ struct Witness::State : std::enable_shared_from_this<State> {
     static coord::Task<void>
     examine(std::shared_ptr<State> self, Patient patient, std::vector<net::HostPort> at) {
         Sighting saw{.service = patient.service, .instance = patient.id, .host = patient.host};
-        if (patient.host == self->options.node)
+        if (patient.host == self->options.node) {
             co_await self->look_here(patient, at.front(), saw);
-        else
+            if (self->options.find_tried) saw.tried = self->options.find_tried(patient.id);
+        } else {
             co_await self->look_there(at, saw);
+        }
         --self->running;
         const auto look = self->looks.find(patient);
         if (look == self->looks.end() || self->is_stopped) co_return;
@@ -223,6 +225,14 @@ void Witness::publish(const Bulletins& bulletins) {
 
 void Witness::on_session_state(coord::SessionState state) {
     state_->writer.on_session_state(state);
+}
+
+coord::Task<Sighting> Witness::examine(std::string id, net::HostPort at) {
+    const auto state = state_;
+    const Patient patient{.id = std::move(id)};
+    Sighting saw;
+    co_await state->look_here(patient, std::move(at), saw);
+    co_return saw;
 }
 
 void Witness::stop() {

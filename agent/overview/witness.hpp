@@ -34,6 +34,8 @@ struct WitnessOptions {
     std::function<void(const std::string& service_id, Sighting& saw)> look_at_process;
     // Returns why nothing can be written to this host's disks; empty if that is possible.
     std::function<coord::Task<std::string>()> find_full_disk;
+    // Returns Sighting::tried for an instance, or for the host if the id is empty.
+    std::function<std::string(const std::string& service_id)> find_tried = {};
 };
 
 class Witness {
@@ -48,6 +50,9 @@ public:
     void publish(const Bulletins& bulletins);
     void on_session_state(coord::SessionState state);
     void stop();
+
+    // Looks at an instance of this host now, or at the host if `id` is empty. Needs no core.
+    coord::Task<Sighting> examine(std::string id, net::HostPort at);
 
 private:
     struct State;

@@ -42,11 +42,21 @@ std::string DeclaredServices::find_declaration(const std::string& id) const {
     return file.empty() ? "the configuration" : file;
 }
 
+std::vector<config::Repairable> DeclaredServices::list_repairables() const {
+    auto all = units_.followed().list_repairables(repairs_);
+    all.insert(all.end(), repairables_.begin(), repairables_.end());
+    return all;
+}
+
 coord::Task<std::string> DeclaredServices::apply() {
     auto services = configured_.services;
     services.insert(services.end(), in_files_.services.begin(), in_files_.services.end());
     auto checks = configured_.node_checks;
     checks.insert(checks.end(), in_files_.node_checks.begin(), in_files_.node_checks.end());
+    repairs_ = configured_.repairs;
+    repairs_.insert(repairs_.end(), in_files_.repairs.begin(), in_files_.repairs.end());
+    repairables_.clear();
+    if (!repairs_.empty()) repairables_ = config::list_repairables({services, checks, repairs_});
     const auto of_units = std::stable_partition(
         services.begin(), services.end(), [](const auto& service) { return service.unit.empty(); });
     units_.set_rules({of_units, services.end()});

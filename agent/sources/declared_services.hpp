@@ -53,6 +53,10 @@ public:
     [[nodiscard]] const host::Unit* find_unit(const std::string& name) const {
         return units_.find(name);
     }
+    // See FollowedUnits::hold().
+    void hold_unit(const std::string& name, bool is_held) { units_.hold(name, is_held); }
+    // Everything for which files or units allow a repair.
+    [[nodiscard]] std::vector<config::Repairable> list_repairables() const;
 
 private:
     void carry_out(const UnitOrders& orders);
@@ -61,8 +65,10 @@ private:
     boost::asio::io_context& io_;
     registry::Registrar& registrar_;
     const DeclaredServicesOptions options_;
-    config::ServicesFile configured_;  // by roster.toml
-    config::ServicesFile in_files_;    // by those of services.d
+    config::ServicesFile configured_;              // by roster.toml
+    config::ServicesFile in_files_;                // by those of services.d
+    std::vector<config::RepairRule> repairs_;      // of both
+    std::vector<config::Repairable> repairables_;  // of both, but not of units
     ServicesDir directory_;
     SystemdUnits units_;
 };

@@ -102,6 +102,7 @@ void FollowedUnits::set_checks(const std::vector<Check>& checks) {
 
 void FollowedUnits::load(const host::Unit& unit, config::UnitDeclaration declared) {
     auto& followed = units_[unit.name];
+    followed.repairs = std::move(declared.repairs);
     if (declared.fault.empty())
         followed.declared = std::move(declared.service);
     else
@@ -133,7 +134,19 @@ void FollowedUnits::change(const host::Unit& unit) {
 void FollowedUnits::unload(const std::string& name) {
     units_[name].unit.reset();
     refresh(name);
-    units_.erase(name);
+    if (!held_.contains(name)) units_.erase(name);
+}
+
+void FollowedUnits::hold(const std::string& name, bool is_held) {
+    if (is_held) {
+        held_.insert(name);
+        return;
+    }
+    held_.extract(name);
+    if (find(name) == nullptr)
+        unload(name);
+    else
+        refresh(name);
 }
 
 void FollowedUnits::listed() {
@@ -192,7 +205,7 @@ UnitOrders FollowedUnits::take_orders() {
 void FollowedUnits::refresh(const std::string& name) {
     auto& followed = units_[name];
     if (is_active(followed.unit)) offer(name, followed);
-    if (is_gone(followed.unit)) withdraw(followed, {});
+    if (is_gone(followed.unit) && !held_.contains(name)) withdraw(followed, {});
     refresh_checks(name);
 }
 
@@ -207,6 +220,26 @@ void FollowedUnits::refresh_checks(const std::string& name) {
 const host::Unit* FollowedUnits::find(const std::string& name) const {
     const auto found = units_.find(name);
     return found == units_.end() || !found->second.unit ? nullptr : &*found->second.unit;
+}
+
+std::vector<config::Repairable>
+FollowedUnits::list_repairables(const std::vector<config::RepairRule>& repairs) const {
+    std::vector<config::Repairable> all;
+    const auto add = [&](const auto& declared, ServiceDefinition service, const auto& rules) {
+        service.checks.push_back(check_of(service.id, service.unit));
+        if (auto found = config::find_repairable(declared, std::move(service), rules))
+            all.push_back(std::move(*found));
+    };
+    for (const auto& [name, followed] : units_) {
+        if (!followed.unit) continue;
+        if (followed.declared && !followed.repairs.empty())
+            add(*followed.declared, *followed.declared, followed.repairs);
+        if (repairs.empty()) continue;
+        for (const auto& rule : rules_)
+            if (::fnmatch(rule.unit.c_str(), name.c_str(), 0) == 0)
+                add(rule, instantiate(rule, name), repairs);
+    }
+    return all;
 }
 
 CheckStatus FollowedUnits::status_of(const std::string& name) const {

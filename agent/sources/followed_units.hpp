@@ -9,6 +9,7 @@
 //          is inactive or gone. An id belongs to one unit. A unit with `docker run` is active even
 //          while it pulls the image, so its service is not registered before its port is open.
 
+#include "agent/config/repairs.hpp"
 #include "agent/config/unit_file.hpp"
 #include "agent/host/units.hpp"
 #include "agent/model/service.hpp"
@@ -44,8 +45,14 @@ public:
     void load(const host::Unit& unit, config::UnitDeclaration declared);
     void change(const host::Unit& unit);
     void unload(const std::string& name);
+    // While repair restarts a unit, its services stay, although it is inactive or gone for a moment.
+    void hold(const std::string& name, bool is_held);
     // As last reported; null: not loaded.
     [[nodiscard]] const host::Unit* find(const std::string& name) const;
+    // The services of loaded units that may be repaired, also those that are not registered.
+    // `repairs` are those of the rules.
+    [[nodiscard]] std::vector<config::Repairable>
+    list_repairables(const std::vector<config::RepairRule>& repairs) const;
     // Call it when all existing units have been loaded.
     void listed();
     // Takes the ports on which the unit listens now. Returns false if they must be looked up again.
@@ -59,6 +66,7 @@ private:
     struct Followed {
         std::optional<host::Unit> unit;             // none: not loaded
         std::optional<ServiceDefinition> declared;  // by its files
+        std::vector<config::RepairRule> repairs;    // by its files
         std::vector<ServiceDefinition> registered;  // since it became active
         std::set<std::string> ids;                  // of its services
         std::uint32_t failures = 0;
@@ -90,6 +98,7 @@ private:
     std::map<std::string, Followed> units_;
     std::map<std::string, std::set<std::string>> checks_;  // ids by unit
     std::map<std::string, std::string> owners_;            // units by service id
+    std::multiset<std::string> held_;                      // units
     bool is_id_free_ = false;                              // since the last orders
     UnitOrders orders_;
 };

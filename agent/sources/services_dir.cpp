@@ -31,7 +31,7 @@ constexpr std::chrono::seconds absent_retry{1};
 constexpr std::size_t files_max = 10'000;
 
 bool same(const config::ServicesFile& a, const config::ServicesFile& b) {
-    return a.services == b.services && a.node_checks == b.node_checks;
+    return a.services == b.services && a.node_checks == b.node_checks && a.repairs == b.repairs;
 }
 
 // The last valid declarations of a file, and its current error.
@@ -76,12 +76,18 @@ Combined combine(const Files& files) {
     for (const auto& [file, declared] : files) {
         const auto& [from_services, from_checks, repairs] = declared.content;
         take_new(from_services, "service", file, services, result.all.services, result.complaints);
+        for (const auto& rule : repairs)
+            if (!rule.service.empty() && services[rule.service] == file)
+                result.all.repairs.push_back(rule);
         if (result.all.node_checks.size() + from_checks.size() > checks_per_service_max) {
             result.complaints.push_back(file + ": its checks of the node are ignored: a node can " +
                                         "have at most 64, including those of earlier files");
             continue;
         }
         take_new(from_checks, "check", file, checks, result.all.node_checks, result.complaints);
+        for (const auto& rule : repairs)
+            if (rule.service.empty() && checks[rule.check] == file)
+                result.all.repairs.push_back(rule);
     }
     return result;
 }

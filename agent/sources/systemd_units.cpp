@@ -57,6 +57,11 @@ void SystemdUnits::set_checks(const std::vector<Check>& checks) {
     carry_out();
 }
 
+void SystemdUnits::hold(const std::string& name, bool is_held) {
+    followed_.hold(name, is_held);
+    carry_out();
+}
+
 void SystemdUnits::load(const host::Unit& unit) {
     const auto searched = without_port_.find(unit.name);
     if (searched != without_port_.end()) {

@@ -31,9 +31,11 @@ public:
     // The services of the configuration that have a unit.
     void set_rules(std::vector<ServiceDefinition> rules);
     void set_checks(const std::vector<Check>& checks);
+    void hold(const std::string& name, bool is_held);
     [[nodiscard]] const host::Unit* find(const std::string& name) const {
         return followed_.find(name);
     }
+    [[nodiscard]] const FollowedUnits& followed() const { return followed_; }
 
 private:
     void load(const host::Unit& unit);

@@ -121,6 +121,8 @@ std::vector<std::string_view> expected_of_servers() {
                              "part owned",
                              "part stopped",
                              "part killed",
+                             "repair begun",
+                             "repair waits",
                              "register judged",
                              "snapshots compared"}) {
         names.push_back(name);

@@ -1,7 +1,8 @@
-// The znodes below /roster/shares, and the ticket of a worker that speaks HTTP.
+// The znodes below /roster/shares and /roster/repairs, and the ticket of a worker that speaks HTTP.
 //
 // The input is tried as each of them; its lines are the names of znodes.
 
+#include "agent/repair/turns.hpp"
 #include "agent/shares/records.hpp"
 #include "agent/shares/visit.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
@@ -18,6 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         expect(shares::decode_worker(encode(*worker)).value().parts == worker->parts);
     if (const auto ticket = shares::parse_ticket(text))
         expect(shares::parse_ticket(format(*ticket)).value().version == ticket->version);
+    if (const auto claim = agent::repair::decode_claim(text))
+        agent::repair::find_obstacle({{"host1", *claim}}, "host2", {"web", 1, true});
 
     const auto parts = shares::decode_size(text).value_or(100);
     std::vector<std::string> names;

@@ -1,5 +1,6 @@
 #include "agent/cli/commands.hpp"
 #include "agent/orders/unit_launcher.hpp"
+#include "agent/repair/restart.hpp"
 #include "agent/sinks/root_helper.hpp"
 
 #include <CLI/CLI.hpp>
@@ -35,6 +36,9 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
     sinks::RootHelperOptions options{.config = arguments.config, .user = user->pw_uid};
     options.duties[orders::command_duty_name] =
         orders::make_command_duty(io, pool, arguments.config, arguments.user);
+    options.duties.emplace(repair::restart_duty, [&](std::string request) {
+        return repair::restart_as_root(io, arguments.config, std::move(request));
+    });
     sinks::RootHelper helper(io, std::move(acceptor), std::move(options));
     helper.start();
     io.run();

@@ -75,6 +75,9 @@ std::variant<Registrations, ApiFailure> from_file(const std::string& file) {
     const auto& [services, node_checks, repairs] = std::get<config::ServicesFile>(declared);
     for (const auto& service : services) read.all.push_back(registration_of(service));
     for (const auto& check : node_checks) read.all.push_back(registration_of(check));
+    if (!repairs.empty())
+        read.warnings.push_back(
+            {file, 0, "\"repair\" has no effect: put the file into services.d"});
     if (read.all.empty()) return ApiFailure{exit_failed, file + " declares no services or checks"};
     return read;
 }

@@ -137,6 +137,15 @@ TEST(Diagnosis, knows_from_systemd_how_a_process_ended) {
               std::pair(Process::ended, std::string("systemd says timeout")));
 }
 
+TEST(Diagnosis, says_what_repair_has_tried_in_vain) {
+    const Sighting own{.service = "web", .process = Process::ended, .tried = "restart 3 times"};
+
+    const auto cause = diagnose({.own = &own});
+
+    EXPECT_EQ(cause.kind, FindingKind::repair_failed);
+    EXPECT_NE(cause.text.find(own.tried), std::string::npos);
+}
+
 TEST(Diagnosis, reads_the_reports_that_it_writes) {
     const Report report{{{"web", "1", "host1", Port::silent, Process::killed, "oom", "", true},
                          {.host = "host2", .port = Port::open, .is_late = true, .asked = 80}}};

@@ -65,6 +65,31 @@ protected:
     agent::sources::UnitOrders orders_;
 };
 
+TEST_F(FollowedUnits, a_service_stays_while_repair_holds_its_unit) {
+    units_.load(state("active"), declaration(80));
+    units_.hold(web, true);
+
+    EXPECT_EQ(change(state("inactive")).health, Health::critical);
+    EXPECT_TRUE(orders_.to_deregister.empty());
+    units_.unload(web);
+    EXPECT_TRUE(units_.take_orders().to_deregister.empty());
+
+    units_.hold(web, false);
+    EXPECT_THAT(units_.take_orders().to_deregister, testing::ElementsAre("web"));
+}
+
+TEST_F(FollowedUnits, a_unit_that_has_never_been_active_may_be_repaired) {
+    auto declared = declaration(80);
+    declared.repairs = {{"web", "", "restart"}};
+    units_.load(state("failed"), declared);
+
+    const auto found = units_.list_repairables({});
+
+    ASSERT_EQ(found.size(), 1U);
+    EXPECT_EQ(found[0].unit, web);
+    EXPECT_EQ(found[0].checks, Ids{"systemd:web"});
+}
+
 TEST_F(FollowedUnits, a_service_is_registered_when_its_unit_is_active) {
     units_.load(state("inactive"), declaration(80));
     EXPECT_EQ(ids(units_.take_orders()), Ids{});

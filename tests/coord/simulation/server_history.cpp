@@ -77,6 +77,9 @@ void ServerHistory::bring_recipes() {
         share_users_.push_back(
             std::make_unique<ShareUser>(world_, cluster_, network_, share_record_));
         share_users_.back()->start();
+        repair_users_.push_back(std::make_unique<RepairUser>(
+            world_, cluster_, network_, repair_record_, "host" + std::to_string(i)));
+        repair_users_.back()->start();
     }
 }
 
@@ -119,6 +122,7 @@ void ServerHistory::disturb_clients() {
             auto& user = *semaphore_users_.at(world_.dice.below(semaphore_users_.size()));
             world_.dice.once_in(3) ? user.kill() : disturb(user);
             disturb(*share_users_.at(world_.dice.below(share_users_.size())));
+            disturb(*repair_users_.at(world_.dice.below(repair_users_.size())));
         }
         disturb_clients();
     });
@@ -185,6 +189,7 @@ void ServerHistory::await_recipes() {
         std::vector<std::uint64_t> all;
         for (const auto& user : lock_users_) all.push_back(user->times_owned());
         for (const auto& user : share_users_) all.push_back(user->times_owned());
+        for (const auto& user : repair_users_) all.push_back(user->times_owned());
         for (const auto& user : semaphore_users_) {
             all.push_back(user->times_owned());
             all.push_back(user->times_passed());
@@ -197,7 +202,8 @@ void ServerHistory::await_recipes() {
             const auto now = counts();
             return std::equal(now.begin(), now.end(), before.begin(), std::greater<>());
         },
-        "somebody does not get a lock, a semaphore or a part again, or does not pass the barrier");
+        "somebody does not get a lock, a semaphore, a part or a turn again, or does not pass the "
+        "barrier");
     run_to([this] { return !lock_record_.office.running.empty(); }, "nobody is elected");
     end_recipes();
 }
@@ -206,11 +212,13 @@ void ServerHistory::end_recipes() {
     for (const auto& user : lock_users_) user->finish();
     for (const auto& user : semaphore_users_) user->finish();
     for (const auto& user : share_users_) user->finish();
+    for (const auto& user : repair_users_) user->finish();
     const auto is_over = [](const auto& machine) { return machine->is_over(); };
     run_to(
         [&] {
             return std::all_of(lock_users_.begin(), lock_users_.end(), is_over) &&
                    std::all_of(share_users_.begin(), share_users_.end(), is_over) &&
+                   std::all_of(repair_users_.begin(), repair_users_.end(), is_over) &&
                    std::all_of(semaphore_users_.begin(), semaphore_users_.end(), is_over);
         },
         "a session does not end");

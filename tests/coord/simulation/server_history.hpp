@@ -7,10 +7,11 @@
 //          time, and it is that of the log. Each register is linearizable. Sessions and ephemerals
 //          are those of the remaining clients, and no session expires while its client pings. A
 //          lock has one owner at a time, and every program that wants it gets it again. The same
-//          applies to semaphores, barriers and the parts of a share.
+//          applies to semaphores, barriers, the parts of a share and the turns of repair.
 // Fails:   throws Violation.
 
 #include "tests/coord/simulation/lock_user.hpp"
+#include "tests/coord/simulation/repair_user.hpp"
 #include "tests/coord/simulation/semaphore_user.hpp"
 #include "tests/coord/simulation/share_user.hpp"
 #include "tests/coord/simulation/simulated_client.hpp"
@@ -68,6 +69,8 @@ private:
     std::vector<std::unique_ptr<SemaphoreUser>> semaphore_users_;
     ShareRecord share_record_;
     std::vector<std::unique_ptr<ShareUser>> share_users_;
+    RepairRecord repair_record_{model_};
+    std::vector<std::unique_ptr<RepairUser>> repair_users_;
     SimulatedTime pause_max_;
     std::optional<SimulatedTime> calm_since_;
 };

@@ -1,0 +1,87 @@
+#include "agent/main/repairs.hpp"
+
+#include "agent/repair/restart.hpp"
+#include "coord/base/uuid.hpp"
+
+#include <set>
+#include <utility>
+
+namespace agent::main {
+namespace {
+
+repair::Signs collect_signs(const Surroundings& around,
+                            const Observation& observation,
+                            const config::Repairable& patient) {
+    const auto& drained = around.registrar.drained();
+    repair::Signs signs{.unit = around.declared.find_unit(patient.unit),
+                        .is_drained = drained.host || drained.services.contains(patient.id),
+                        .has_full_disk = observation.has_full_disk()};
+    const auto& checks = around.registrar.checks();
+    for (const auto& id : patient.checks)
+        if (const auto found = checks.find(id); found != checks.end())
+            signs.checks.push_back(&found->second);
+    return signs;
+}
+
+// A service may check the units of others, too. Only its own counts here.
+coord::Task<overview::Sighting> examine_patient(const sources::DeclaredServices& declared,
+                                                Observation& observation,
+                                                config::Repairable patient) {
+    auto saw = co_await observation.examine(patient.id);
+    saw.process = overview::Process::unknown;
+    saw.end.clear();
+    if (const auto* unit = declared.find_unit(patient.unit)) overview::look_at(*unit, saw);
+    co_return saw;
+}
+
+std::string suspect_common_cause(const overview::IllList& ill, const overview::Bulletins& told) {
+    std::set<std::string_view> hosts;
+    for (const auto& [patient, illness] : ill.all()) hosts.insert(patient.host);
+    if (hosts.size() > 1 && ill.all().size() >= overview::IllList::ill_max)
+        return "too many instances are ill";
+    return repair::find_common_cause(told.ill.findings, hosts.size(), ill.hosts().size());
+}
+
+coord::Task<std::string>
+run_repair(boost::asio::io_context& io, orders::Launcher& launcher, std::string command) {
+    const orders::RunRequest request{.id = "repair-" + coord::random_uuid(),
+                                     .command = std::move(command)};
+    auto status = co_await orders::run_to_end(io, launcher, request);
+    const bool has_run = status.state == orders::RunState::ended;
+    co_return has_run || !status.error.empty() ? std::move(status.error) : "it has not run";
+}
+
+}  // namespace
+
+repair::Clinic make_clinic(const Surroundings& around,
+                           Observation& observation,
+                           journal::Notes& notes,
+                           orders::Launcher& launcher) {
+    using config::Repairable;
+    auto& io = around.client.io();
+    return {.node = around.node.name,
+            .session_timeout = around.config.coord.session_timeout,
+            .list = [around] { return around.declared.list_repairables(); },
+            .read = [around, &observation](
+                        const Repairable& one) { return collect_signs(around, observation, one); },
+            .examine =
+                [around, &observation](const Repairable& one) {
+                    return examine_patient(around.declared, observation, one);
+                },
+            .count_hosts = [&observation] { return observation.ill().hosts().size(); },
+            .common_cause =
+                [around, &observation] {
+                    return suspect_common_cause(observation.ill(), around.bulletins.now());
+                },
+            .act =
+                [&io, &launcher](const Repairable& one, std::string action) {
+                    return action == config::restart_action
+                               ? repair::ask_for_restart(io, one.unit)
+                               : run_repair(io, launcher, std::move(action));
+                },
+            .note = [&notes](journal::Entry entry) { notes.write(std::move(entry)); },
+            .hold = [around](const auto& unit,
+                             bool is_held) { around.declared.hold_unit(unit, is_held); }};
+}
+
+}  // namespace agent::main

@@ -1,0 +1,60 @@
+#include "tests/coord/simulation/repair_user.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <set>
+
+namespace coord {
+
+using std::chrono_literals::operator""ms;
+
+RepairUser::RepairUser(SimulatedWorld& world,
+                       SimulatedCluster& cluster,
+                       ClientNetwork& network,
+                       RepairRecord& record,
+                       const std::string& node)
+    : ClientMachine(world, cluster, network),
+      record_(record),
+      client_(io(), client_options()),
+      turns_(client_, node) {}
+
+void RepairUser::start() {
+    client_.on_state([this](SessionState state) {
+        if (state == SessionState::connected) turns_.refresh();
+    });
+    client_.start();
+    spawn(io(), "live", live());
+    ClientMachine::start();
+}
+
+Task<void> RepairUser::live() {
+    boost::asio::steady_timer pause(io());
+    while (!is_finishing_) {
+        pause.expires_after(world().dice.time(1ms, 300ms));
+        co_await pause.async_wait(use_tuple);
+        const agent::repair::Wish wish{"service" + std::to_string(world().dice.below(3)),
+                                       RepairRecord::hosts_max};
+        const auto obstacle = co_await turns_.take(wish);
+        if (obstacle && !obstacle->empty()) ++world().tally["repair waits"];
+        if (!obstacle || !obstacle->empty()) continue;
+        begin_repair(wish.service);
+        pause.expires_after(world().dice.time(1ms, 600ms));
+        co_await pause.async_wait(use_tuple);
+        record_.turns.erase(this);
+        turns_.release(wish.service);
+    }
+    co_await client_.close(std::chrono::seconds(60));
+}
+
+void RepairUser::begin_repair(const std::string& service) {
+    ++times_owned_;
+    ++world().tally["repair begun"];
+    record_.turns[this] = {client_.session().id, service};
+    std::set<std::string> services;
+    for (const auto& [machine, turn] : record_.turns)
+        if (record_.model.sessions().contains(turn.session))
+            insist(services.insert(turn.service).second, "two repair the same service");
+    insist(services.size() <= RepairRecord::hosts_max, "more hosts repair than the budget allows");
+}
+
+}  // namespace coord
