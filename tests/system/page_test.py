@@ -83,16 +83,18 @@ class DuringAnIncident(PageTest):
     def test_the_overview_names_what_is_wrong_what_fell_first_and_what_came_before(self):
         self.show("overview")
 
-        browser.wait_texts("tbody:nth-of-type(-n + 2) th a", ["ledger", "web", "postgres", "checkout", "app-1", "search"])
+        browser.wait_texts("tbody:nth-of-type(-n + 2) tr:has(.share) th a", ["ledger", "web", "postgres", "checkout", "search"])
+        browser.wait_for("the host is named", lambda: "intranet" in self.cells("host app-1"))
         self.assertEqual(browser.texts(".first a"), ["web"])
         browser.wait_texts(".before a", ["web"])
         browser.wait_for("the release is named", lambda: "version 4.18.0" in self.cells("web"))
         self.assertIn("3 of 6", self.cells("web"))
         self.assertIn("on host app-2", self.cells("checkout"))
         self.assertIn("disk replaced", self.cells("search"))
-        heights = browser.run("return [...document.querySelectorAll('.board .lane')].map(lane => [...lane.querySelectorAll('.bar')].at(-1))"
-                              ".slice(0, 4).map(bar => [bar.classList[1], parseInt(bar.getAttribute('height'))])")
-        self.assertEqual(heights, [["failing", 100], ["failing", 50], ["failing", 50], ["warning", 33]])
+        newest_bars = ("return [...document.querySelectorAll('tr:has(.share) .lane')].map(lane => [...lane.querySelectorAll('.bar')].at(-1))"
+                       ".slice(0, 4).map(bar => [bar?.classList[1], parseInt(bar?.getAttribute('height'))])")
+        browser.wait_for("the bars show the shares that are out",
+                         lambda: browser.run(newest_bars) == [["failing", 100], ["failing", 50], ["failing", 50], ["warning", 33]])
 
     def test_a_service_that_has_recovered_shows_the_share_that_was_out(self):
         self.show("overview")
