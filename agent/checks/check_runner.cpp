@@ -190,13 +190,18 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     static coord::Task<void> run(std::shared_ptr<State> self, SlotPtr slot) {
+        const auto result = co_await look_safely(self, *slot);
+        self->ended(slot, result);
+    }
+
+    static coord::Task<ProbeResult> look_safely(std::shared_ptr<State> self, Slot& slot) {
         ProbeResult result;
         try {
-            result = co_await self->look(*slot);
+            result = co_await self->look(slot);
         } catch (const std::exception& thrown) {
             result.status.output = std::string("This check cannot be run: ") + thrown.what();
         }
-        self->ended(slot, result);
+        co_return result;
     }
 
     coord::Task<ProbeResult> look(Slot& slot) {
@@ -369,6 +374,16 @@ bool CheckRunner::timed_out(const std::string& check_id) const {
 
 bool CheckRunner::confirm(const std::string& check_id, Clock::time_point since) {
     return state_->confirm(check_id, since);
+}
+
+coord::Task<CheckStatus> CheckRunner::try_once(std::string check_id) {
+    const auto state = state_;
+    const auto found = state->slots.find(check_id);
+    if (found == state->slots.end()) co_return CheckStatus{Health::passing, {}};
+    Slot extra(state->io, found->second->definition, found->second->state);
+    if (!is_polled(extra.definition.kind)) co_return extra.state.status();
+    auto result = co_await State::look_safely(state, extra);
+    co_return std::move(result.status);
 }
 
 void CheckRunner::stop() { state_->stop(); }

@@ -4,14 +4,15 @@
 // Fed by:  Registrar, with the set of checks whenever it changes.
 // Read by: Registrar, through `report`.
 // Thread:  agent.
-// Holds:   a check has at most one run at a time, and at most `running_max` checks run at once. The
-//          first run is at a random point within the interval, and within 1 s for a new check. A
+// Holds:   a check has at most one scheduled run at a time, and at most `running_max` run at once.
+//          The first run is at a random point within the interval, and within 1 s for a new check. A
 //          check with an unchanged definition keeps its schedule and its counts. A check that is
 //          not allowed to run, or whose run throws, is critical, and its output says why.
 
 #include "agent/checks/quarantine.hpp"
 #include "agent/host/sandbox.hpp"
 #include "agent/model/service.hpp"
+#include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -64,6 +65,9 @@ public:
     // Returns whether a run that began at `since` or later has found the check not critical. If not,
     // the check runs now, but once a second at most. True for checks that are not run at intervals.
     bool confirm(const std::string& check_id, std::chrono::steady_clock::time_point since);
+    // Runs the check once more, outside its schedule; the result does not count. A check that is
+    // not polled returns its last status, and an unknown one passes.
+    coord::Task<CheckStatus> try_once(std::string check_id);
     void stop();
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;

@@ -44,6 +44,23 @@ Rejection over_limit(std::string_view what, std::size_t max) {
                 ")"};
 }
 
+// Empty if the service does not wait.
+std::string find_reason(const std::map<std::string, std::string>& reasons,
+                        const ServiceDefinition& service) {
+    auto found = reasons.find(service.id);
+    if (found == reasons.end()) found = reasons.find(service.name);
+    return found == reasons.end() ? std::string() : found->second;
+}
+
+Check files_check(const std::string& service_id, std::string reason) {
+    Check check;
+    check.definition.id = "_service_files:" + service_id;
+    check.definition.name = "Files";
+    check.definition.service_id = service_id;
+    check.status = {Health::critical, std::move(reason)};
+    return check;
+}
+
 // Collects why entries of the configuration were rejected, one line each.
 class Refusals {
 public:
@@ -378,6 +395,15 @@ void Registrations::set_conditions(std::map<std::string, std::string> conditions
     changes_.paths.insert(own_path());
 }
 
+void Registrations::set_awaiting_files(std::map<std::string, std::string> reasons) {
+    if (reasons == awaiting_files_) return;
+    for (const auto& [id, local] : services_) {
+        const auto& service = local.definition;
+        if (find_reason(reasons, service) != find_reason(awaiting_files_, service)) touch_owner(id);
+    }
+    awaiting_files_ = std::move(reasons);
+}
+
 void Registrations::drain_node() {
     const auto& drain = drained_.host ? drained_.host : shutdown_;
     if (std::exchange(node_.drain, drain) != drain) touch_node();
@@ -474,6 +500,8 @@ InstanceRecord Registrations::instance(const LocalService& service) const {
     record.registered_ms = service.registered_ms;
     record.drain = drained_.find(service.definition.id);
     for (const auto& id : checks_of(service.definition.id)) record.checks.push_back(checks_.at(id));
+    if (auto reason = find_reason(awaiting_files_, service.definition); !reason.empty())
+        record.checks.push_back(files_check(service.definition.id, std::move(reason)));
     return record;
 }
 

@@ -85,6 +85,9 @@ public:
     void set_shutdown(std::optional<Drain> drain);
     // Faults of this host itself, by name: see overview/conditions.
     void set_conditions(std::map<std::string, std::string> conditions);
+    // Services that wait for their files, by name or id, with the reason. They get a critical
+    // check, also if they are registered later. A restart forgets them.
+    void set_awaiting_files(std::map<std::string, std::string> reasons);
     // Replaces everything that files declared before. A rejected entry stays as it was; the others
     // are applied.
     Verdict apply_config(std::vector<ServiceDefinition> services,
@@ -165,6 +168,7 @@ private:
     Drained drained_;
     bool has_recent_drains_ = false;  // lines that the line with all drains does not include
     std::optional<Drain> shutdown_;
+    std::map<std::string, std::string> awaiting_files_;
     std::size_t services_max_;
     std::size_t checks_max_;
     Outputs outputs_;

@@ -504,6 +504,11 @@ void Registrar::set_conditions(std::map<std::string, std::string> conditions) {
     state_->apply();
 }
 
+void Registrar::set_awaiting_files(std::map<std::string, std::string> reasons) {
+    state_->registrations.set_awaiting_files(std::move(reasons));
+    state_->apply();
+}
+
 const std::map<std::string, LocalService>& Registrar::services() const {
     return state_->registrations.services();
 }

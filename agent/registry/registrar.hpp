@@ -113,6 +113,8 @@ public:
     void set_check_status(const std::string& check_id, CheckStatus status);
     // Publishes what this agent notices about its host, if that changed.
     void set_conditions(std::map<std::string, std::string> conditions);
+    // Replaces the services that are critical until they have their files: reasons by name or id.
+    void set_awaiting_files(std::map<std::string, std::string> reasons);
 
     // Set it before start(). Called with all checks after the set has changed, once for many
     // changes in a row.

@@ -51,6 +51,20 @@ TEST_F(RegistrationsTest, a_new_service_changes_its_znode_and_its_lines) {
     EXPECT_TRUE(state_.take_changes().paths.empty()) << "reported once";
 }
 
+TEST_F(RegistrationsTest, a_service_is_critical_while_it_waits_for_its_files) {
+    state_.set_awaiting_files({{"web", "waits for version 7"}});
+    ASSERT_FALSE(put(web()));
+    state_.take_changes();
+    EXPECT_EQ(state_.service_health("web-1"), Health::critical);
+    const auto published = decode_instance(state_.znode(web_path).value()).value.value();
+    EXPECT_EQ(published.checks.at(0).status.output, "waits for version 7");
+
+    state_.set_awaiting_files({{"other", "waits for version 7"}});
+
+    EXPECT_EQ(state_.take_changes().paths, Paths{web_path});
+    EXPECT_EQ(state_.service_health("web-1"), Health::passing);
+}
+
 TEST_F(RegistrationsTest, the_same_service_again_changes_nothing) {
     ASSERT_FALSE(put(web(1)));
     state_.take_changes();
