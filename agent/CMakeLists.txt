@@ -1,5 +1,5 @@
 room(agent model net host config sources registry dns_updates catalog journal consul checks sinks rights authority
-  coordination overview shares orders repair
+  coordination overview shares orders repair files
   OPTIMISE -O1 USES coord_recipe PkgConfig::re2 PkgConfig::systemd)
 room(agent_cli cli BELOW cli/services cli/programs cli/fleet cli/cluster cli/host cli/resolver
   OPTIMISE -Og USES agent coord_server release PkgConfig::ldns)

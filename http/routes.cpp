@@ -10,6 +10,7 @@
 #include "http/api/envoy.hpp"
 #include "http/api/event.hpp"
 #include "http/api/event_stream.hpp"
+#include "http/api/files.hpp"
 #include "http/api/health.hpp"
 #include "http/api/hosts.hpp"
 #include "http/api/jobs.hpp"
@@ -72,6 +73,9 @@ constexpr Need fire_event{Resource::event, Access::write, Which::named};
 constexpr Need list_queries{Resource::query, Access::read, Which::listed};
 constexpr Need change_queries{Resource::query, Access::write, Which::found};
 constexpr Need use_sessions{Resource::session, Access::own};
+constexpr Need list_sets{Resource::files, Access::read, Which::listed};
+constexpr Need read_set{Resource::files, Access::read, Which::named};
+constexpr Need push_set{Resource::files, Access::write, Which::named};
 constexpr Need list_commands{Resource::command, Access::read, Which::listed};
 constexpr Need run_command{Resource::command, Access::write, Which::named};
 constexpr Need read_all{Resource::acl, Access::write};  // includes secrets
@@ -206,6 +210,11 @@ constexpr Route table[] = {
      .remove = {change_service, delete_drain}},
 
     {.pattern = "/v1/roster/events", .get = {list_services, get_event_stream}},
+
+    {.pattern = "/v1/roster/files", .get = {list_sets, get_file_sets}},
+    {.pattern = "/v1/roster/files/",
+     .get = {read_set, get_file_set},
+     .put = {push_set, put_file_set}},
 
     {.pattern = "/v1/roster/hosts", .get = {list_nodes, get_hosts}},
     {.pattern = "/v1/roster/hosts/", .get = {read_node, get_hosts}},

@@ -54,6 +54,7 @@ struct HelpGroups {
     row(programs, queue)      \
     row(programs, id)         \
     row(programs, kv)         \
+    row(fleet, files)         \
     row(fleet, jobs)          \
     row(cluster, invite)      \
     row(cluster, join)        \
@@ -87,6 +88,8 @@ constexpr const char* roster_footer = R"(Exit codes:
   2  wrong usage
   3  cannot reach an agent
   4  no such service, name or id
+  5  the version was withdrawn (files)
+  6  the version is decided, but hosts fell silent (files)
   69  no core; for lock and elect, also no agent
   75  not done within --wait
   76  the lock was lost while the program ran (lock)

@@ -21,6 +21,8 @@ enum ExitCode : int {
     exit_usage = 2,
     exit_unreachable = 3,   // cannot reach an agent
     exit_not_found = 4,     // no such service, name or id
+    exit_withdrawn = 5,     // a pushed version failed on a host, and all went back
+    exit_partly = 6,        // a pushed version is decided, but hosts fell silent
     exit_no_core = 69,      // a command with a session of its own cannot reach an agent or the core
     exit_late = 75,         // not done within --wait
     exit_lost = 76,         // a lock was lost while the program ran

@@ -4,6 +4,7 @@
 #include "agent/config/consul_services.hpp"
 #include "agent/config/coord.hpp"
 #include "agent/config/dns.hpp"
+#include "agent/config/file_sets.hpp"
 #include "agent/config/hcl_text.hpp"
 #include "agent/config/json_text.hpp"
 #include "agent/config/repairs.hpp"
@@ -239,6 +240,7 @@ Config read_config(TableReader& in) {
     config.services = std::move(declared.services);
     config.node_checks = std::move(declared.node_checks);
     read_sinks(in, config.sinks);
+    read_file_sets(in, config);
     in.finish();
     complete_names(config);
     return config;

@@ -48,12 +48,6 @@ Kind<std::string> single_line() {
     });
 }
 
-// A list is a program with its arguments. A string is a command for the shell.
-void take_command(TableReader& in, std::string_view key, std::vector<std::string>& out) {
-    in.take_one_or_list(key, out, text());
-    if (in.is_text(key)) out = {"/bin/sh", "-c", out.front()};
-}
-
 void take_absolute(TableReader& in, std::string_view key, std::filesystem::path& out) {
     std::string written;
     in.take(key, written, absolute_path());
@@ -136,6 +130,11 @@ SinkConfig read_sink(TableReader& in) {
 }
 
 }  // namespace
+
+void take_command(TableReader& in, std::string_view key, std::vector<std::string>& out) {
+    in.take_one_or_list(key, out, text());
+    if (in.is_text(key)) out = {"/bin/sh", "-c", out.front()};
+}
 
 void read_sinks(TableReader& in, std::vector<SinkConfig>& sinks) {
     std::set<std::string> names;

@@ -13,4 +13,7 @@ namespace agent::config {
 
 void read_sinks(TableReader& in, std::vector<SinkConfig>& sinks);
 
+// A list is a program with its arguments. A string is a command for the shell.
+void take_command(TableReader& in, std::string_view key, std::vector<std::string>& out);
+
 }  // namespace agent::config

@@ -169,8 +169,10 @@ void Agent::list_parts() {
     parts_.add(polling_sinks_);
     parts_.add(sinks_);
     parts_.add(observation_);
+    parts_.add(files_);
     parts_.add(orders_);
     parts_.add(repairer_);
+    parts_.add(library_);
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
     if (stands_for_master()) parts_.add(master_);
@@ -320,6 +322,15 @@ repair::Clinic Agent::clinic() {
     return make_clinic(surroundings(), observation_, notes_, *launcher_);
 }
 
+files::KeeperOptions Agent::files_options() {
+    return {node_.name, config_.files, config_.data_dir, [this] { return status_.is_ready(); }};
+}
+
+files::LibraryOptions Agent::library_options() {
+    return {[this] { return clock_.now_ms(); },
+            [this](auto entry) { return notes_.make(std::move(entry)); }};
+}
+
 sinks::NameLinkOptions Agent::link_options() const {
     auto options = name_link_options(config_);
     if (config_files_.is_dev() && !options.wanted) options.wanted = false;
@@ -380,7 +391,8 @@ http::Backend Agent::http_backend() {
             &hosts_,
             &notes_,
             &observation_.questions(),
-            &orders_};
+            &orders_,
+            &library_};
 }
 
 // How long resolvers may cache an answer with the service.
@@ -491,6 +503,7 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     observation_.configure(next.alerts);
     config_.commands = next.commands;
     orders_.offer(orders::command_kind, commands_.offers());
+    files_.configure(next.files);
     repairer_.configure(next.repair);
     declared_.configure({next.services, next.node_checks, next.repairs});
     declared_.reload();

@@ -22,6 +22,8 @@
 #include "agent/coordination/coordination.hpp"
 #include "agent/dns_updates/names.hpp"
 #include "agent/dns_updates/store.hpp"
+#include "agent/files/keeper.hpp"
+#include "agent/files/library.hpp"
 #include "agent/host/agent_status.hpp"
 #include "agent/host/data_dir.hpp"
 #include "agent/journal/notes.hpp"
@@ -88,6 +90,8 @@ private:
     [[nodiscard]] orders::OrdersOptions orders_options();
     [[nodiscard]] std::unique_ptr<orders::Launcher> make_launcher();
     [[nodiscard]] repair::Clinic clinic();
+    [[nodiscard]] files::KeeperOptions files_options();
+    [[nodiscard]] files::LibraryOptions library_options();
     [[nodiscard]] sinks::NameLinkOptions link_options() const;
     [[nodiscard]] host::AgentStatusOptions status_options();
     [[nodiscard]] http::ServerOptions http_options();
@@ -155,6 +159,8 @@ private:
         io_,
         *launcher_,
         {config_.commands, orders::OwnServices{node_.name, registrar_, runner_, catalog_}}};
+    files::Keeper files_{client_, orders_, registrar_, runner_, files_options()};
+    files::Library library_{client_, orders_, library_options()};
     sinks::SinkReports sink_reports_{client_, node_.name};
     sinks::SinkOptions sink_options_;
     sinks::Sinks sinks_{io_, config_.sinks, sink_options_};

@@ -36,7 +36,7 @@ struct Place {
     // Says who did something. The name has the host that wrote it.
     [[nodiscard]] bool is_note() const { return is_any({"journal"}) && !item.empty(); }
     [[nodiscard]] bool is_of_node() const {
-        return is_any({"nodes", "stats", "sinks", "witnesses", "repairs"});
+        return is_any({"nodes", "stats", "sinks", "witnesses", "repairs", "placed"});
     }
     // The znode of a service, whose data may list instances.
     [[nodiscard]] bool is_service_itself() const {
@@ -44,12 +44,13 @@ struct Place {
     }
     // Only agents may read or write these.
     [[nodiscard]] bool is_secret() const {
-        return is_any({"kv", "consul", "acl", "renewals", "journal", "orders", "turns"});
+        return is_any(
+            {"kv", "consul", "acl", "renewals", "journal", "orders", "turns", "files", "placed"});
     }
     // Only servers may write these, so that a revoked host cannot leave a token behind, and no host
     // can say that others are lost.
     [[nodiscard]] bool is_of_servers() const {
-        return is_any({"acl", "authority", "asks", "findings", "hosts", "orders"});
+        return is_any({"acl", "authority", "asks", "findings", "hosts", "orders", "files"});
     }
     // A host's folder has what it offers, and its turns in orders.
     [[nodiscard]] bool is_turn() const { return is_any({"turns"}); }

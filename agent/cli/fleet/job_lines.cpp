@@ -4,6 +4,18 @@
 #include <utility>
 
 namespace agent::cli {
+namespace {
+
+// The turns of a push of files have words of their own. Empty for all others.
+std::string_view find_push_word(const ShownTurn& turn) {
+    const bool is_vote = turn.step == "stage";
+    if (!is_vote && turn.step != "activate") return {};
+    if (turn.state == orders::TurnState::running) return is_vote ? "staging" : "activating";
+    if (turn.state == orders::TurnState::done) return is_vote ? "staged" : "active";
+    return orders::word(turn.state);
+}
+
+}  // namespace
 
 std::string as_plain_text(std::string_view text) {
     std::string plain(text);
@@ -45,11 +57,14 @@ std::string JobLines::take(const ShownJob& job) {
             continue;
         auto& printed = printed_[turn.node];
         if (printed.step != turn.step) printed = {turn.step, {}, 0};
-        auto state = paint_job_state(console_, orders::word(turn.state));
+        const auto of_push = find_push_word(turn);
+        auto state =
+            paint_job_state(console_, of_push.empty() ? orders::word(turn.state) : of_push);
         if (!turn.why.empty()) state += ": " + as_plain_text(turn.why);
         if (turn.percent && turn.why.empty())
             state += " " + format_progress(*turn.percent, as_plain_text(turn.text));
-        const auto step = job.step.empty() ? "" : as_plain_text(turn.step) + " ";
+        const auto step =
+            job.step.empty() || !of_push.empty() ? "" : as_plain_text(turn.step) + " ";
         const auto line = std::exchange(printed.state, state) == state
                               ? ""
                               : as_plain_text(turn.node) + ": " + step + state + "\n";

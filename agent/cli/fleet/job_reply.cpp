@@ -30,6 +30,8 @@ std::string read_title(const JsonReader& in) {
     auto title = (kind == "command" ? "" : kind + " ") + in.text("Name");
     orders::Params params;
     if (const auto* given = in.find("Params")) read_value(in, "Params", *given, params);
+    if (kind == "files")
+        return title + " version=" + params["version"];  // The others are internal.
     for (const auto& [name, value] : params) title += " " + name + "=" + value;
     return title;
 }
@@ -103,10 +105,10 @@ std::int64_t percent_of(const ShownJob& job) {
 }
 
 std::string paint_job_state(const Console& console, std::string_view state) {
-    if (state == "done") return paint(console, Colour::green, state);
+    if (state == "done" || state == "staged" || state == "active")
+        return paint(console, Colour::green, state);
     if (state == "waiting" || state == "skipped") return paint(console, Colour::dim, state);
-    if (state == "ordered" || state == "running" || state == "recovering")
-        return std::string(state);
+    if (state == "ordered" || state.ends_with("ing")) return std::string(state);
     return paint(console, state == "cancelled" ? Colour::yellow : Colour::red, state);
 }
 

@@ -1,4 +1,5 @@
 #include "agent/cli/commands.hpp"
+#include "agent/files/root_install.hpp"
 #include "agent/orders/unit_launcher.hpp"
 #include "agent/repair/restart.hpp"
 #include "agent/sinks/root_helper.hpp"
@@ -39,6 +40,7 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
     options.duties.emplace(repair::restart_duty, [&](std::string request) {
         return repair::restart_as_root(io, arguments.config, std::move(request));
     });
+    options.duties[files::root_duty_name] = files::make_root_duty(io, arguments.config);
     sinks::RootHelper helper(io, std::move(acceptor), std::move(options));
     helper.start();
     io.run();

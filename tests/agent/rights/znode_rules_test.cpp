@@ -195,6 +195,19 @@ TEST(ZnodeRules, who_operates_does_everything_and_a_strange_host_nothing) {
     EXPECT_EQ(allowed(another_host(), "/kafka"), "rcwda");
 }
 
+TEST(ZnodeRules, only_servers_write_sets_of_files_and_a_host_only_its_own_report) {
+    const auto agent = agent_of("host1");
+    const CoreClient server{"host2", true, {}};
+
+    for (const auto* path : {"/roster/files", "/roster/files/web", "/roster/files/web/history/7"}) {
+        EXPECT_EQ(allowed(agent, path), "r") << path;
+        EXPECT_EQ(allowed(server, path), "rcwd") << path;
+        EXPECT_EQ(allowed(user(1000), path), "") << path;
+    }
+    EXPECT_EQ(allowed(agent, "/roster/placed/host1"), "rcwd");
+    EXPECT_EQ(allowed(agent, "/roster/placed/host3"), "r");
+}
+
 TEST(ZnodeRules, only_servers_write_orders_and_a_host_only_reports_on_its_own_turns) {
     const auto agent = agent_of("host1");
     const CoreClient server{"host2", true, {}};

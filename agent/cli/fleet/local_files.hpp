@@ -1,0 +1,21 @@
+#pragma once
+// Reads the files that `roster files push` and `diff` name.
+//
+// Thread:  main's.
+// Holds:   reads only regular files and folders, and no more than a version may have.
+// Fails:   an error message with the file and the cause.
+
+#include "agent/files/version.hpp"
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace agent::cli {
+
+// A relative path is the file's name in the set. Of an absolute one, only the last part is. Each
+// folder gets an entry too. `base`: the folder that relative paths start from.
+Parsed<files::Files> read_local_files(const std::filesystem::path& base,
+                                      const std::vector<std::string>& paths);
+
+}  // namespace agent::cli

@@ -1,0 +1,119 @@
+#include "agent/cli/fleet/push_follower.hpp"
+
+#include "agent/cli/fleet/job_lines.hpp"
+#include "agent/cli/fleet/order_follower.hpp"
+#include "agent/cli/fleet/set_tables.hpp"
+#include "agent/cli/reply.hpp"
+#include "agent/cli/table.hpp"
+#include "agent/net/duration.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+
+namespace agent::cli {
+namespace {
+
+// From the end of the job until the outcome is recorded, and hosts have gone back.
+constexpr std::chrono::minutes outcome_patience{2};
+
+struct PlacedPush {
+    ShownJob job;
+    std::string set;
+    std::string version;
+};
+
+PlacedPush read_placed_push(const JsonReader& in) {
+    return {read_job(in), in.text("Name"), read_inner(in, "Params", [](const JsonReader& params) {
+                return as_plain_text(params.text("version"));
+            })};
+}
+
+void announce_push(const Console& console, const PlacedPush& push, bool is_dry_run) {
+    const auto& job = push.job;
+    console.out << (is_dry_run ? "would push" : "job " + std::to_string(job.id) + ": pushing")
+                << " version " << push.version << " of " << as_plain_text(push.set) << " to "
+                << job.hosts << (job.hosts == 1 ? " host" : " hosts");
+    if (job.batch > 0 && job.batch < job.hosts) console.out << ", " << job.batch << " at a time";
+    console.out << "\n";
+    if (is_dry_run)
+        for (const auto& node : job.nodes) console.out << as_plain_text(node) << "\n";
+    if (!job.away.empty())
+        console.out << "away, without a vote: " << as_plain_text(join(job.away)) << "\n";
+    console.out.flush();
+}
+
+struct PushEnd {
+    std::string outcome = "running";
+    std::vector<ShownSetHost> stragglers = {};  // they are there, without the decided version
+};
+
+// Returns what it knows at the end of its patience.
+PushEnd await_outcome(const ApiClient& api, const PlacedPush& placed) {
+    boost::asio::io_context io;
+    const auto deadline = std::chrono::steady_clock::now() + outcome_patience;
+    PushEnd end;
+    for (std::chrono::milliseconds pause{5}; std::chrono::steady_clock::now() < deadline;
+         pause = std::min(2 * pause, std::chrono::milliseconds(500))) {
+        auto read =
+            read_object(api.get("/v1/roster/files/" + coord::percent_encode(placed.set)), read_set);
+        if (auto* set = std::get_if<ShownSet>(&read)) {
+            for (const auto& push : set->history)
+                if (push.job == placed.job.id) end.outcome = push.outcome;
+            end.stragglers = std::move(set->hosts);
+            std::erase_if(end.stragglers, [](const auto& host) {
+                return host.state != "behind" && host.state != "failed";
+            });
+            const bool is_going_back = end.outcome == "withdrawn" && set->counts.contains("behind");
+            if (end.outcome != "running" && !is_going_back) break;
+        }
+        boost::asio::steady_timer(io, pause).wait();
+    }
+    return end;
+}
+
+}  // namespace
+
+int follow_push(const Console& console,
+                const std::string& command,
+                const OrderFlags& flags,
+                const ApiResult& placed) {
+    const auto read = read_object(placed, read_placed_push);
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, command, *failure);
+    const auto& push = std::get<PlacedPush>(read);
+    if (!flags.json) announce_push(console, push, flags.targets.is_dry_run);
+    if (flags.targets.is_dry_run || net::parse_duration(flags.wait) == std::chrono::milliseconds(0))
+        return flags.json ? print_json(console, placed) : exit_ok;
+
+    const auto code = follow_job(console, command, flags, push.job.id);
+    if (code != exit_ok && code != exit_failed) return code;
+    const auto end = await_outcome(ApiClient(flags.http_addr), push);
+    const auto version = "version " + push.version;
+    const auto look = "'roster files status " + as_plain_text(push.set) + "'";
+    if (end.outcome == "running")
+        return complain(console, command, {exit_late, "the outcome is not known yet: see " + look});
+    if (end.outcome == "refused")
+        return complain(
+            console, command, {exit_failed, version + " is refused: no file was touched"});
+    if (end.outcome == "withdrawn") {
+        for (const auto& host : end.stragglers)
+            console.err << host.node << " is not in order yet: " << or_dash(host.why) << "\n";
+        const std::string others = end.stragglers.empty() ? "the hosts" : "the other hosts";
+        return complain(
+            console,
+            command,
+            {exit_withdrawn, version + " is withdrawn: " + others + " have their former files"});
+    }
+    if (code != exit_ok)
+        return complain(
+            console,
+            command,
+            {exit_partly,
+             version + " is decided; the hosts that fell silent take it when they are back"});
+    if (!flags.json) console.out << version << " is active\n";
+    return exit_ok;
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,429 @@
+#include "agent/files/shelf.hpp"
+
+#include "agent/files/manifest.hpp"
+#include "coord/base/file.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <fcntl.h>
+#include <set>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <utility>
+
+namespace agent::files {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::size_t edits_told_max = 5;
+constexpr auto* current_link = "current";
+constexpr auto* previous_link = "previous";
+constexpr auto* originals = "v0";
+constexpr auto* linked_file = "linked.json";  // a Manifest with the real paths that may be links
+constexpr ::mode_t plain_mode = 0644;
+constexpr ::mode_t open_mode = 0755;
+
+[[noreturn]] void fail_to(const std::string& what, const fs::path& path) {
+    throw std::system_error(errno, std::generic_category(), "cannot " + what + " " + path.string());
+}
+
+// The edge of this file: exceptions of the file system become error messages.
+template <class Work>
+std::string attempt(Work work) {
+    try {
+        work();
+    } catch (const fs::filesystem_error& failed) {
+        return "cannot change " + failed.path1().string() + ": " + failed.code().message();
+    } catch (const std::runtime_error& failed) {
+        return failed.what();
+    }
+    return {};
+}
+
+template <class Work>
+Parsed<std::invoke_result_t<Work>> attempt_for_value(Work work) {
+    Parsed<std::invoke_result_t<Work>> result;
+    result.error = attempt([&] { result.value = work(); });
+    return result;
+}
+
+bool is_there(const fs::path& path) { return fs::exists(fs::symlink_status(path)); }
+
+// Empty if it is not a link.
+fs::path read_link(const fs::path& link) {
+    std::error_code none;
+    return fs::read_symlink(link, none);
+}
+
+std::string without_slash(std::string name) {
+    if (name.ends_with('/')) name.pop_back();
+    return name;
+}
+
+// Returns the first of "name", "name.2", "name.3" that `is_free`.
+template <class IsFree>
+fs::path first_free(const fs::path& path, IsFree is_free) {
+    auto free = path;
+    for (unsigned number = 2; !is_free(free); ++number)
+        free = path.string() + "." + std::to_string(number);
+    return free;
+}
+
+fs::path manifest_of(const fs::path& version) { return version.string() + ".json"; }
+
+// A shelf that exists stays where it is. A new one goes beside the shortest real path.
+fs::path find_shelf(const std::string& set, const Into& into) {
+    fs::path best;
+    for (const auto& [name, target] : into) {
+        auto beside = fs::path(target).parent_path() / (".roster-" + set);
+        std::error_code missing;
+        if (fs::exists(beside, missing)) return beside;
+        if (best.empty() || beside.native().size() < best.native().size()) best = beside;
+    }
+    return best;
+}
+
+// Empty if this host does not take the file.
+fs::path real_path(const Into& into, const std::string& name) {
+    for (const auto& [entry, target] : into) {
+        if (without_slash(entry) == without_slash(name)) return target;
+        if (is_within(name, entry)) return fs::path(target) / name.substr(entry.size());
+    }
+    return {};
+}
+
+Manifest make_manifest(const Label& label, const Into& into, const Files& files) {
+    Manifest manifest{label, into};
+    for (const auto& [name, file] : files) {
+        if (!name.ends_with('/') && !real_path(into, name).empty())
+            manifest.digests[name] = digest_of(file.content);
+    }
+    return manifest;
+}
+
+// Finds at the vote what would stop the switch.
+void check_target(const std::string& name, const fs::path& target, const Files& files) {
+    const auto first = files.lower_bound(name);
+    if (first == files.end() || !is_within(first->first, name))
+        throw std::runtime_error("the version lacks " + name + ", which goes to " +
+                                 target.string());
+    if (::faccessat(AT_FDCWD, target.parent_path().c_str(), W_OK, AT_EACCESS) != 0)
+        fail_to("write", target);
+    const auto found = fs::status(target);
+    const bool is_folder = name.ends_with('/');
+    if (fs::exists(found) && !(is_folder ? fs::is_directory(found) : fs::is_regular_file(found)))
+        throw std::runtime_error(target.string() + " is not a " +
+                                 (is_folder ? "folder" : "regular file"));
+    struct ::statx mounted {};
+    if (::statx(AT_FDCWD, target.c_str(), AT_SYMLINK_NOFOLLOW, 0, &mounted) == 0 &&
+        (mounted.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+        throw std::runtime_error(target.string() + " is a mount point, and cannot become a link");
+}
+
+// Gives `staged` the owner and mode that `real` has now. If that is new, `staged` gets `mode` and
+// the owner of the set's nearest folder.
+void inherit(const fs::path& staged, fs::path real, const fs::path& top, ::mode_t mode) {
+    struct ::stat old {};
+    bool is_found = ::stat(real.c_str(), &old) == 0;
+    if (is_found && S_ISDIR(old.st_mode) == fs::is_directory(staged)) mode = old.st_mode & 0777U;
+    const auto named = real;
+    while (!is_found && real != top) {
+        real = real.parent_path();
+        is_found = ::stat(real.c_str(), &old) == 0;
+    }
+    const bool is_ours = !is_found || (old.st_uid == ::geteuid() && old.st_gid == ::getegid());
+    if (::chmod(staged.c_str(), mode) != 0) fail_to("keep the mode of", named);
+    if (!is_ours && ::lchown(staged.c_str(), old.st_uid, old.st_gid) != 0)
+        fail_to("keep the owner of", named);
+}
+
+// Ignores the umask: programs must reach their files through it.
+void make_open_folder(const fs::path& path) {
+    if (is_there(path)) return;
+    make_open_folder(path.parent_path());
+    coord::make_directory(path);
+    if (::chmod(path.c_str(), open_mode) != 0) fail_to("write", path);
+}
+
+bool has_written_files(const fs::path& version) {
+    const auto manifest = read_manifest(manifest_of(version));
+    if (!manifest) return false;
+    const auto differences = compare(*manifest, version);
+    return std::any_of(
+        differences.begin(), differences.end(), [](const auto& one) { return one.is_file; });
+}
+
+}  // namespace
+
+std::string describe_edits(const std::vector<std::string>& edits) {
+    std::string text;
+    for (const auto& edit : edits) {
+        if (!text.empty()) text += &edit == &edits.back() ? " and " : ", ";
+        text += edit;
+    }
+    return edits.empty() ? text : text + (edits.size() == 1 ? " was" : " were") + " edited by hand";
+}
+
+Shelf::Shelf(const std::string& set, Into into, std::function<void()> before_change)
+    : into_(std::move(into)),
+      folder_(find_shelf(set, into_)),
+      before_change_(std::move(before_change)) {}
+
+// ---- looking
+
+// Relative where possible, so that it also works in a container that mounts the folder.
+Shelf::Path Shelf::link_text(const std::string& name, const Path& target) const {
+    const bool is_beside = target.parent_path() == folder_.parent_path();
+    return (is_beside ? folder_.filename() : folder_) / current_link / without_slash(name);
+}
+
+bool Shelf::is_linked(const std::string& name, const Path& target) const {
+    return read_link(target) == link_text(name, target);
+}
+
+Parsed<Holding> Shelf::look() const {
+    return attempt_for_value([this] {
+        Holding holding{.is_approved = !is_there(folder_ / previous_link)};
+        const auto version = read_link(folder_ / current_link);
+        const auto manifest = read_manifest(manifest_of(folder_ / version));
+        if (version.empty() || !manifest) return holding;
+        holding.label = manifest->label;
+        holding.is_complete = manifest->into == into_;
+        holding.edits = find_edits();
+        return holding;
+    });
+}
+
+std::vector<std::string> Shelf::find_edits() const {
+    const auto version = folder_ / read_link(folder_ / current_link);
+    const auto manifest = read_manifest(manifest_of(version));
+    if (!manifest) return {};
+    Into known;  // these were links when the version was activated
+    std::set_intersection(into_.begin(),
+                          into_.end(),
+                          manifest->into.begin(),
+                          manifest->into.end(),
+                          std::inserter(known, known.end()));
+    std::set<std::string> edits;
+    for (const auto& [name, target] : known) {
+        if (!is_linked(name, target)) edits.insert(target);
+    }
+    for (const auto& difference : compare(*manifest, version))
+        edits.insert(real_path(known, difference.name));
+    edits.erase("");
+    std::vector<std::string> first(edits.begin(), edits.end());
+    first.resize(std::min(first.size(), edits_told_max));
+    return first;
+}
+
+Shelf::Path Shelf::find_sealed(const Label& label) const {
+    Path found;
+    attempt([&] {
+        if (label.number == 0 && is_there(folder_ / originals)) found = folder_ / originals;
+        for (const auto& entry : fs::directory_iterator(folder_)) {
+            const auto& version = entry.path();
+            if (version.filename() == read_link(folder_ / current_link)) continue;
+            const auto manifest = read_manifest(manifest_of(version));
+            const bool is_same = manifest && manifest->label == label && manifest->into == into_;
+            if (is_same && compare(*manifest, version).empty()) found = version;
+        }
+    });
+    return found;
+}
+
+// ---- staging
+
+Parsed<Shelf::Path> Shelf::stage(const Label& label, const Files& files) {
+    Path staged;
+    auto error = attempt([&] {
+        for (const auto& [name, target] : into_) check_target(name, target, files);
+        before_change_();
+        make_open_folder(folder_);
+        prune();
+        staged = first_free(folder_ / ("v" + std::to_string(label.number)),
+                            [](const auto& path) { return !is_there(path); });
+        write_files(staged, files);
+    });
+    if (error.empty()) return {std::move(staged), {}};
+    if (!staged.empty()) drop(staged);
+    return {{}, std::move(error)};
+}
+
+void Shelf::prune() {
+    const std::set<Path> used{
+        originals, read_link(folder_ / current_link), read_link(folder_ / previous_link)};
+    std::vector<Path> unused;
+    for (const auto& entry : fs::directory_iterator(folder_)) {
+        const bool is_version = fs::is_directory(entry.symlink_status());
+        if (is_version && !used.contains(entry.path().filename()) && !has_written_files(entry))
+            unused.push_back(entry);
+    }
+    for (const auto& version : unused) drop(version);
+}
+
+// The folder is closed to others until its owners and modes are set.
+void Shelf::write_files(const Path& staged, const Files& files) {
+    before_change_();
+    fs::remove(manifest_of(staged));
+    coord::make_directory(staged);
+    for (const auto& [entry, target] : into_) {
+        make_open_folder((staged / without_slash(entry)).parent_path());
+        std::set<Path, std::greater<>> folders;
+        for (auto one = files.lower_bound(entry); one != files.end(); ++one) {
+            const auto& [name, file] = *one;
+            if (!is_within(name, entry)) break;
+            before_change_();
+            coord::make_directory((staged / name).parent_path());
+            for (auto above = Path(name).parent_path(); is_within(above.string() + "/", entry);
+                 above = above.parent_path())
+                folders.insert(above);
+            if (name.ends_with('/')) continue;
+            coord::File written(staged / name, coord::File::Mode::create);
+            written.write_at(0, file.content);
+            const auto mode = file.is_executable ? open_mode : plain_mode;
+            inherit(written.path(), real_path(into_, name), target, mode);
+            if (::fsync(written.descriptor()) != 0) fail_to("write", written.path());
+        }
+        for (const auto& name : folders) {
+            inherit(staged / name, real_path(into_, name), target, open_mode);
+            coord::sync_directory(staged / name);
+        }
+        coord::sync_directory((staged / without_slash(entry)).parent_path());
+    }
+    if (::chmod(staged.c_str(), open_mode) != 0) fail_to("write", staged);
+    coord::sync_directory(staged);
+}
+
+std::string Shelf::seal(const Path& staged, const Label& label, const Files& files) {
+    return attempt([&] {
+        const auto manifest = make_manifest(label, into_, files);
+        if (const auto changed = compare(manifest, staged); !changed.empty())
+            throw std::runtime_error("the check has changed " + changed.front().name);
+        before_change_();
+        coord::replace_file(manifest_of(staged), encode(manifest));
+    });
+}
+
+// Ignores errors: the next stage() tries again.
+void Shelf::drop(const Path& staged) {
+    std::error_code later;
+    before_change_();
+    fs::remove(manifest_of(staged), later);
+    before_change_();
+    fs::remove_all(staged, later);
+}
+
+// ---- switching
+
+Parsed<std::string> Shelf::activate(const Path& sealed) {
+    return attempt_for_value([&] {
+        if (!is_there(folder_ / current_link)) {
+            make_open_folder(folder_ / originals);
+            make_link(originals, folder_ / current_link);
+        }
+        const auto former = read_link(folder_ / current_link);
+        const auto edits = find_edits();
+        std::string kept = has_written_files(folder_ / former) ? (folder_ / former).string() : "";
+        if (!is_there(folder_ / previous_link)) make_link(former, folder_ / previous_link);
+        release_former_targets();
+        for (const auto& [name, target] : into_) {
+            const auto aside = adopt(name, target).string();
+            const bool is_edit = std::find(edits.begin(), edits.end(), target) != edits.end();
+            if (is_edit && !aside.empty()) kept += (kept.empty() ? "" : ", ") + aside;
+        }
+        switch_to(sealed.filename());
+        return describe_edits(edits) + (edits.empty() || kept.empty() ? "" : "; kept in " + kept);
+    });
+}
+
+// A real path that is no longer configured gets its file back instead of the link.
+void Shelf::release_former_targets() {
+    const auto linked = read_manifest(folder_ / linked_file).value_or(Manifest());
+    if (linked.into == into_) return;
+    for (const auto& [name, target] : linked.into) {
+        const auto now = into_.find(name);
+        if ((now != into_.end() && now->second == target) || !is_linked(name, target)) continue;
+        const auto shown = folder_ / current_link / without_slash(name);
+        before_change_();
+        if (::renameat2(AT_FDCWD, shown.c_str(), AT_FDCWD, target.c_str(), RENAME_EXCHANGE) != 0) {
+            fs::remove(target);  // It is on another file system, or its file is missing.
+            if (fs::exists(shown)) fs::copy(shown, target, fs::copy_options::recursive);
+        }
+        coord::sync_directory(Path(target).parent_path());
+    }
+    before_change_();
+    coord::replace_file(folder_ / linked_file, encode(Manifest{.into = into_}));
+}
+
+// Turns a real path into a link without changing what it shows: the current version gets a link
+// to the place where the file is about to be kept. Returns that place; empty if there is none.
+Shelf::Path Shelf::adopt(const std::string& name, const Path& target) {
+    if (is_linked(name, target)) return {};
+    const auto shown = folder_ / current_link / without_slash(name);
+    before_change_();
+    fs::remove_all(shown);
+    if (!is_there(target)) {
+        make_link(link_text(name, target), target);
+        return {};
+    }
+    const auto hidden = "." + target.filename().string() + ".before-roster";
+    auto aside = first_free(target.parent_path() / hidden, [&](const auto& path) {
+        return !is_there(path) || is_linked(name, path);
+    });
+    make_open_folder(shown.parent_path());
+    make_link(aside, shown);
+    make_link(link_text(name, target), aside);
+    exchange(target, aside);
+    return aside;
+}
+
+void Shelf::exchange(const Path& one, const Path& other) {
+    before_change_();
+    if (::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE) != 0) {
+        if (errno != EINVAL) fail_to("replace", one);
+        // NFS and some others cannot exchange names, so `one` is missing for a moment.
+        const auto text = fs::read_symlink(other);
+        fs::remove(other);
+        fs::rename(one, other);
+        fs::create_symlink(text, one);
+    }
+    coord::sync_directory(one.parent_path());
+}
+
+void Shelf::make_link(const Path& text, const Path& link) {
+    before_change_();
+    ::unlink(link.c_str());  // of a process that was killed
+    if (::symlink(text.c_str(), link.c_str()) != 0) fail_to("write", link);
+    coord::sync_directory(link.parent_path());
+}
+
+// A link to nothing would match patterns such as *.conf, and stop the program: so those go.
+void Shelf::switch_to(const Path& text) {
+    if (text != read_link(folder_ / current_link)) {
+        const auto next = folder_ / "next";
+        make_link(text, next);
+        before_change_();
+        coord::rename_durably(next, folder_ / current_link);
+    }
+    for (const auto& [name, target] : into_) {
+        if (is_linked(name, target) && !fs::exists(target)) fs::remove(target);
+    }
+}
+
+std::string Shelf::restore() {
+    return attempt([this] {
+        const auto good = read_link(folder_ / previous_link);
+        if (!good.empty()) switch_to(good);
+    });
+}
+
+std::string Shelf::approve() {
+    return attempt([this] {
+        before_change_();
+        if (fs::remove(folder_ / previous_link)) coord::sync_directory(folder_);
+    });
+}
+
+}  // namespace agent::files

@@ -1,0 +1,93 @@
+#include "agent/files/library.hpp"
+
+#include "agent/files/rollout.hpp"
+#include "tests/agent/files/files_rig.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::files {
+namespace {
+
+using orders::Refusal;
+
+class FilesLibrary : public FilesRig {
+protected:
+    StoredVersion read(std::uint32_t number) {
+        return coord::run_task(io, first().library.read("web", number));
+    }
+};
+
+TEST_F(FilesLibrary, a_rollback_pushes_the_version_before) {
+    EXPECT_EQ(place({.set = "web", .rollback = 0}).refusal, Refusal::missing);
+    ASSERT_EQ(push("one"), Outcome::activated);
+    ASSERT_EQ(push("two"), Outcome::activated);
+
+    EXPECT_EQ(await_outcome(place({.set = "web", .rollback = 0})), Outcome::activated);
+
+    EXPECT_TRUE(a.show("one") && b.show("one"));
+    EXPECT_EQ(read(0).number, 1U);
+    EXPECT_EQ(read(2).files, files_with("two"));
+    EXPECT_EQ(read(3).refusal, Refusal::missing);
+}
+
+TEST_F(FilesLibrary, a_push_may_keep_the_other_files) {
+    ASSERT_EQ(push("one"), Outcome::activated);
+    auto expected = files_with("one");
+    expected["site/a"] = {"two"};
+
+    EXPECT_EQ(await_outcome(place({"web", {{"site/a", {"two"}}}, true})), Outcome::activated);
+
+    EXPECT_EQ(b.shown(), contents_of(expected));
+}
+
+TEST_F(FilesLibrary, the_largest_version_arrives) {
+    auto files = files_with("one");
+    auto& content = files["main.conf"].content;
+    content.resize(content.size() + version_bytes_max - size_of(files), '\xff');
+
+    EXPECT_EQ(await_outcome(place({"web", files})), Outcome::activated);
+
+    EXPECT_TRUE(b.shown() == contents_of(files));
+}
+
+TEST_F(FilesLibrary, a_dry_run_and_a_push_without_hosts_leave_nothing) {
+    const auto dry =
+        place({.set = "web", .files = files_with("one"), .targets = {.is_dry_run = true}});
+
+    EXPECT_EQ(dry.order.hosts, (std::vector<std::string>{"a", "b"}));
+    EXPECT_EQ(place({"other", files_with("one")}).refusal, Refusal::invalid);
+    EXPECT_TRUE(
+        coord::run_task(io, first().client.get_children(std::string(files_root)))->names.empty());
+}
+
+TEST_F(FilesLibrary, of_two_pushes_at_once_one_is_placed) {
+    write_text(a.root / "hold", "");
+    std::multimap<Refusal, orders::Placed> results;
+    const auto push_on = [&](FilesAgent& agent, std::string text) -> coord::Task<void> {
+        const PushRequest request{"web", files_with(text)};
+        const auto placed = co_await agent.library.push(request);
+        results.emplace(placed.refusal, placed);
+    };
+    coord::spawn(io, "push", push_on(first(), "one"));
+    coord::spawn(io, "push", push_on(*second, "two"));
+    ASSERT_TRUE(await([&] { return results.size() == 2; }));
+    remove(a.root / "hold");
+
+    ASSERT_EQ(results.count(Refusal::conflict), 1U);
+    EXPECT_EQ(await_outcome(results.begin()->second), Outcome::activated);
+    EXPECT_EQ(view().pushes.size(), 1U);
+}
+
+TEST_F(FilesLibrary, versions_go_with_their_last_push) {
+    write_text(a.root / "refuse", "");
+    end_second_session();
+
+    for (std::size_t i = 0; i <= pushes_max; ++i)
+        ASSERT_EQ(push(std::to_string(i)), Outcome::refused);
+
+    EXPECT_EQ(read(1).refusal, Refusal::missing);
+    EXPECT_EQ(read(2).files, files_with("1"));
+}
+
+}  // namespace
+}  // namespace agent::files

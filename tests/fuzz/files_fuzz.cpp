@@ -1,0 +1,42 @@
+// All outside input about sets of files: pushes, versions, decisions, histories,
+// reports, and requests to the root helper.
+
+#include "agent/files/install.hpp"
+#include "agent/files/rollout.hpp"
+#include "agent/model/field_reader.hpp"
+#include "http/api/files.hpp"
+#include "tests/fuzz/fuzz_input.hpp"
+
+#include <filesystem>
+
+namespace {
+
+void expect_inside(const agent::files::Files& files) {
+    for (const auto& [name, file] : files) {
+        const auto path = (std::filesystem::path("/set") / name).lexically_normal();
+        fuzz::expect(!name.empty() && path.string() == "/set/" + name);
+    }
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
+    namespace files = agent::files;
+    const std::string text(fuzz::Input(bytes, size).rest());
+    if (const auto version = files::decode_files(text).value) expect_inside(*version);
+    if (const auto push = http::decode_push("web", text).value; push && !push->request.rollback) {
+        const auto pushed = files::combine(push->request.files);
+        expect_inside(pushed);
+        fuzz::expect(files::decode_files(encode(pushed)).value == pushed);
+    }
+    const auto decision = files::decode_decision(text).value.value_or(files::Decision());
+    files::steer(decision, "host1", files::Holding(), true);
+    if (auto history = files::decode_history(text).value) {
+        files::find_earlier(*history);
+        files::add_push(*history, decision, {.label = label_for(*history, "digest")});
+        fuzz::expect(history->pushes.size() <= files::pushes_max);
+    }
+    files::decode_report(text);
+    agent::decode_fields<files::InstallRequest>(text);
+    return 0;
+}
