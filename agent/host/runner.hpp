@@ -44,6 +44,9 @@ public:
     // SIGTERM and SIGKILL to a guarded program and everything that it has started.
     void terminate_all();
     void kill_all();
+    void send(int signal) { program_.send(signal); }
+    // Whether we have got SIGINT, SIGQUIT or SIGTERM.
+    [[nodiscard]] bool is_told_to_end() const { return is_told_to_end_; }
 
 private:
     coord::Task<void> pass_signals();
@@ -53,6 +56,7 @@ private:
     std::function<coord::Task<void>()> before_end_;
     ::sigset_t blocked_before_{};
     boost::asio::posix::stream_descriptor signals_;  // a signalfd
+    bool is_told_to_end_ = false;
 };
 
 }  // namespace agent::host

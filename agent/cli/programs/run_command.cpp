@@ -1,6 +1,7 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/programs/kept_registration.hpp"
+#include "agent/cli/programs/key_environment.hpp"
 #include "agent/cli/services/service_flags.hpp"
 #include "agent/host/runner.hpp"
 #include "agent/model/process_label.hpp"
@@ -13,22 +14,28 @@
 namespace agent::cli {
 namespace {
 
+// Between SIGTERM and SIGKILL, when the program is restarted.
+constexpr std::chrono::seconds restart_patience{10};
+
 struct RunOptions {
     std::string http_addr;
     ServiceFlags service;
     std::string key;
     std::string value;
+    std::vector<std::string> variables;  // "NAME=KEY"
+    std::string signal;                  // when they change; empty: restart the program
     std::vector<std::string> program;
 };
 
-// Runs a program, and keeps its service and its key meanwhile.
+// Runs a program, and keeps its service, its key and its variables meanwhile.
 class RegisteredRun {
 public:
     RegisteredRun(const Console& console,
                   const RunOptions& options,
                   std::optional<ServiceDefinition> service)
         : console_(console),
-          runner_(io_, {.program = options.program, .before_end = [this] { return leave(); }}) {
+          options_(options),
+          environment_(io_, console, options.http_addr, options.variables) {
         if (!options.key.empty()) {
             const auto label = label_of(options.program);
             const auto& value = options.value.empty() ? label.host : options.value;
@@ -42,7 +49,7 @@ public:
 
     int run() {
         coord::spawn(io_, "run", [this]() -> coord::Task<void> {
-            code_ = co_await run_program();
+            code_ = co_await run_with_variables();
             io_.stop();
         });
         io_.run();
@@ -50,6 +57,19 @@ public:
     }
 
 private:
+    coord::Task<int> run_with_variables() {
+        const auto unread = co_await environment_.read();
+        if (unread) co_return complain(console_, "run", *unread);
+        environment_.follow([this] { take_variables(); });
+        int code = co_await run_program();
+        while (is_restarting_ && !runner_->is_told_to_end()) {
+            runner_.reset();
+            is_restarting_ = false;
+            code = co_await run_program();
+        }
+        co_return code;
+    }
+
     coord::Task<int> run_program() {
         for (const auto& entry : entries_) {
             const auto refusal = co_await entry->begin();
@@ -59,15 +79,47 @@ private:
         }
         const auto code = co_await run_registered();
         co_await leave();
+        if (is_restarting_ && !runner_->is_told_to_end()) co_return code;
         for (const auto& entry : entries_) co_await entry->finish();
         co_return code;
     }
 
     coord::Task<int> run_registered() {
-        const auto why = runner_.start();
+        given_ = environment_.variables();
+        runner_.emplace(io_,
+                        host::RunnerOptions{.program = options_.program,
+                                            .environment = given_,
+                                            .before_end = [this] { return leave(); }});
+        const auto why = runner_->start();
         if (!why.empty()) co_return complain(console_, "run", {exit_cannot_run, why});
         for (const auto& entry : entries_) entry->started();
-        co_return co_await runner_.wait();
+        is_running_ = true;
+        const auto code = co_await runner_->wait();
+        is_running_ = false;
+        deadline_.cancel();
+        co_return code;
+    }
+
+    // A program that has yet to start gets the new values anyway.
+    void take_variables() {
+        if (!is_running_ || is_restarting_ || runner_->is_told_to_end()) return;
+        if (environment_.variables() == given_) return;
+        given_ = environment_.variables();
+        if (const auto signal = parse_signal_name(options_.signal)) return runner_->send(*signal);
+        console_.err << "roster run: a key has changed: restarting "
+                     << printable(options_.program.front()) << std::endl;
+        is_restarting_ = true;
+        coord::spawn(io_, "restart", end_program());
+    }
+
+    coord::Task<void> end_program() {
+        const auto must_end = [this] { return is_running_ && is_restarting_; };
+        co_await leave();
+        if (!must_end()) co_return;
+        runner_->send(SIGTERM);
+        deadline_.expires_after(restart_patience);
+        co_await deadline_.async_wait(coord::use_tuple);
+        if (must_end()) runner_->kill_all();
     }
 
     // The service leaves first, so that no client comes to a program that stops.
@@ -77,9 +129,15 @@ private:
     }
 
     const Console& console_;
+    const RunOptions& options_;
     boost::asio::io_context io_;
     std::vector<std::unique_ptr<KeptEntry>> entries_;
-    host::Runner runner_;
+    KeyEnvironment environment_;
+    KeyEnvironment::Variables given_;     // what the program was last told
+    std::optional<host::Runner> runner_;  // a new one for each start
+    boost::asio::steady_timer deadline_{io_};
+    bool is_running_ = false;
+    bool is_restarting_ = false;
     int code_ = exit_ok;
 };
 
@@ -97,17 +155,34 @@ int run(const Console& console, const RunOptions& options) {
     return RegisteredRun(console, options, std::move(definition)).run();
 }
 
+void add_variable_flags(CLI::App& command, RunOptions& options) {
+    auto* variables =
+        command.add_option("--env", options.variables, "Set the variable NAME to the value of KEY")
+            ->type_name("NAME=KEY")
+            ->allow_extra_args(false)
+            ->check(find_variable_fault);
+    command
+        .add_option(
+            "--signal", options.signal, "Send it when such a key changes (default: restart)")
+        ->type_name("SIGNAL")
+        ->needs(variables)
+        ->check([](const std::string& text) {
+            return std::string(parse_signal_name(text) ? "" : "must be a signal, such as HUP");
+        });
+}
+
 }  // namespace
 
 void add_run_command(CLI::App& app, Choice& choice) {
     auto* command =
-        app.add_subcommand("run", "Run a program, and register its service or key while it runs");
+        app.add_subcommand("run", "Run a program with its service, its key, or keys as variables");
     command->footer(
         "'roster run' passes its signals on to the program. It deregisters the service\n"
         "before SIGTERM. Returns the program's exit code, 128 + N if signal N ended it,\n"
         "and 127 if it cannot be started. If the agent refuses the service, or another\n"
         "program has the key, the program is not started, and the exit code is 1. If\n"
-        "'roster run' is killed, the key disappears within 20s.");
+        "'roster run' is killed, the key disappears within 20s. If a key of --env does\n"
+        "not exist, the program is not started, and the exit code is 4.");
     const auto options = std::make_shared<RunOptions>();
     auto* name = add_service_flags(*command, options->service);
     command->get_option("--id")->description(
@@ -121,12 +196,16 @@ void add_run_command(CLI::App& app, Choice& choice) {
     command->add_option("--value", options->value, "The key's value (default: this host's name)")
         ->type_name("VALUE")
         ->needs(key);
+    add_variable_flags(*command, *options);
     command->add_option("program", options->program, "The program and its arguments, after --")
         ->type_name("PROGRAM")
         ->required();
     add_http_addr(*command, options->http_addr);
     command->callback([options, name, key, &choice] {
-        if (name->count() + key->count() == 0) throw CLI::RequiredError("--name or --key");
+        if (name->count() + key->count() + options->variables.size() == 0)
+            throw CLI::RequiredError("--name, --key or --env");
+        if (options->variables.size() > key_variables_max)
+            throw CLI::ValidationError("--env", "may be given at most 100 times");
         choice.command = [options, &console = choice.console] { return run(console, *options); };
     });
 }
