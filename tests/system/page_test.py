@@ -14,7 +14,7 @@ from shop import Shop, register
 NAMES = "main tbody th[scope=row]"
 VIEWS = {"overview": "ledger", "services": "payments", "services/web": "4.18.0", "hosts": "app-3", "hosts/app-1": "Memory",
          "core": "leader", "balancers": "host not found", "changes": "postgres", "locks": "nightly-report", "shares": "thumbnails",
-         "jobs": "copying orders", "jobs/1": "out of memory",
+         "jobs": "copying orders", "jobs/1": "out of memory", "files": "refused", "files/proxy": "more workers",
          "keys": "shop/", "key/shop/banner": "Free delivery", "search?q=web": "web-6"}
 
 # Returns the texts whose contrast is below 4.5 (WCAG 2, level AA).
@@ -109,6 +109,17 @@ class DuringAnIncident(PageTest):
 
         browser.wait_texts(NAMES, ["app-2", "app-1", "app-3"])
         self.assertEqual(browser.texts("details[open] pre"), ["loading <b>prices</b>\nout of memory"])
+
+    def test_a_set_of_files_shows_its_hosts_and_leads_from_a_refused_push_to_its_job(self):
+        self.show("files/proxy")
+        self.assertEqual(browser.texts(NAMES), ["app-1", "app-2", "app-3", "version 2", "version 1"])
+        self.assertIn("active", self.cells("app-3"))
+        self.assertIn("refused", self.cells("version 2"))
+
+        browser.click("td a", "job 3")
+
+        browser.wait_texts("h1", ["Job 3: push of proxy"])
+        self.assertIn("typo", browser.text("tbody"))
 
     def test_every_view_has_an_address_names_for_screen_readers_and_fits_a_phone(self):
         for view in VIEWS:

@@ -31,6 +31,10 @@ name = "warm-cache"
 run = ["/bin/sh", "-c", "echo loading $0; test {name} != app-2 || {{ echo out of memory; exit 3; }}", "{{cache}}"]
 params = {{ cache = ".*" }}
 recovery = "0s"
+[[files]]
+set = "proxy"
+into = {{ "proxy.conf" = "{directory}/{name}/proxy.conf" }}
+check = "! grep typo {{dir}}/proxy.conf"
 """
 # name: instances, port, version, tags
 SERVICES = {"web": (6, 8010, "4.17.2", ["public", "http"]), "checkout": (6, 8020, "2.8.0", ["http"]),
@@ -141,6 +145,10 @@ class Shop:
         wait_until("all offer the command", lambda: [len(one["Nodes"]) for one in first.request("GET", "/v1/roster/commands").json()] == [3])
         self.command("jobs", "run", "warm-cache", "cache=<b>prices</b>", "--on", "all", "--reason", "before the sale").wait(120)
         put(first, "/v1/roster/progress/import", {"Percent": 40, "Text": "copying orders", "TTL": "15m"})
+        wait_until("all take the files", lambda: len(first.request("GET", "/v1/roster/files/proxy").json()["Hosts"]) == 3)
+        for text, reason in (("workers 4", "more workers"), ("typo", "new upstream")):
+            (self.directory / "proxy.conf").write_text(text + "\n")
+            self.command("files", "push", "proxy", str(self.directory / "proxy.conf"), "--reason", reason).wait(120)
 
     def have_incident(self, wait=lambda: None):
         """A release of web fails, the database fills up, and those that need it follow."""
