@@ -118,7 +118,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         return read_signs(one.patient, clinic.read(one.patient));
     }
 
-    void end_illness(Case& one, Condition condition) {
+    void end_illness(Case& one, Condition condition) const {
         const bool was_treated = !one.illness.tried.empty() || one.illness.is_given_up;
         if (was_treated && condition == Condition::well) note(one, "repaired", one.cause);
         one.illness = {};

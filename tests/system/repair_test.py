@@ -84,6 +84,30 @@ class Repair(TenHosts):
         started = [entry["Reason"] for entry in get(self.first, "/v1/roster/journal?name=db") if entry["Change"] == "repair started"]
         self.assertEqual([reason.split(":")[0] for reason in started], ["clean", "restart"])
 
+    def test_a_full_disk_is_cleaned_although_no_service_fails(self):
+        host = self.hosts[3]
+        host.write("/etc/roster/roster.d/disk.toml", '[repair]\nfull_disk = "clean"\n')
+        host.roster("reload")
+        host.run("mount", "-o", "remount,size=32m", "/")
+
+        host.run("cp", "/dev/zero", "/var/log/big", check=False)
+
+        wait_until("the file is gone", lambda: host.run("test", "-e", "/var/log/big", check=False).returncode, 30, every=0.3)
+
+    def test_a_check_of_the_host_is_observed_and_then_given_up(self):
+        host = self.hosts[2]
+        host.write("/etc/roster/roster.d/watch.toml", "[repair]\nobserve = true\n")
+        host.roster("reload")
+        host.write("/etc/roster/services.d/spool.toml", '[[check]]\nname = "spool"\nargs = ["ls", "/missing"]\ninterval = "1s"\nrepair = "clean"\n')
+        self.addCleanup(host.run, "rm", "/etc/roster/services.d/spool.toml")
+        self.await_step(host.name, "would repair", host)
+        self.assertEqual(self.steps(host.name), [("would repair", host.name)])
+
+        host.write("/etc/roster/roster.d/watch.toml", "[repair]\nattempts_max = 1\n")
+        host.roster("reload")
+
+        self.assertIn("clean once", self.await_finding(host.name, "repair_failed")["Why"])
+
     def test_a_wrong_check_and_a_unit_that_was_stopped_are_left_alone(self):
         host = self.hosts[5]
         self.unit(host, "java", 8084, "ExecStop=kill -KILL $MAINPID\nExecStopPost=false\n[X-Roster]\nPort=8084\nRepair=restart\n")

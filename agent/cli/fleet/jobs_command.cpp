@@ -32,9 +32,23 @@ struct JobsOptions {
     [[nodiscard]] std::string job_route() const { return "/v1/roster/jobs/" + std::to_string(id); }
 };
 
+// Shares work where orders are off, too.
+ApiResult ask_for_jobs(const Console& console, const JobsOptions& options) {
+    constexpr int orders_are_off = 501;
+    auto reply = options.api().get("/v1/roster/jobs");
+    const auto* failure = std::get_if<ApiFailure>(&reply);
+    if (failure == nullptr || failure->status != orders_are_off) return reply;
+    auto of_shares = options.api().get("/v1/roster/shares");
+    auto* listed = std::get_if<net::HttpReply>(&of_shares);
+    if (listed == nullptr || listed->body.starts_with("[]")) return reply;
+    complain(console, "jobs", *failure);
+    listed->body = R"({"Jobs":[],"Progress":[]})";
+    return of_shares;
+}
+
 // Without the core, and from an agent of an earlier release, jobs are listed without shares.
 int list_jobs(const Console& console, const JobsOptions& options) {
-    auto reply = options.api().get("/v1/roster/jobs");
+    auto reply = ask_for_jobs(console, options);
     auto read = read_object(reply, read_jobs);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "jobs", *failure);

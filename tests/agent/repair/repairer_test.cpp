@@ -46,7 +46,7 @@ struct Ward {
                 .note = [this](const auto& entry) { steps.push_back(entry.what); },
                 .look_every = milliseconds(5)};
     }
-    coord::Task<overview::Sighting> examine() const {
+    [[nodiscard]] coord::Task<overview::Sighting> examine() const {
         overview::Sighting saw;
         overview::look_at(unit, saw);
         co_return saw;

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <tuple>
 
 namespace agent::repair {
 namespace {
@@ -13,7 +14,7 @@ namespace fs = std::filesystem;
 
 class Restart : public testing::Test {
 protected:
-    std::string write(const std::string& name, const std::string& text) const {
+    [[nodiscard]] std::string write(const std::string& name, const std::string& text) const {
         const auto path = folder.path() / name;
         fs::create_directories(path.parent_path());
         fs::permissions(path.parent_path(), fs::perms::owner_all);
@@ -21,6 +22,7 @@ protected:
         fs::permissions(path, fs::perms::owner_read | fs::perms::owner_write);
         return path;
     }
+    void configure(const std::string& text) const { std::ignore = write("roster.toml", text); }
     static void share(const fs::path& path) {
         fs::permissions(path, fs::perms::others_write, fs::perm_options::add);
     }
@@ -42,9 +44,9 @@ TEST_F(Restart, a_name_is_that_of_one_service) {
 }
 
 TEST_F(Restart, the_configuration_allows_it_unless_it_only_observes_or_others_can_write_it) {
-    write("roster.toml", "");
+    configure("");
     EXPECT_FALSE(may());
-    write("roster.toml", "[repair]\nobserve = true\n" + rule);
+    configure("[repair]\nobserve = true\n" + rule);
     EXPECT_FALSE(may());
     const auto file = write("roster.toml", rule);
     EXPECT_TRUE(may());
@@ -53,7 +55,7 @@ TEST_F(Restart, the_configuration_allows_it_unless_it_only_observes_or_others_ca
 }
 
 TEST_F(Restart, a_file_of_services_counts_only_in_a_folder_that_others_cannot_write) {
-    write("roster.toml", "");
+    configure("");
     const fs::path file = write("services.d/web.toml", rule);
     EXPECT_TRUE(may());
     share(file.parent_path());
@@ -61,7 +63,7 @@ TEST_F(Restart, a_file_of_services_counts_only_in_a_folder_that_others_cannot_wr
 }
 
 TEST_F(Restart, all_files_of_a_unit_must_be_trusted) {
-    write("roster.toml", "");
+    configure("");
     const auto unit = write("web.service", "[X-Roster]\nRepair=restart\n");
     const auto drop_in = write("web.service.d/a.conf", "[Service]\n");
     EXPECT_TRUE(may({unit, drop_in}));

@@ -1,5 +1,7 @@
 #include "agent/cli/fleet/share_tables.hpp"
 
+#include "tests/support/fake_agent.hpp"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -25,6 +27,18 @@ TEST(ShareTables, say_who_has_which_parts_and_how_far_they_are) {
     EXPECT_THAT(text, ContainsRegex("host1, pid 47 .* 50% +1-2\n"));
     EXPECT_THAT(text, ContainsRegex("host2 +- +3\n"));
     EXPECT_EQ(format_shares({}, progress_of_parts()), "");
+}
+
+TEST(ShareTables, are_shown_where_orders_are_off) {
+    const tests::FakeAgent fake([](const std::string& line, const auto&) {
+        return line == "GET /v1/roster/shares" ? tests::FakeReply{200, R"([{"Name":"index"}])"}
+                                               : tests::FakeReply{501, "orders are off"};
+    });
+
+    const auto ran = tests::run_command({"jobs", "--http-addr", fake.address()});
+
+    EXPECT_EQ(ran.code, 0) << ran.err;
+    EXPECT_THAT(ran.out, testing::HasSubstr("index"));
 }
 
 TEST(ShareTables, only_some_running_parts_keep_a_line_of_their_own) {
