@@ -57,7 +57,7 @@ public:
             turn_.why.clear();
             const auto output = std::exchange(turn_.output, {});  // The launcher has all of it.
             const auto bytes = std::exchange(turn_.output_bytes, 0);
-            auto status = co_await follow({});
+            auto status = co_await follow(std::string());
             if (turn_.output_bytes < bytes)
                 std::tie(turn_.output, turn_.output_bytes) = std::tie(output, bytes);
             co_return co_await conclude(std::move(status));

@@ -16,6 +16,7 @@ namespace agent::orders {
 struct Dispatcher::State {
     using Clock = std::chrono::steady_clock;
     static constexpr std::chrono::seconds retry_after{1};
+    static constexpr std::chrono::milliseconds first_retry{10};
     static constexpr int rest_factor = 9;  // planning takes a tenth of the thread's time at most
 
     // The transactions of one plan, which are all in flight together.
@@ -68,14 +69,15 @@ struct Dispatcher::State {
         if (!is_current || !options.knows_hosts()) co_return co_await idle(retry_after);
         is_woken = false;
         const auto begun = Clock::now();
-        auto plan = planner->plan({board.ledger(), options.find_host, begun, options.clock_ms()});
+        auto plan = planner->plan(
+            {board.ledger(), options.find_host, begun, options.clock_ms(), options.is_forgotten});
         const auto took = Clock::now() - begun;
         if (!plan.empty()) co_return co_await write(std::move(plan));
         co_await rest(took * rest_factor);
         const auto& jobs = board.ledger().jobs();
         const bool has_deadlines = std::any_of(
             jobs.begin(), jobs.end(), [](const auto& job) { return job.second.is_running(); });
-        co_await idle(has_deadlines ? retry_after : std::chrono::hours(1));
+        co_await idle(has_deadlines ? retry_after : sweep_every);
     }
 
     coord::Task<bool> catch_up() {
@@ -95,11 +97,14 @@ struct Dispatcher::State {
             coord::spawn(client.io(), "turn", commit(round, std::move(ops)));
         }
         co_await round->over.wait();
+        if (round->committed > 0) retry_soon = first_retry;
         if (round->committed > 0 || is_ended) co_return;
-        if (coord::is_conflict(round->error))
-            co_return co_await rest(std::chrono::milliseconds(20));
-        coord::logger("agent.orders").warn("turns not written error={}", round->error.message());
-        co_await rest(retry_after);
+        // A single conflict is usual: a host has written its turn meanwhile.
+        if (!coord::is_conflict(round->error) || retry_soon == retry_after)
+            coord::logger("agent.orders")
+                .warn("turns not written error={}", round->error.message());
+        co_await rest(retry_soon);
+        retry_soon = std::min<Clock::duration>(2 * retry_soon, retry_after);
     }
 
     // run() keeps this object alive until the round is over.
@@ -142,6 +147,7 @@ struct Dispatcher::State {
     std::int32_t version = 0;        // of the znode with the fence
     bool is_current = false;         // the ledger has all that was written here
     bool is_unsure = false;          // whether a transaction was committed
+    Clock::duration retry_soon = first_retry;
     bool is_woken = false;
     bool is_idle = false;
     bool is_ended = false;

@@ -23,6 +23,7 @@ struct DispatcherOptions {
     std::function<Presence(const std::string& host)> find_host;
     std::function<bool()> knows_hosts;       // false while `find_host` may be out of date
     std::function<std::int64_t()> clock_ms;  // the core's; 0: unknown
+    std::function<bool(const std::string& host)> is_forgotten = {};  // see Situation
 };
 
 // Dispatches from its construction to its destruction. The board must outlive the io_context's run.

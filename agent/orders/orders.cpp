@@ -98,10 +98,16 @@ struct Orders::State {
         return knows_orders(node->record.version) ? Presence::there : Presence::earlier_release;
     }
 
+    [[nodiscard]] bool is_forgotten(const std::string& host) const {
+        const auto is_it = [&host](const auto& one) { return one.node == host; };
+        return hosts.more == 0 && find_host(host) == Presence::away &&
+               std::none_of(hosts.absent.begin(), hosts.absent.end(), is_it);
+    }
+
     [[nodiscard]] Placed choose(const Placement& placement) const {
         catalog::SavedCatalog all;
         catalog.save(all);
-        Fleet fleet{all, absent};
+        Fleet fleet{all, hosts.absent};
         if (placement.only_offering)
             fleet.is_eligible = [&](const auto& host) {
                 return board->ledger().is_offered(host, placement.order);
@@ -187,7 +193,7 @@ struct Orders::State {
     const OrdersOptions options;
     bool knows_hosts = false;  // the catalog is up to date
     std::map<std::string, std::shared_ptr<const catalog::NodeView>> servers;
-    std::vector<overview::AbsentHost> absent;
+    overview::HostsBulletin hosts;
     Inbox inbox;
     OwnProgress progress;
     std::optional<Board> board;            // on a server
@@ -233,16 +239,15 @@ void Orders::publish(const catalog::Publication& publication) {
     state_->wake_dispatcher();
 }
 
-void Orders::publish(const overview::Bulletins& bulletins) {
-    state_->absent = bulletins.hosts.absent;
-}
+void Orders::publish(const overview::Bulletins& bulletins) { state_->hosts = bulletins.hosts; }
 
 void Orders::begin(coord::Zxid fence) {
     if (!state_->board) return;
     DispatcherOptions options{
         [state = state_.get()](const auto& host) { return state->find_host(host); },
         [state = state_.get()] { return state->knows_hosts; },
-        state_->options.clock_ms};
+        state_->options.clock_ms,
+        [state = state_.get()](const auto& host) { return state->is_forgotten(host); }};
     state_->dispatcher.emplace(state_->client, *state_->board, fence, std::move(options));
 }
 

@@ -3,6 +3,8 @@
 #include "agent/model/field_json.hpp"
 #include "agent/net/short_duration.hpp"
 
+#include <boost/range/adaptor/reversed.hpp>
+
 #include <algorithm>
 
 namespace agent::orders {
@@ -27,9 +29,7 @@ void remove_job(Number number, const Job& job, std::vector<Transaction>& plan) {
 void remove_old(const Situation& situation, std::vector<Transaction>& plan) {
     std::size_t orders = 0;
     std::size_t turns = 0;
-    const auto& jobs = situation.ledger.jobs();
-    for (auto at = jobs.rbegin(); at != jobs.rend(); ++at) {
-        const auto& [number, job] = *at;
+    for (const auto& [number, job] : boost::adaptors::reverse(situation.ledger.jobs())) {
         if (!job.order) {
             remove_job(number, job, plan);
             continue;
@@ -266,6 +266,23 @@ private:
     std::int64_t changed_ms_ = 0;
 };
 
+// Removes the offers of hosts that two sweeps have found forgotten, once their turns are gone.
+void Planner::remove_forgotten(const Situation& situation, std::vector<Transaction>& plan) {
+    if (!situation.is_forgotten || situation.now < next_sweep_) return;
+    next_sweep_ = situation.now + sweep_every;
+    const auto before = std::exchange(forgotten_, {});
+    const auto& jobs = situation.ledger.jobs();
+    for (const auto& entry : situation.ledger.offers()) {
+        const auto& host = entry.first;
+        if (!situation.is_forgotten(host)) continue;
+        forgotten_.insert(host);
+        const auto has_turn = [&host](const auto& job) { return job.second.turns.contains(host); };
+        if (before.contains(host) && plan.size() < transactions_max &&
+            std::none_of(jobs.begin(), jobs.end(), has_turn))
+            plan.push_back({coord::RemoveOp{offers_path(host)}});
+    }
+}
+
 std::vector<Transaction> Planner::plan(const Situation& situation) {
     std::vector<Transaction> plan;
     Silences silent;
@@ -273,6 +290,7 @@ std::vector<Transaction> Planner::plan(const Situation& situation) {
         if (job.is_running()) Step(*this, situation, number, job).plan(plan, silent);
     silent_ = std::move(silent);
     remove_old(situation, plan);
+    remove_forgotten(situation, plan);
     return plan;
 }
 

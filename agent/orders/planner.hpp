@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,6 +30,7 @@ inline constexpr std::chrono::seconds absence_patience{10};
 // An order that has rested for longer may be from a restored backup, and hosts may have done it.
 inline constexpr std::chrono::minutes rest_max{10};
 inline constexpr std::size_t transactions_max = 256;  // of one plan
+inline constexpr std::chrono::hours sweep_every{1};
 inline constexpr std::size_t orders_kept = 100;
 inline constexpr std::size_t turns_kept = 20'000;
 inline constexpr std::chrono::hours order_kept_for{7 * 24};
@@ -40,6 +42,8 @@ struct Situation {
     std::function<Presence(const std::string& host)> find_host;
     std::chrono::steady_clock::time_point now = {};
     std::int64_t now_ms = 0;  // by the core's clock; 0: unknown
+    // Whether the cluster knows the host no more, not even as an absent one. May be empty.
+    std::function<bool(const std::string& host)> is_forgotten = {};
 };
 
 using Transaction = std::vector<coord::Op>;
@@ -59,9 +63,13 @@ private:
     };
     using Silences = std::map<std::pair<Number, std::string>, Silence>;
 
+    void remove_forgotten(const Situation& situation, std::vector<Transaction>& plan);
+
     std::int64_t fence_;
     std::int64_t since_ms_;
     Silences silent_;
+    std::set<std::string> forgotten_;  // at the last sweep
+    std::chrono::steady_clock::time_point next_sweep_;
 };
 
 }  // namespace agent::orders

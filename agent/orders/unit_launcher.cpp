@@ -102,7 +102,7 @@ RunStatus look_at_unit(const RunRequest& request) {
 }
 
 struct CommandDuty {
-    coord::Task<RunStatus> perform(RunRequest request) const {
+    [[nodiscard]] coord::Task<RunStatus> perform(RunRequest request) const {
         const bool starts = request.verb == RunVerb::check || request.verb == RunVerb::start;
         auto status = co_await sinks::on_disk(pool, [&] {
             return starts ? start_unit(request, config, user) : look_at_unit(request);

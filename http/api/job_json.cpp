@@ -4,6 +4,8 @@
 #include "agent/orders/allowed_command.hpp"
 #include "http/api/json.hpp"
 
+#include <boost/range/adaptor/reversed.hpp>
+
 #include <map>
 
 namespace http {
@@ -58,8 +60,7 @@ json::object encode_order(orders::Number number, const orders::Order& order) {
 
 json::object encode_jobs(const orders::Ledger& ledger, const Principal& who) {
     json::array jobs;
-    for (auto at = ledger.jobs().rbegin(); at != ledger.jobs().rend(); ++at) {
-        const auto& [number, job] = *at;
+    for (const auto& [number, job] : boost::adaptors::reverse(ledger.jobs())) {
         if (job.order && !who.is_hidden(resource_of(job.order->value.kind), job.order->value.name))
             jobs.emplace_back(encode_summary(number, job));
     }

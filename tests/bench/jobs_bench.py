@@ -65,7 +65,7 @@ def real_hosts() -> None:
 def simulated_hosts(count: int) -> None:
     with tempfile.TemporaryDirectory() as folder:
         config = pathlib.Path(folder, "roster.toml")
-        config.write_text(f'data_dir = "{folder}/data"\n[coord]\nconnections_per_address_max = 0\n')
+        config.write_text(f'data_dir = "{folder}/data"\n[coord.limits]\nconnections_per_address_max = 0\n')
         with Agent(config=config) as server, subprocess.Popen([BUILD / "tests/bench/simulated_hosts", server.coord, str(count)],
                                                               stdin=subprocess.PIPE):
             measure(f"{count:,} simulated hosts", count, lambda *words: subprocess.check_output([BINARY, *words], text=True), "sim*",

@@ -30,10 +30,12 @@ protected:
                                    {.node = printer}}),
             support::make_service("cache", {{.node = web10}, {.node = db}})};
     }
-    Parsed<Order> choose(Hosts on, std::string batch = {}) const {
+    [[nodiscard]] Parsed<Order> choose(Hosts on, std::string batch = {}) const {
         return address({}, {std::move(on), std::move(batch)}, {catalog, absent, is_eligible});
     }
-    Hosts hosts(Hosts on) const { return choose(std::move(on)).value.value_or(Order()).hosts; }
+    [[nodiscard]] Hosts hosts(Hosts on) const {
+        return choose(std::move(on)).value.value_or(Order()).hosts;
+    }
 
     catalog::SavedCatalog catalog;
     std::vector<overview::AbsentHost> absent{{.node = "web3", .services = {"web"}},

@@ -20,7 +20,8 @@ protected:
         const auto find = [this](const auto& host) {
             return presence.contains(host) ? presence[host] : Presence::there;
         };
-        return planner.plan({ledger, find, now, tree.now_ms});
+        return planner.plan(
+            {ledger, find, now, tree.now_ms, [](const auto& host) { return host == "forgotten"; }});
     }
     // Returns the state of each host of the first order: "done ordered waiting".
     std::string settle() {
@@ -196,6 +197,18 @@ TEST_F(OrderPlanner, an_order_from_long_before_the_master_is_not_continued) {
     planner = Planner(6, tree.now_ms + 601'000);
 
     EXPECT_EQ(settle(), "skipped");
+}
+
+TEST_F(OrderPlanner, the_offers_of_a_forgotten_host_go_after_an_hour) {
+    for (const auto* host : {"a", "forgotten"}) tree.put(offers_path(host), offering_restart());
+    settle();
+    EXPECT_EQ(ledger.offers().size(), 2U);
+
+    now += sweep_every;
+    settle();
+
+    EXPECT_EQ(ledger.offers().size(), 1U);
+    EXPECT_TRUE(ledger.offers().contains("a"));
 }
 
 TEST_F(OrderPlanner, old_orders_go_with_their_turns_but_the_newest_stays) {
