@@ -194,6 +194,8 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/cluster", .get = {read_agent, get_cluster}},
     {.pattern = "/v1/roster/cluster/authority", .put = {operate, put_cluster_authority}},
     {.pattern = "/v1/roster/cluster/host/", .remove = {operate, delete_cluster_host}},
+    {.pattern = "/v1/roster/cluster/invitations", .get = {operate, get_cluster_invitations}},
+    {.pattern = "/v1/roster/cluster/invitations/", .remove = {operate, delete_cluster_invitation}},
     {.pattern = "/v1/roster/cluster/invite", .put = {operate, put_cluster_invite}},
     {.pattern = "/v1/roster/cluster/join", .put = {operate, put_cluster_join}},
     {.pattern = "/v1/roster/commands", .get = {list_commands, get_commands}},

@@ -27,19 +27,6 @@ constexpr std::string_view not_admitted =
     "the cluster has not admitted this host, or has revoked it: "
     "'roster invite' on a server prints a new token for 'roster join'";
 
-// The content of an invitation's znode.
-struct Invitation {
-    HostRole role = HostRole::agent;
-    std::int64_t until_ms = 0;
-    std::string key;  // of the host that has used it
-};
-
-std::string encode(const Invitation& invitation) {
-    return json::serialize(json::object{{"role", json::string(format(invitation.role))},
-                                        {"until", invitation.until_ms},
-                                        {"key", invitation.key}});
-}
-
 // The znode that reserves a name for one host.
 std::string claim_of(const std::string& node) {
     return "names/" + escape_component(fold_case(node));
@@ -47,15 +34,6 @@ std::string claim_of(const std::string& node) {
 
 HostRole read_role(const JsonReader& in) {
     return in.text("role") == "server" ? HostRole::server : HostRole::agent;
-}
-
-// Only agents of servers write these znodes, so they are not checked further.
-Invitation decode_invitation(std::string_view text) {
-    boost::system::error_code malformed;
-    const auto value = json::parse(text, malformed);
-    std::string error;
-    const JsonReader in(value, error);
-    return {read_role(in), in.number("until"), in.text("key")};
 }
 
 std::string encode(const CurrentAuthority& current) {
@@ -187,22 +165,57 @@ coord::Task<std::optional<std::size_t>> Admissions::forget_invitations(std::int6
     co_return left;
 }
 
-coord::Task<std::variant<JoinToken, Refusal>> Admissions::invite(HostRole role) {
+coord::Task<std::variant<JoinToken, Refusal>> Admissions::invite(InvitationTerms terms) {
+    const auto role = terms.role;
     const auto open = co_await forget_invitations(clock_ms_());
     if (!open) co_return Refusal{std::string(no_answer)};
     if (*open >= invitations_max)
-        co_return Refusal{"there are 1000 open invitations: the oldest expire within a day"};
+        co_return Refusal{"there are 1000 open invitations: 'roster invite list' shows them"};
     JoinToken token{role,
                     key_of(credentials_.authority.certificate).substr(0, 2 * token_part_bytes),
                     make_secret(),
                     net::format(net::HostPort{credentials_.address, client_tls_port})};
-    const Invitation invitation{role, clock_ms_() + in_ms(invitation_lasts), {}};
+    const Invitation invitation{
+        role, clock_ms_() + in_ms(terms.lasts), terms.hosts, 0, {}, terms.by};
     std::vector<coord::Op> ops{
         create(path("invitations/" + hash_of(token.secret)), encode(invitation))};
     const auto made = co_await client_.multi(std::move(ops));
     if (!made || made->first_error() != Errc::ok) co_return Refusal{std::string(no_answer)};
-    coord::logger("agent.authority").info("host invited role={}", format(role));
+    coord::logger("agent.authority")
+        .info("host invited role={} hosts={}", format(role), terms.hosts);
     co_return token;
+}
+
+coord::Task<std::variant<std::vector<Invitation>, Refusal>> Admissions::invitations() {
+    const auto all = co_await client_.get_children(path("invitations"));
+    if (!all) co_return Refusal{std::string(no_answer)};
+    std::vector<std::string> paths;
+    for (const auto& name : all->names) paths.push_back(path("invitations/" + name));
+    const auto found = co_await client_.get_data_of(std::move(paths));
+    if (!found) co_return Refusal{std::string(no_answer)};
+    std::vector<Invitation> open;
+    for (std::size_t i = 0; i < found->size(); ++i) {
+        auto invitation = found->at(i) ? decode_invitation(found->at(i)->data) : Invitation();
+        invitation.id = invitation_id(all->names[i]);
+        if (invitation.until_ms >= clock_ms_()) open.push_back(std::move(invitation));
+    }
+    std::sort(open.begin(), open.end(), [](const auto& a, const auto& b) {
+        return a.until_ms < b.until_ms;
+    });
+    co_return open;
+}
+
+coord::Task<std::variant<std::monostate, Refusal>> Admissions::revoke_invitation(std::string id) {
+    const auto all = co_await client_.get_children(path("invitations"));
+    if (!all) co_return Refusal{std::string(no_answer)};
+    const auto name = std::find_if(all->names.begin(), all->names.end(), [&id](const auto& hash) {
+        return invitation_id(hash) == id;
+    });
+    if (name == all->names.end())
+        co_return Refusal{"there is no such invitation: see 'roster invite list'"};
+    const auto removed = co_await client_.remove(path("invitations/" + *name));
+    if (!removed && removed.error() != Errc::no_node) co_return Refusal{std::string(no_answer)};
+    co_return std::monostate();
 }
 
 bool Admissions::has_attempts(const std::string& from) {
@@ -236,8 +249,13 @@ coord::Task<JoinAnswer> Admissions::judge(JoinRequest request, std::string from)
                               "; give it an address that all hosts can reach");
     const auto key = requested_key(request.certificate);
     if (!key) co_return refuse_host("the request for a certificate is malformed");
-    if (!request.secret.empty())
-        co_return co_await admit(std::move(request), *key, std::move(from));
+    if (!request.secret.empty()) {
+        const auto own = std::make_shared<coord::Awaited<bool>>(client_.io());
+        if (const auto earlier = std::exchange(last_admission_, own)) co_await earlier->wait();
+        auto answer = co_await admit(std::move(request), *key, std::move(from));
+        own->set(true);
+        co_return answer;
+    }
     const auto found = co_await client_.get_data(path("keys/" + *key));
     if (!found && found.error() != Errc::no_node) co_return refuse_host(no_answer);
     if (!found) co_return refuse_host(not_admitted);
@@ -253,21 +271,32 @@ coord::Task<JoinAnswer> Admissions::judge(JoinRequest request, std::string from)
     co_return co_await certify(std::move(request), *key, std::move(listed));
 }
 
+coord::Task<JoinAnswer> Admissions::refuse_used(Invitation invitation) {
+    auto users = std::to_string(invitation.hosts) + " hosts, all that it is for";
+    if (invitation.hosts == 1) {
+        const auto user = co_await client_.get_data(path("keys/" + invitation.key));
+        users = "another host";
+        if (user)
+            users +=
+                ", " + Listed::decode(user->data).host.node + ": revoke it if you do not know it";
+    }
+    co_return refuse_host("this token has been used by " + users +
+                          ". 'roster invite' prints a new one");
+}
+
 coord::Task<JoinAnswer> Admissions::admit(JoinRequest request, std::string key, std::string from) {
     const auto where = path("invitations/" + hash_of(request.secret));
     const auto found = co_await client_.get_data(where);
     if (!found && found.error() != Errc::no_node) co_return refuse_host(no_answer);
     auto invitation = found ? decode_invitation(found->data) : Invitation();
     if (invitation.until_ms < clock_ms_())
-        co_return refuse_host("this token has expired: 'roster invite' prints a new one");
-    if (!invitation.key.empty() && invitation.key != key) {
-        const auto user = co_await client_.get_data(path("keys/" + invitation.key));
-        const auto whose =
-            user ? ", " + Listed::decode(user->data).host.node + ": revoke it if you do not know it"
-                 : std::string();
-        co_return refuse_host("this token has been used by another host" + whose +
-                              ". 'roster invite' prints a new one");
-    }
+        co_return refuse_host(
+            "this token has expired or was revoked: 'roster invite' prints a new one");
+    const auto known = co_await client_.get_data(path("keys/" + key));
+    if (!known && known.error() != Errc::no_node) co_return refuse_host(no_answer);
+    const bool asks_again = invitation.key == key || (known && invitation.hosts > 1);
+    if (!asks_again && invitation.used >= invitation.hosts)
+        co_return co_await refuse_used(invitation);
     if (!is_certifiable(request.node)) {
         co_return refuse_host(
             "a host's name must have 1 to 64 printable ASCII characters without spaces: "
@@ -276,16 +305,14 @@ coord::Task<JoinAnswer> Admissions::admit(JoinRequest request, std::string key, 
     if (invitation.role == HostRole::server && request.member == 0)
         co_return refuse_host("the request lacks the server's id");
     Listed listed{{request.node, invitation.role, request.member, {from}}, 0, {}, key};
-    if (!invitation.key.empty()) {  // It asks again.
-        const auto known = co_await client_.get_data(path("keys/" + key));
-        if (!known && known.error() != Errc::no_node) co_return refuse_host(no_answer);
+    if (asks_again) {
         if (!known) co_return refuse_host(not_admitted);
         listed.version = known->stat.version;
         const auto& node = Listed::decode(known->data).host.node;
         if (node != request.node)
             co_return refuse_host("this host has been admitted under the name " + node);
     } else {
-        invitation.key = key;
+        if (++invitation.used == invitation.hosts) invitation.key = key;
         std::vector<coord::Op> ops{coord::SetDataOp{where, encode(invitation), found->stat.version},
                                    create(path(claim_of(request.node)), key),
                                    create(path("keys/" + key), listed.encode())};

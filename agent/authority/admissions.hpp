@@ -6,8 +6,8 @@
 // Thread:  agent, on a server of the core.
 // Holds:   /roster/authority/<cluster>, which only agents of servers can use, has a znode for each
 //          invitation (hashed), each name and each key. A name belongs to one key. The same key
-//          gets its certificate again; an invitation is valid for one key. Everyone can read
-//          `current`, the authority that signs the certificates.
+//          gets its certificate again; an invitation admits no more keys than it is for.
+//          Everyone can read `current`, the authority that signs the certificates.
 // Fails:   a sentence for the user. Then nothing has changed, or a retry completes the change.
 
 #include "agent/authority/cluster_door.hpp"
@@ -15,6 +15,7 @@
 #include "agent/authority/join_messages.hpp"
 #include "agent/authority/join_token.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/awaited.hpp"
 #include "coord/base/tls_peer.hpp"
 #include "coord/client/client.hpp"
 
@@ -22,6 +23,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,7 +32,6 @@
 
 namespace agent::authority {
 
-inline constexpr std::chrono::hours invitation_lasts{24};
 inline constexpr std::chrono::hours renewal_after_expiry_max{24 * 90};
 inline constexpr std::size_t attempts_per_minute = 10;  // failed ones, from one address
 inline constexpr std::size_t host_name_bytes_max = 64;  // RFC 5280 §A.1, ub-common-name
@@ -62,7 +63,11 @@ public:
 
     // Creates the znodes, and lists this server. Repeated calls do nothing.
     coord::Task<std::variant<std::monostate, Refusal>> found(CertifiedHost self);
-    coord::Task<std::variant<JoinToken, Refusal>> invite(HostRole role);
+    coord::Task<std::variant<JoinToken, Refusal>> invite(InvitationTerms terms);
+    // Those that have not expired, the first to expire first.
+    coord::Task<std::variant<std::vector<Invitation>, Refusal>> invitations();
+    // Hosts that have used it stay.
+    coord::Task<std::variant<std::monostate, Refusal>> revoke_invitation(std::string id);
     // Answers an encoded JoinRequest.
     coord::Task<std::string> answer(std::string request, std::string from);
     // Removes the host from the list; the core then disconnects it. A revoked server has known the
@@ -85,6 +90,7 @@ private:
 
     coord::Task<JoinAnswer> judge(JoinRequest request, std::string from);
     coord::Task<JoinAnswer> admit(JoinRequest request, std::string key, std::string from);
+    coord::Task<JoinAnswer> refuse_used(Invitation invitation);
     coord::Task<JoinAnswer> certify(JoinRequest request, std::string key, Listed host);
     // Removes invitations that end before this time. Returns how many are left.
     coord::Task<std::optional<std::size_t>> forget_invitations(std::int64_t before_ms);
@@ -106,6 +112,8 @@ private:
     const std::string root_;
     std::map<std::string, std::size_t> failures_;  // by address, in this minute
     std::int64_t minute_ = 0;
+    // Hosts are admitted one after the other, because many of them change one invitation.
+    std::shared_ptr<coord::Awaited<bool>> last_admission_;
 };
 
 }  // namespace agent::authority

@@ -6,6 +6,7 @@
 // Thread:  agent; `state` may be called from any thread.
 
 #include "agent/authority/certificates.hpp"
+#include "agent/authority/invitation.hpp"
 #include "coord/base/async.hpp"
 
 #include <cstdint>
@@ -19,6 +20,7 @@ struct ClusterAnswer {
     std::string refusal = {};  // a sentence; empty: done
     bool restarts = false;     // the agent restarts now. For an invitation: ask again afterwards
     std::string token = {};    // the invitation
+    std::vector<Invitation> invitations = {};
 };
 
 struct ClusterState {
@@ -40,7 +42,9 @@ struct ClusterDoor {
     // Gives the cluster a new authority, which all hosts follow.
     std::function<coord::Task<ClusterAnswer>()> replace;
     // `address`: where the others reach this host; empty: the address of the default route.
-    std::function<coord::Task<ClusterAnswer>(HostRole role, std::string address)> invite;
+    std::function<coord::Task<ClusterAnswer>(InvitationTerms terms, std::string address)> invite;
+    std::function<coord::Task<ClusterAnswer>()> list_invitations;
+    std::function<coord::Task<ClusterAnswer>(std::string id)> revoke_invitation;
     // `discard`: even if that loses keys, DNS names or members.
     std::function<coord::Task<ClusterAnswer>(std::string token, bool discard)> join;
     std::function<coord::Task<ClusterAnswer>(std::string node)> revoke;

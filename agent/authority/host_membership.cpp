@@ -192,8 +192,12 @@ ClusterDoor HostMembership::door() {
     return {
         .create = [this] { return create(); },
         .replace = [this] { return answer_first(replace()); },
-        .invite = [this](HostRole role,
-                         std::string address) { return invite(role, std::move(address)); },
+        .invite =
+            [this](InvitationTerms terms, std::string address) {
+                return invite(std::move(terms), std::move(address));
+            },
+        .list_invitations = [this] { return list_invitations(); },
+        .revoke_invitation = [this](std::string id) { return revoke_invitation(std::move(id)); },
         .join = [this](std::string token, bool discard) { return join(std::move(token), discard); },
         .revoke = [this](std::string node) { return answer_first(revoke(std::move(node))); },
         .change = [this] { return find_change(); },
@@ -230,11 +234,11 @@ coord::Task<ClusterAnswer> HostMembership::join(std::string token, bool discard)
     co_return co_await joining_->join(std::move(token), discard);
 }
 
-coord::Task<ClusterAnswer> HostMembership::invite(HostRole role, std::string address) {
+coord::Task<ClusterAnswer> HostMembership::invite(InvitationTerms terms, std::string address) {
     // `roster invite` asks again until the next process answers.
     if (is_starting_again_) co_return ClusterAnswer{.restarts = true};
     if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
-    if (!peers_.empty() && role == HostRole::server) {
+    if (!peers_.empty() && terms.role == HostRole::server) {
         co_return refuse(
             "the servers of this cluster are in roster.toml: 'roster servers add' adds one");
     }
@@ -271,9 +275,23 @@ coord::Task<ClusterAnswer> HostMembership::invite(HostRole role, std::string add
     // The agent may have just started, and not have created the list yet.
     const auto listed = co_await admissions_->found(keeper_->self(here_->member()));
     if (const auto* refusal = std::get_if<Refusal>(&listed)) co_return refuse(refusal->why);
-    auto invited = co_await admissions_->invite(role);
+    auto invited = co_await admissions_->invite(std::move(terms));
     if (const auto* refusal = std::get_if<Refusal>(&invited)) co_return refuse(refusal->why);
     co_return ClusterAnswer{.token = format(std::get<JoinToken>(invited))};
+}
+
+coord::Task<ClusterAnswer> HostMembership::list_invitations() {
+    if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    auto open = co_await admissions_->invitations();
+    if (const auto* refusal = std::get_if<Refusal>(&open)) co_return refuse(refusal->why);
+    co_return ClusterAnswer{.invitations = std::get<std::vector<Invitation>>(std::move(open))};
+}
+
+coord::Task<ClusterAnswer> HostMembership::revoke_invitation(std::string id) {
+    if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    const auto done = co_await admissions_->revoke_invitation(std::move(id));
+    const auto* const refusal = std::get_if<Refusal>(&done);
+    co_return refusal == nullptr ? ClusterAnswer() : refuse(refusal->why);
 }
 
 // A new authority restarts this agent. The caller gets the response first.

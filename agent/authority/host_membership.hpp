@@ -64,7 +64,9 @@ private:
     [[nodiscard]] std::string find_hindrance() const;
     coord::Task<ClusterAnswer> create();
     coord::Task<ClusterAnswer> replace();
-    coord::Task<ClusterAnswer> invite(HostRole role, std::string address);
+    coord::Task<ClusterAnswer> invite(InvitationTerms terms, std::string address);
+    coord::Task<ClusterAnswer> list_invitations();
+    coord::Task<ClusterAnswer> revoke_invitation(std::string id);
     coord::Task<ClusterAnswer> join(std::string token, bool discard);
     coord::Task<ClusterAnswer> revoke(std::string node);
     coord::Task<ClusterAnswer> answer_first(coord::Task<ClusterAnswer> change);

@@ -18,16 +18,6 @@ std::tm local_time(std::int64_t time_ms) {
     return local;
 }
 
-std::optional<std::int64_t> parse_ago(const std::string& text, std::int64_t now_ms) {
-    if (text.ends_with('d')) {
-        const auto days = net::parse_decimal(text.substr(0, text.size() - 1));
-        if (!days || *days < 0 || *days > 3650) return std::nullopt;
-        return now_ms - *days * day_ms;
-    }
-    const auto duration = net::parse_duration(text);
-    return duration ? std::optional(now_ms - duration->count()) : std::nullopt;
-}
-
 // Reads all of `text`; the fields that the format lacks stay as they are.
 bool read_time(const std::string& text, const char* format, std::tm& time) {
     const auto* const end = ::strptime(text.c_str(), format, &time);
@@ -41,10 +31,17 @@ std::int64_t to_ms(std::tm time) {
 
 }  // namespace
 
+std::optional<std::chrono::milliseconds> parse_span(std::string_view text) {
+    if (!text.ends_with('d')) return net::parse_duration(text);
+    const auto days = net::parse_decimal(text.substr(0, text.size() - 1));
+    if (!days || *days < 0 || *days > 3650) return std::nullopt;
+    return std::chrono::milliseconds(*days * day_ms);
+}
+
 std::optional<std::int64_t> parse_moment(std::string_view text, std::int64_t now_ms) {
     const std::string written(text);
     if (written.empty()) return std::nullopt;
-    if (const auto ago = parse_ago(written, now_ms)) return ago;
+    if (const auto ago = parse_span(written)) return now_ms - ago->count();
     auto midnight = local_time(now_ms);
     midnight.tm_hour = midnight.tm_min = midnight.tm_sec = 0;
     for (const auto* format : {"%H:%M", "%H:%M:%S"}) {

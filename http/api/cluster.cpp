@@ -1,5 +1,7 @@
 #include "http/api/cluster.hpp"
 
+#include "agent/net/decimal.hpp"
+#include "agent/net/duration.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
 #include "http/gate.hpp"
@@ -12,6 +14,18 @@ namespace {
 using agent::authority::ClusterAnswer;
 using Work = std::function<coord::Task<ClusterAnswer>()>;
 
+json::array encode_invitations(const std::vector<agent::authority::Invitation>& all) {
+    json::array out;
+    for (const auto& one : all)
+        out.emplace_back(json::object{{"ID", one.id},
+                                      {"Role", json::string(format(one.role))},
+                                      {"Hosts", one.hosts},
+                                      {"Used", one.used},
+                                      {"UntilMs", one.until_ms},
+                                      {"By", text(one.by)}});
+    return out;
+}
+
 coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
     const auto& who = request.principal;
     if (!who || !who->caller.address.empty())
@@ -21,6 +35,7 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
     if (!answer->refusal.empty()) co_return plain(409, answer->refusal);
     json::object body{{"Restarts", answer->restarts}};
     if (!answer->token.empty()) body["Token"] = answer->token;
+    if (request.method == "GET") body = {{"Invitations", encode_invitations(answer->invitations)}};
     auto done = reply(request, body);
     if (answer->restarts) done.status = 202;
     co_return done;
@@ -66,12 +81,31 @@ coord::Task<Response> put_cluster_authority(Api& api, const Request& request) {
 }
 
 coord::Task<Response> put_cluster_invite(Api& api, const Request& request) {
-    const auto role = request.has("server") ? agent::authority::HostRole::server
-                                            : agent::authority::HostRole::agent;
+    agent::authority::InvitationTerms terms{.by = request.principal->describe() + " on " +
+                                                  api.options.node};
+    if (request.has("server")) terms.role = agent::authority::HostRole::server;
+    if (request.has("hosts"))
+        terms.hosts = agent::net::parse_decimal(request.query("hosts")).value_or(0);
+    if (request.has("for"))
+        terms.lasts =
+            agent::net::parse_duration(request.query("for")).value_or(std::chrono::milliseconds(0));
+    if (auto fault = find_fault(terms); !fault.empty()) co_return plain(400, std::move(fault));
     Work work =
-        [&door = api.backend.cluster, role, address = std::string(request.query("address"))] {
-            return door.invite(role, address);
+        [&door = api.backend.cluster, terms, address = std::string(request.query("address"))] {
+            return door.invite(terms, address);
         };
+    co_return co_await carry_out(api, request, std::move(work));
+}
+
+coord::Task<Response> get_cluster_invitations(Api& api, const Request& request) {
+    request.is_noted = true;  // It changes nothing.
+    return carry_out(api, request, api.backend.cluster.list_invitations);
+}
+
+coord::Task<Response> delete_cluster_invitation(Api& api, const Request& request) {
+    Work work = [&door = api.backend.cluster, id = request.parameter] {
+        return door.revoke_invitation(id);
+    };
     return carry_out(api, request, std::move(work));
 }
 

@@ -19,8 +19,12 @@ struct Api;
 coord::Task<Response> get_cluster(Api& api, const Request& request);
 // Takes ?replace. Returns 202: the agent restarts.
 coord::Task<Response> put_cluster_authority(Api& api, const Request& request);
-// Takes ?server and ?address. Returns {"Token"}, or 202 if the agent restarts: then ask again.
+// Takes ?server, ?address, ?hosts and ?for. Returns {"Token"}, or 202 if the agent restarts: then ask
+// again.
 coord::Task<Response> put_cluster_invite(Api& api, const Request& request);
+// {"Invitations": [{"ID", "Role", "Hosts", "Used", "UntilMs", "By"}]}
+coord::Task<Response> get_cluster_invitations(Api& api, const Request& request);
+coord::Task<Response> delete_cluster_invitation(Api& api, const Request& request);
 // The body is the token; takes ?discard. Returns 202: the agent restarts.
 coord::Task<Response> put_cluster_join(Api& api, const Request& request);
 // Returns {"Restarts"}: true for a server, because the cluster then gets a new authority.

@@ -40,6 +40,7 @@ constexpr DeedWord deed_words[] = {
     {"DELETE /v1/acl/", Subject::token, "removed"},
     {"DELETE /v1/roster/cluster/host/", Subject::host, "revoked"},
     {"PUT /v1/roster/cluster/invite", Subject::cluster, "host invited"},
+    {"DELETE /v1/roster/cluster/invitations/", Subject::cluster, "invitation revoked"},
     {"PUT /v1/roster/cluster/join", Subject::cluster, "host joined"},
     {"PUT /v1/roster/cluster/authority", Subject::cluster, "authority replaced"},
     {"PUT /v1/operator/raft/peer", Subject::cluster, "server added"},

@@ -1,9 +1,11 @@
 """Joining a host with one command: freshly installed hosts form a cluster, and hosts without an invitation cannot join."""
 
 import base64
+import json
 import pathlib
 import subprocess
 import sys
+import time
 import unittest
 
 import machines
@@ -24,6 +26,20 @@ class Joining(BareHosts):
         self.assertIn(b"web@host1", snapshot)
         self.assertTrue(key)
         self.assertFalse([line for line in key if line.encode() in snapshot or base64.b64decode(line) in snapshot])
+
+    def test_one_token_admits_many_hosts_until_it_is_revoked(self):
+        first, second, third, fourth = (host.start() for host in self.hosts)
+        token = first.invite("--hosts", "500", "--for", "7d")
+
+        for host in (second, third):
+            host.roster("join", token)
+        invitation, = json.loads(first.roster("invite", "list", "--json").stdout)["Invitations"]
+        self.assertEqual((invitation["Used"], invitation["Hosts"], round(invitation["UntilMs"] / 1000 - time.time()) // 86_000), (2, 500, 7))
+
+        first.roster("invite", "revoke", token)
+        fourth.refusal("join", token)
+        first.refusal("invite", "revoke", invitation["ID"])
+        self.assertEqual(first.members(), ["host1", "host2", "host3"])
 
     def test_three_bare_hosts_become_a_cluster_and_a_fourth_joins_it(self):
         first, second, third, fourth = (host.start() for host in self.hosts)

@@ -1,6 +1,12 @@
+#include "agent/authority/invitation.hpp"
+#include "agent/authority/join_token.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/moment.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cli/table.hpp"
+#include "agent/cli/whole_number.hpp"
+#include "agent/net/duration.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
@@ -13,12 +19,19 @@ struct InviteOptions {
     std::string http_addr;
     std::string address;
     bool server = false;
+    std::int64_t hosts = 1;
+    std::string lasts;  // empty: a day
+    std::string id;
+    bool json = false;
 };
 
 int invite(const Console& console, const InviteOptions& options) {
     const ApiClient api(options.http_addr);
     auto path = "/v1/roster/cluster/invite?address=" + coord::percent_encode(options.address);
     if (options.server) path += "&server";
+    if (options.hosts != 1) path += "&hosts=" + std::to_string(options.hosts);
+    if (const auto lasts = parse_span(options.lasts))
+        path += "&for=" + net::format_duration(*lasts);
     auto result = api.put(path, {});
     // The first invitation opens the ports for other hosts, so the agent restarts.
     for (AgentStart start; start.is_awaited(result);) result = api.put(path, {});
@@ -30,16 +43,73 @@ int invite(const Console& console, const InviteOptions& options) {
         return complain(console, "invite", *failure);
     console.out << std::get<std::string>(token) << "\n";
     if (console.shows_progress)
-        console.err
-            << "Run 'roster join' on the new host within 24 hours, and paste this token there.\n";
+        console.err << "Run 'roster join' on "
+                    << (options.hosts == 1 ? "the new host" : "each new host") << " within "
+                    << (options.lasts.empty() ? "24 hours" : options.lasts)
+                    << ", and paste this token there.\n";
     return exit_ok;
+}
+
+int list_invitations(const Console& console, const InviteOptions& options) {
+    const auto read_row = [&console](const JsonReader& in) {
+        return Row{in.text("ID"),
+                   in.text("Role"),
+                   std::to_string(in.number("Used")) + " of " + std::to_string(in.number("Hosts")),
+                   format_moment(in.number("UntilMs"), console.clock_ms()),
+                   or_dash(in.text("By"))};
+    };
+    const auto reply = ApiClient(options.http_addr).get("/v1/roster/cluster/invitations");
+    auto read = read_object(
+        reply, [&](const JsonReader& in) { return read_list(in, "Invitations", read_row); });
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, "invite list", *failure);
+    if (options.json) return print_json(console, reply);
+    auto& rows = std::get<std::vector<Row>>(read);
+    rows.insert(rows.begin(), {"ID", "ROLE", "USED", "UNTIL", "BY"});
+    console.out << (rows.size() == 1 ? "no invitations\n" : format_table(std::move(rows)));
+    return exit_ok;
+}
+
+int revoke_invitation(const Console& console, const InviteOptions& options) {
+    const auto token = authority::parse_token(options.id);
+    const auto id =
+        token ? authority::invitation_id(authority::hash_of(token->secret)) : options.id;
+    const auto reply =
+        ApiClient(options.http_addr)
+            .send("DELETE", "/v1/roster/cluster/invitations/" + coord::percent_encode(id));
+    if (const auto* failure = std::get_if<ApiFailure>(&reply))
+        return complain(console, "invite revoke", *failure);
+    console.out << "revoked invitation " << id << "; hosts that have used it stay\n";
+    return exit_ok;
+}
+
+void add_invitation_commands(CLI::App& invite, Choice& choice) {
+    auto* list = invite.add_subcommand("list", "List the invitations that have not expired");
+    const auto listing = std::make_shared<InviteOptions>();
+    list->add_flag("--json", listing->json, "Print the API's JSON");
+    add_http_addr(*list, listing->http_addr);
+    list->callback([listing, &choice] {
+        choice.command = [listing, &console = choice.console] {
+            return list_invitations(console, *listing);
+        };
+    });
+
+    auto* revoke = invite.add_subcommand("revoke", "Let no further host join with an invitation");
+    const auto revoking = std::make_shared<InviteOptions>();
+    revoke->add_option("id", revoking->id, "Its id, or its token")->type_name("ID")->required();
+    add_http_addr(*revoke, revoking->http_addr);
+    revoke->callback([revoking, &choice] {
+        choice.command = [revoking, &console = choice.console] {
+            return revoke_invitation(console, *revoking);
+        };
+    });
 }
 
 }  // namespace
 
 void add_invite_command(CLI::App& app, Choice& choice) {
     auto* command =
-        app.add_subcommand("invite", "Print a token that lets one new host join this cluster");
+        app.add_subcommand("invite", "Print a token that lets new hosts join this cluster");
     const auto options = std::make_shared<InviteOptions>();
     command->add_flag("--server", options->server, "The new host becomes a server of the core");
     command
@@ -47,8 +117,19 @@ void add_invite_command(CLI::App& app, Choice& choice) {
                      options->address,
                      "Where other hosts reach this one (default: the address of the default route)")
         ->type_name("IP");
+    command->add_option("--hosts", options->hosts, "How many hosts may use it [1]")
+        ->type_name("N")
+        ->transform(whole_number(1, authority::invited_hosts_max));
+    command->add_option("--for", options->lasts, "How long it lasts, such as 2h or 7d [1d]")
+        ->type_name("DURATION")
+        ->check([](const std::string& text) {
+            return parse_span(text) ? "" : "must be a duration such as 2h or 7d";
+        });
     add_http_addr(*command, options->http_addr);
-    command->callback([options, &choice] {
+    command->require_subcommand(0, 1);
+    add_invitation_commands(*command, choice);
+    command->callback([command, options, &choice] {
+        if (!command->get_subcommands().empty()) return;
         choice.command = [options, &console = choice.console] { return invite(console, *options); };
     });
 }

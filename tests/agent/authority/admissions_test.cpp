@@ -57,6 +57,27 @@ TEST_F(AdmissionsTest, a_certificate_for_another_name_or_role_than_the_listed_on
     EXPECT_FALSE(connects(signed_for("web-1", HostRole::server), key));
 }
 
+TEST_F(AdmissionsTest, an_invitation_admits_as_many_hosts_as_it_is_for_even_if_all_come_at_once) {
+    const auto token = invite(HostRole::agent, 40);
+    ASSERT_THAT(join(token, "first", key).refusal, HasSubstr("first"));  // The server's own name.
+    ASSERT_THAT(join(token, "web", key).refusal, IsEmpty());
+    std::size_t answers = 0;
+    const auto ask_as = [&](std::string node) -> coord::Task<void> {
+        const JoinRequest request{token.secret, node, make_request(make_private_key())};
+        co_await admissions.answer(encode(request), "127.0.0.1");
+        ++answers;
+    };
+
+    for (int i = 0; i < 45; ++i) coord::spawn(io, "join", ask_as("web-" + std::to_string(i)));
+
+    ASSERT_TRUE(coord::run_until(io, [&] { return answers == 45; }));
+    const auto names = coord::run_task(
+        io, client.get_children(authority_path(credentials.authority_name()) + "/names"));
+    EXPECT_EQ(names.value().names.size(), 1U + 40U);
+    EXPECT_EQ(std::get<0>(coord::run_task(io, admissions.invitations())).at(0).used, 40);
+    EXPECT_THAT(join(token, "web", key).refusal, IsEmpty()) << "its answer may have been lost";
+}
+
 TEST_F(AdmissionsTest, an_invited_host_gets_a_certificate_and_can_connect_until_it_is_revoked) {
     const auto answer = join(invite(), "web-1", key);
 

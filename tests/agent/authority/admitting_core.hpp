@@ -75,8 +75,8 @@ struct AdmittingCore : testing::Test {
         EXPECT_TRUE(coord::run_until(io, is_connected));
     }
 
-    JoinToken invite(HostRole role = HostRole::agent) {
-        auto invited = coord::run_task(io, admissions.invite(role));
+    JoinToken invite(HostRole role = HostRole::agent, std::int64_t hosts = 1) {
+        auto invited = coord::run_task(io, admissions.invite({role, hosts}));
         auto token = std::get<JoinToken>(invited);
         token.address = "127.0.0.1:" + std::to_string(core.tls_port());
         return token;

@@ -34,9 +34,7 @@ struct HostMembershipTest : testing::Test {
         return membership.emplace(
             io, config, HostMembership::Options{[] { return founded_ms; }, member_id, is_lasting});
     }
-    ClusterAnswer invite() {
-        return coord::run_task(io, membership->door().invite(HostRole::agent, {}));
-    }
+    ClusterAnswer invite() { return coord::run_task(io, membership->door().invite({}, {})); }
 
     const coord::TemporaryDirectory directory;
     boost::asio::io_context io;

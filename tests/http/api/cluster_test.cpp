@@ -17,8 +17,8 @@ TEST(ClusterApi, passes_orders_on_and_says_why_not) {
         co_return answer;
     };
     agent::authority::ClusterDoor door;
-    door.invite = [&](agent::authority::HostRole role, const std::string& address) {
-        return note("invite " + std::string(format(role)) + " " + address);
+    door.invite = [&](const agent::authority::InvitationTerms& terms, const std::string& address) {
+        return note("invite " + std::string(format(terms.role)) + " " + address);
     };
     door.join = [&](const std::string& token, bool discard) {
         return note("join " + token + (discard ? " discard" : ""));
@@ -34,6 +34,9 @@ TEST(ClusterApi, passes_orders_on_and_says_why_not) {
     EXPECT_EQ(face.put("/v1/roster/cluster/invite?server&address=10.0.0.1").body,
               R"({"Restarts":false,"Token":"T"})");
     EXPECT_EQ(asked, "invite server 10.0.0.1");
+    for (const std::string query :
+         {"hosts=0", "hosts=many", "for=soon", "for=9000h", "server&hosts=2"})
+        EXPECT_EQ(face.put("/v1/roster/cluster/invite?" + query).status, 400) << query;
     answer = {.refusal = {}, .restarts = true, .token = {}};
     EXPECT_EQ(face.put("/v1/roster/cluster/join?discard", "TOKEN\n").status, 202);
     EXPECT_EQ(asked, "join TOKEN discard");
