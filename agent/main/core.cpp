@@ -70,19 +70,21 @@ std::uint64_t Core::member() const { return coord::number(thread_->server().stat
 
 bool Core::has_leader() const { return !thread_ || !thread_->server().status().leader.empty(); }
 
-// Commands run on the core's thread; their results return to the agent's.
+// Commands run on the core's thread; their results return to the agent's. The lambdas are not
+// coroutines: one of those would read its captures after the door is gone.
 http::CoreDoor Core::door() {
     if (!thread_) return {};
-    return {.order = [this](coord::MembershipOrder order) -> coord::Task<coord::MembershipAnswer> {
-                auto answer = thread_->server().order(std::move(order));
-                co_return co_await asio::co_spawn(
-                    thread_->io(), std::move(answer), asio::use_awaitable);
-            },
-            .save_snapshot = [this]() -> coord::Task<coord::Result<coord::SavedSnapshot>> {
-                auto saved = thread_->server().save_snapshot();
-                co_return co_await asio::co_spawn(
-                    thread_->io(), std::move(saved), asio::use_awaitable);
-            }};
+    return {.order =
+                [this](coord::MembershipOrder order) {
+                    return asio::co_spawn(thread_->io(),
+                                          thread_->server().order(std::move(order)),
+                                          asio::use_awaitable);
+                },
+            .save_snapshot =
+                [this] {
+                    return asio::co_spawn(
+                        thread_->io(), thread_->server().save_snapshot(), asio::use_awaitable);
+                }};
 }
 
 http::CoordStatus Core::status(bool is_connected) const {
