@@ -162,18 +162,21 @@ void Journal::write() {
     const auto waiting = static_cast<std::ptrdiff_t>(unwritten_ - in_flight_);
     std::vector<Entry> entries(recent_.end() - waiting, recent_.end());
     in_flight_ = unwritten_;
-    boost::asio::post(disk_, [this, entries = std::move(entries), now_ms = options_.clock_ms()] {
-        auto failure = segments_.append(entries, now_ms);
-        size_.set(segments_.size());
-        boost::asio::post(io_,
-                          [this,
-                           size = entries.size(),
-                           failure = std::move(failure),
-                           since_ms = segments_.since_ms()] {
-                              if (since_ms != 0) since_ms_ = since_ms;
-                              written(size, failure);
-                          });
-    });
+    boost::asio::post(
+        disk_,
+        [this, entries = std::move(entries), now_ms = options_.clock_ms(), begun_ms = since_ms_] {
+            // The first file tells since when the journal knows everything.
+            auto failure = segments_.append(entries, segments_.since_ms() == 0 ? begun_ms : now_ms);
+            size_.set(segments_.size());
+            boost::asio::post(io_,
+                              [this,
+                               size = entries.size(),
+                               failure = std::move(failure),
+                               since_ms = segments_.since_ms()] {
+                                  if (since_ms != 0) since_ms_ = since_ms;
+                                  written(size, failure);
+                              });
+        });
 }
 
 void Journal::written(std::size_t entries, const std::string& failure) {

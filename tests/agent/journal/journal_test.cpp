@@ -84,6 +84,17 @@ TEST_F(JournalTest, keeps_entries_over_a_restart_and_each_of_them_once) {
     EXPECT_TRUE(await_found({1, 2, 3}));
 }
 
+TEST_F(JournalTest, begins_at_its_first_start_and_not_at_its_first_write) {
+    const auto begun_ms = now_ms_;
+    journal_->add({entry(1)});
+    ASSERT_TRUE(await_found({1}));
+    now_ms_ += 2000;
+    restart();
+
+    EntryQuestion all;
+    EXPECT_EQ(coord::run_task(io_, journal_->find(std::move(all))).since_ms, begun_ms);
+}
+
 TEST_F(JournalTest, finds_what_it_no_longer_has_in_memory) {
     ASSERT_TRUE(coord::run_until(io_, [&] { return found().empty(); }));
     for (std::uint64_t i = 1; i <= 20; ++i) {
