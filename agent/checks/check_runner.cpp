@@ -2,11 +2,9 @@
 
 #include "agent/checks/check_schedule.hpp"
 #include "agent/checks/check_state.hpp"
-#include "agent/checks/http_check.hpp"
 #include "agent/checks/pace.hpp"
+#include "agent/checks/probe.hpp"
 #include "agent/checks/sandboxed_script.hpp"
-#include "agent/checks/script_check.hpp"
-#include "agent/checks/tcp_check.hpp"
 #include "agent/model/check_rules.hpp"
 #include "coord/base/log.hpp"
 
@@ -21,26 +19,24 @@
 #include <utility>
 
 namespace agent::checks {
+
+// Calls make_probe() of the check's kind. TTL and systemd checks have none: their status is reported.
+template <std::size_t number = 0>
+std::unique_ptr<Probe> find_probe(const ProbeNeeds& needs) {
+    constexpr auto kind = static_cast<CheckKind>(number);
+    if constexpr (is_polled(kind)) {
+        std::unique_ptr<Probe> make_probe(ProbeOf<kind>, const ProbeNeeds&);
+        if (needs.check.kind == kind) return make_probe(ProbeOf<kind>(), needs);
+    }
+    if constexpr (number + 1 < check_kind_names.size()) return find_probe<number + 1>(needs);
+    return nullptr;
+}
+
 namespace {
 
 namespace asio = boost::asio;
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
-
-// TTL and systemd checks have no probe: their status is reported.
-std::unique_ptr<Probe> make_probe(asio::io_context& io,
-                                  Pace& pace,
-                                  const CheckDefinition& definition,
-                                  host::Sandbox sandbox) {
-    switch (definition.kind) {
-        case CheckKind::http: return std::make_unique<HttpCheck>(io, pace, definition);
-        case CheckKind::tcp: return std::make_unique<TcpCheck>(io, definition);
-        case CheckKind::script: return std::make_unique<ScriptCheck>(io, definition, sandbox);
-        case CheckKind::ttl:
-        case CheckKind::systemd: break;
-    }
-    return nullptr;
-}
 
 // Written by the agent thread, read by any thread.
 struct Counters {
@@ -217,7 +213,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             const bool may_run = co_await pace.run(is_right);
             if (!may_run) result.status.output = "Not run: " + fault;
             if (!may_run) co_return result;
-            slot.probe = make_probe(io, pace, definition, options.sandbox);
+            slot.probe = find_probe({io, pace, definition, options.sandbox});
         }
         result = co_await slot.probe->run();
         if (options.quarantine != nullptr) options.quarantine->clear(definition.id);

@@ -91,4 +91,8 @@ coord::Task<ProbeResult> HttpCheck::run() {
     co_return result;
 }
 
+std::unique_ptr<Probe> make_probe(ProbeOf<CheckKind::http>, const ProbeNeeds& needs) {
+    return std::make_unique<HttpCheck>(needs.io, needs.pace, needs.check);
+}
+
 }  // namespace agent::checks

@@ -6,11 +6,16 @@
 // Thread:  agent.
 // Holds:   a run ends within its timeout and never blocks the thread.
 
+#include "agent/host/sandbox.hpp"
 #include "agent/model/service.hpp"
 #include "agent/net/connect.hpp"
 #include "coord/base/async.hpp"
 
+#include <memory>
+
 namespace agent::checks {
+
+class Pace;
 
 struct ProbeResult {
     CheckStatus status;
@@ -33,5 +38,17 @@ public:
     // The result of the current run is no longer needed.
     virtual void cancel() {}
 };
+
+struct ProbeNeeds {
+    boost::asio::io_context& io;
+    Pace& pace;
+    const CheckDefinition& check;
+    host::Sandbox sandbox;
+};
+
+// The source of each kind that is polled defines this function. If it is missing, the linker says so:
+//     std::unique_ptr<Probe> make_probe(ProbeOf<CheckKind::tcp>, const ProbeNeeds& needs)
+template <CheckKind>
+struct ProbeOf {};
 
 }  // namespace agent::checks

@@ -81,4 +81,8 @@ void ScriptCheck::cancel() {
     if (child_) child_->kill();
 }
 
+std::unique_ptr<Probe> make_probe(ProbeOf<CheckKind::script>, const ProbeNeeds& needs) {
+    return std::make_unique<ScriptCheck>(needs.io, needs.check, needs.sandbox);
+}
+
 }  // namespace agent::checks

@@ -68,4 +68,8 @@ coord::Task<ProbeResult> TcpCheck::run() {
     co_return result;
 }
 
+std::unique_ptr<Probe> make_probe(ProbeOf<CheckKind::tcp>, const ProbeNeeds& needs) {
+    return std::make_unique<TcpCheck>(needs.io, needs.check);
+}
+
 }  // namespace agent::checks
