@@ -44,7 +44,7 @@ std::uint64_t
 EventFeed::visit_journal(std::uint64_t seen, std::uint64_t index, const Visit& visit) const {
     auto number = entries_told_ - entries_.size();
     for (const auto& entry : entries_)
-        if (++number > seen && entry.index > index) visit(entry);
+        if (++number > seen && (index == 0 || entry.index > index)) visit(entry);
     return entries_told_;
 }
 

@@ -15,6 +15,8 @@ namespace {
 
 // The agent gives up after 30 s.
 constexpr std::chrono::seconds reply_patience{35};
+// The agent writes into a stream every 15 s, and ends it after ten minutes.
+constexpr std::chrono::minutes stream_patience{15};
 
 std::string trimmed(std::string text) {
     const auto last = text.find_last_not_of(" \t\r\n");
@@ -183,6 +185,17 @@ coord::Task<ApiResult> ApiClient::put(boost::asio::io_context& io,
     auto put = put_request(path, std::move(body));
     put.timeout = timeout;
     auto answer = co_await net::fetch(io, std::move(put));
+    co_return judge(std::move(answer));
+}
+
+coord::Task<ApiResult> ApiClient::stream(boost::asio::io_context& io,
+                                         std::string path,
+                                         std::function<bool(std::string_view)> take_body) const {
+    auto get = request(path);
+    get.timeout = stream_patience;
+    get.silence_max = reply_patience;
+    get.take_body = std::move(take_body);
+    auto answer = co_await net::fetch(io, std::move(get));
     co_return judge(std::move(answer));
 }
 

@@ -62,6 +62,10 @@ public:
                                std::string path,
                                std::string body,
                                std::chrono::milliseconds timeout) const;
+    // Passes on the pieces of an event stream as they arrive, until the agent ends it.
+    coord::Task<ApiResult> stream(boost::asio::io_context& io,
+                                  std::string path,
+                                  std::function<bool(std::string_view)> take_body) const;
 
 private:
     [[nodiscard]] net::HttpRequest request(const std::string& path) const;

@@ -9,6 +9,7 @@
 
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/ssl.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http.hpp>
 
@@ -78,10 +79,10 @@ std::string_view HttpReply::find(std::string_view name) const {
 namespace {
 
 // One request and its redirects.
-class Exchange {
+class Exchange : public std::enable_shared_from_this<Exchange> {
 public:
     Exchange(asio::io_context& io, HttpRequest request)
-        : request_(std::move(request)), tcp_(io), local_(io) {}
+        : request_(std::move(request)), tcp_(io), local_(io), silence_(io) {}
 
     void abandon() {
         boost::system::error_code ignored;  // These errors no longer matter.
@@ -94,6 +95,11 @@ public:
         if (!url) co_return HttpFailure{"not a URL: " + request_.url};
         for (int redirects = 0;; ++redirects) {
             auto answer = co_await once(*url);
+            if (is_silent_) {
+                co_return HttpFailure{.message =
+                                          "silent for " + short_duration(request_.silence_max),
+                                      .timed_out = true};
+            }
             const auto* reply = std::get_if<HttpReply>(&answer);
             if (reply == nullptr || !request_.follow_redirects || !redirect(*reply, *url)) {
                 co_return answer;
@@ -103,6 +109,19 @@ public:
     }
 
 private:
+    // Call it before each read.
+    void limit_silence() {
+        if (request_.silence_max.count() == 0) return;
+        silence_.expires_after(request_.silence_max);
+        silence_.async_wait([weak = weak_from_this()](const auto& cancelled) {
+            const auto self = weak.lock();
+            if (cancelled || !self || self->silence_.expiry() > std::chrono::steady_clock::now())
+                return;
+            self->is_silent_ = true;
+            self->abandon();
+        });
+    }
+
     // Returns whether the reply is a redirect. If so, prepares `url` and the request for the next
     // attempt.
     bool redirect(const HttpReply& reply, Url& url) {
@@ -199,6 +218,7 @@ private:
             parser.header_limit(header_bytes_max);
             parser.body_limit(boost::none);
             parser.skip(request_.method == "HEAD");
+            limit_silence();
             const auto [unread, bytes] =
                 co_await beast::http::async_read_header(stream, buffer, parser, coord::use_tuple);
             if (unread) co_return HttpFailure{read_sentence(unread)};
@@ -219,8 +239,9 @@ private:
         std::array<char, 16384> chunk{};
         while (!parser.is_done()) {
             parser.get().body() = {chunk.data(), chunk.size(), true};
+            limit_silence();
             auto [error, bytes] =
-                co_await beast::http::async_read(stream, buffer, parser, coord::use_tuple);
+                co_await beast::http::async_read_some(stream, buffer, parser, coord::use_tuple);
             if (error == beast::http::error::need_buffer) error = {};
             // Without a length, the body ends with the connection. Many servers close it without
             // TLS's close_notify.
@@ -245,6 +266,8 @@ private:
     HttpRequest request_;
     tcp::socket tcp_;
     asio::local::stream_protocol::socket local_;
+    asio::steady_timer silence_;
+    bool is_silent_ = false;
 };
 
 // Owns the exchange, which may continue for a moment after fetch() has given up.

@@ -36,6 +36,7 @@ struct HttpRequest {
     std::vector<std::pair<std::string, std::string>> header;
     std::string body;
     std::chrono::milliseconds timeout{10'000};
+    std::chrono::milliseconds silence_max{0};  // without a byte of the reply; 0: only `timeout`
     std::size_t body_bytes_max = std::size_t{16} << 20U;
     // Gets the body of a 2xx reply piece by piece, instead of the reply. Return false to give up.
     std::function<bool(std::string_view piece)> take_body = {};

@@ -77,14 +77,17 @@ private:
         if (!overview_ || *overview != *overview_) add("overview", *overview);
         overview_ = overview;
         const auto changed = api_.events.changed_since(seen_);
-        if (!changed) add("reset", "{}");
         for (const auto& name : changed.value_or(std::set<std::string>()))
             if (const auto line = write_service(api_, who_, name); !line.empty())
                 add("service", line);
         const auto after = std::exchange(resumes_after_, 0);
+        auto number = entries_seen_;
         entries_seen_ = api_.events.visit_journal(entries_seen_, after, [&](const auto& entry) {
+            ++number;
             if (!is_hidden(*who_, entry)) add("journal", json::serialize(encode_journal(entry)));
         });
+        const bool has_gap = after == 0 && number != entries_seen_;
+        if (!changed || has_gap) add("reset", "{}");
         seen_ = index;
         // Only the last one has an id: a client that has lost some of them gets all of them again.
         if (!news.empty()) news.insert(last, fmt::format("id: {}\n", index));

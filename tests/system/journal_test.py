@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The journal: what changed, who did it and why, on several agents, over restarts."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -95,21 +96,45 @@ class Journal(unittest.TestCase):
         self.assertIn("knows only what has happened since", self.roster("journal", "--since", "2d"))
         self.assertEqual(self.roster("journal", "nothing-of-this-name"), "")
 
-    def test_following_prints_each_change_once(self):
-        env = {**os.environ, "ROSTER_HTTP_ADDR": f"http://127.0.0.1:{self.far.http_port}"}
-        process = subprocess.Popen([BINARY, "journal", "--follow", "app/flag"], stdout=subprocess.PIPE, text=True, env=env)
-        self.addCleanup(process.stdout.close)
-        self.addCleanup(process.kill)
+    def follow(self, *arguments, agent=None):
+        """Runs a command until the test ends. Returns the list of its lines, which grows."""
+        env = {**os.environ, "ROSTER_HTTP_ADDR": f"http://127.0.0.1:{(agent or self.far).http_port}"}
+        process = self.enterContext(subprocess.Popen([BINARY, *arguments], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, env=env))
         lines = []
         reader = threading.Thread(target=lambda: lines.extend(iter(process.stdout.readline, "")))
         reader.start()
-        for value in ("1", "22", "333"):
+        self.addCleanup(reader.join)
+        self.addCleanup(process.terminate)
+        return lines
+
+    def test_following_prints_each_change_once_also_across_a_restart(self):
+        lines = self.follow("journal", "--follow", "app/flag")
+        for value in ("1", "22", "333", "4444"):
+            if value == "333":
+                self.far.terminate()
+            self.roster("kv", "put", "other", value)
             self.roster("kv", "put", "app/flag", value)
+            if value == "333":
+                self.far.arguments[self.far.arguments.index("--http-listen") + 1] = f"127.0.0.1:{self.far.http_port}"
+                self.far.start()
             wait_until(f"{value} is there", lambda value=value: any(f"{len(value)} byte" in line for line in lines))
-        process.send_signal(signal.SIGINT)
-        process.wait(10)
-        reader.join()
-        self.assertEqual(len(lines), 3, lines)
+        self.assertEqual(len(lines), 4, lines)
+
+    def test_a_watched_status_shows_each_change_without_control_characters(self):
+        lines = self.follow("status", "--watch")
+        changes = self.follow("journal", "--follow")
+        pictures = self.follow("status", "--watch", "--json")
+        wait_until("the first picture", lambda: lines and pictures)
+
+        self.near.put("/v1/agent/service/register", {"Name": "web", "Check": {"TTL": "1h", "Status": "passing"}})
+        self.near.put("/v1/agent/check/update/service:web", {"Status": "critical", "Output": "bad\x1b]0;title\x07\r\n\ndata: \x9b2Jend"})
+
+        for shown in (lines, changes):
+            wait_until("the check's output is shown", lambda shown=shown: any("bad" in line for line in shown))
+            self.assertNotRegex("".join(shown), "[\x00-\x09\x0b-\x1f\x7f-\x9f]")
+        wait_until("web is wrong", lambda: not json.loads(pictures[-1])["Well"])
+        self.near.put("/v1/agent/check/pass/service:web")
+        wait_until("all is well", lambda: json.loads(pictures[-1])["Well"])
 
     def test_a_service_shows_what_went_and_what_it_answered_earlier(self):
         self.roster("register", "--name", "web", "--port", "80")

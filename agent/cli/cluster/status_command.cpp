@@ -81,6 +81,7 @@ int print_status(const Console& console, const StatusOptions& options) {
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "status", *failure);
     const auto& overview = std::get<Overview>(read);
+    warn_if_old(console, "status", reply);
     if (options.json)
         print_json(console, reply);
     else
@@ -90,21 +91,16 @@ int print_status(const Console& console, const StatusOptions& options) {
 
 // On a terminal, each change replaces the one before.
 int follow_status(const Console& console, const StatusOptions& options) {
-    ApiWatch watch{.http_addr = options.http_addr,
-                   .path = overview_path,
-                   .parameters = {},
-                   .read = {},
-                   .program = {}};
-    watch.read = [&](const std::string& body, std::uint64_t) -> std::optional<WatchNews> {
+    const auto read = [&](const net::StreamEvent& event, bool) -> EventText {
+        if (event.name != "overview") return "";
         const auto overview = decode_json<Overview>(
-            body, [&](const JsonReader& in) { return read_overview(console, in); });
-        if (!overview.value) return std::nullopt;
-        if (options.json) return WatchNews{body + "\n", {}, {}};
+            event.data, [&](const JsonReader& in) { return read_overview(console, in); });
+        if (!overview.value) return unexpected_reply(overview.error);
+        if (options.json) return event.data + "\n";
         const auto* const clear = console.has_colours ? "\x1b[H\x1b[2J" : "";
-        return WatchNews{
-            clear + format_time(console.clock_ms()) + " " + overview.value->text + "\n", {}, {}};
+        return clear + format_time(console.clock_ms()) + " " + overview.value->text + "\n";
     };
-    return watch_api(console, watch);
+    return watch_events(console, {options.http_addr, "status", read});
 }
 
 }  // namespace

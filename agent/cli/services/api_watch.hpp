@@ -1,18 +1,21 @@
 #pragma once
-// Follows a reply of the agent's API by blocking queries. Prints each change, or runs a program for it.
+// Follows the agent's API: a reply by blocking queries, or the event stream. Prints each change, or
+// runs a program for it.
 //
-// Fed by:  `roster watch`, `roster journal --follow`.
+// Fed by:  `roster watch`; `roster status --watch` and `roster journal --follow`.
 // Thread:  main's.
 // Holds:   programs run one at a time; the next one gets only the latest answer.
 // Fails:   ends if the first request fails. Later requests are retried.
 
-#include "agent/cli/console.hpp"
+#include "agent/cli/api_client.hpp"
+#include "agent/net/event_reader.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace agent::cli {
@@ -30,10 +33,22 @@ struct ApiWatch {
     // Returns the change since the last call, or nothing. The body is empty if the agent answered 404.
     std::function<std::optional<WatchNews>(const std::string& body, std::uint64_t index)> read;
     std::vector<std::string> program;  // empty: print the text
-    std::string command = "watch";     // for messages
 };
 
 // Returns the exit code when a signal arrives.
 int watch_api(const Console& console, const ApiWatch& watch);
+
+using EventText = std::variant<std::string, ApiFailure>;
+
+struct EventWatch {
+    std::string http_addr;
+    std::string command;  // for messages
+    // Returns the lines to print. `is_first`: of a connection, so events before it may be lost. After
+    // a failure, it connects again.
+    std::function<EventText(const net::StreamEvent& event, bool is_first)> read;
+};
+
+// Follows /v1/roster/events. Returns the exit code when a signal arrives.
+int watch_events(const Console& console, const EventWatch& watch);
 
 }  // namespace agent::cli

@@ -3,10 +3,13 @@
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/api_watch.hpp"
 #include "agent/cli/services/changes.hpp"
+#include "agent/model/service.hpp"
 #include "agent/net/decimal.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <deque>
 #include <memory>
 #include <set>
 
@@ -15,7 +18,8 @@ namespace {
 
 constexpr std::int64_t changes_shown_at_once = 100;
 constexpr std::int64_t changes_shown_max = 100'000;
-// Between replies to --follow: changes do not arrive exactly in the order of their times.
+constexpr std::size_t remembered_max = 2 * changes_shown_max;  // ids that --follow has printed
+// When --follow catches up: changes do not arrive exactly in the order of their times.
 constexpr std::int64_t overlap_ms = 60'000;
 
 struct JournalOptions {
@@ -26,11 +30,12 @@ struct JournalOptions {
     bool json = false;
 };
 
-std::string parameters_of(const JournalOptions& options, std::optional<std::int64_t> from_ms) {
-    auto text = "&limit=" + std::to_string(from_ms ? changes_shown_max : changes_shown_at_once);
-    if (from_ms) text += "&from=" + std::to_string(*from_ms);
-    if (!options.name.empty()) text += "&name=" + coord::percent_encode(options.name);
-    return text;
+ApiResult get_changes(const JournalOptions& options, std::optional<std::int64_t> from_ms) {
+    auto path = "/v1/roster/journal?stale&limit=" +
+                std::to_string(from_ms ? changes_shown_max : changes_shown_at_once);
+    if (from_ms) path += "&from=" + std::to_string(*from_ms);
+    if (!options.name.empty()) path += "&name=" + coord::percent_encode(options.name);
+    return ApiClient(options.http_addr).get(path);
 }
 
 // Says what the agent cannot know, and what it has left out.
@@ -49,8 +54,7 @@ void print_limits(const Console& console,
 int print_changes(const Console& console,
                   const JournalOptions& options,
                   std::optional<std::int64_t> from_ms) {
-    const auto reply = ApiClient(options.http_addr)
-                           .get("/v1/roster/journal?stale" + parameters_of(options, from_ms));
+    const auto reply = get_changes(options, from_ms);
     const auto read = read_objects(reply, read_change);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "journal", *failure);
@@ -63,35 +67,78 @@ int print_changes(const Console& console,
     return exit_ok;
 }
 
+// Prints the changes that the event stream brings. Where the stream has a gap, it asks the journal.
+class ChangeFollower {
+public:
+    ChangeFollower(const Console& console,
+                   const JournalOptions& options,
+                   std::optional<std::int64_t> from_ms)
+        : console_(console), options_(options), from_ms_(from_ms) {}
+
+    EventText read(const net::StreamEvent& event, bool is_first) {
+        if (is_first || event.name == "reset") return catch_up();
+        if (event.name != "journal") return "";
+        const auto entry = decode_json<ChangeEntry>(event.data, read_change);
+        if (!entry.value) return unexpected_reply(entry.error);
+        return is_asked_for(*entry.value) ? format_if_new(*entry.value) : "";
+    }
+
+private:
+    EventText catch_up() {
+        auto from_ms = from_ms_;
+        if (from_ms) from_ms = std::max(*from_ms, newest_ms_ - overlap_ms);
+        const auto reply = get_changes(options_, from_ms);
+        const auto read = read_objects(reply, read_change);
+        if (const auto* failure = std::get_if<ApiFailure>(&read)) return *failure;
+        const auto& entries = std::get<0>(read);
+        if (!from_ms_) {
+            // Only the last ones were asked for: older ones must not follow later.
+            from_ms_ = entries.empty() ? 0 : entries.front().time_ms + 1;
+        } else if (newest_ms_ == 0 && !options_.since.empty()) {
+            print_limits(console_, std::get<net::HttpReply>(reply), from_ms);
+        }
+        std::string text;
+        for (const auto& entry : entries) text += format_if_new(entry);
+        return text;
+    }
+
+    [[nodiscard]] bool is_asked_for(const ChangeEntry& entry) const {
+        const auto& name = options_.name;
+        return name.empty() || entry.instance == name || entry.key == name ||
+               fold_case(entry.service) == fold_case(name) ||
+               fold_case(entry.host) == fold_case(name);
+    }
+
+    std::string format_if_new(const ChangeEntry& entry) {
+        if (!shown_.insert(entry.id).second) return {};
+        in_order_.push_back(entry.id);
+        if (in_order_.size() > remembered_max) {
+            shown_.erase(in_order_.front());
+            in_order_.pop_front();
+        }
+        newest_ms_ = std::max(newest_ms_, entry.time_ms);
+        std::string line;
+        for (const auto& cell : row_of(console_, entry))
+            line += (line.empty() || cell.empty() ? "" : "  ") + cell;
+        return printable(line) + "\n";
+    }
+
+    const Console& console_;
+    const JournalOptions& options_;
+    std::optional<std::int64_t> from_ms_;
+    std::int64_t newest_ms_ = 0;
+    std::set<std::string> shown_;  // ids
+    std::deque<std::string> in_order_;
+};
+
 int follow_changes(const Console& console,
                    const JournalOptions& options,
                    std::optional<std::int64_t> from_ms) {
-    ApiWatch watch{.http_addr = options.http_addr,
-                   .path = "/v1/roster/journal",
-                   .parameters = parameters_of(options, from_ms),
-                   .read = {},
-                   .program = {},
-                   .command = "journal"};
-    watch.read = [&, shown = std::set<std::string>()](
-                     const std::string& body, std::uint64_t) mutable -> std::optional<WatchNews> {
-        const auto entries = decode_list(body, read_change).value;
-        if (!entries || entries->empty()) return std::nullopt;
-        // The next replies need only what is new, however much that is.
-        watch.parameters = parameters_of(options, entries->back().time_ms - overlap_ms);
-        WatchNews news;
-        std::set<std::string> now;
-        for (const auto& entry : *entries) {
-            now.insert(entry.id);
-            if (shown.contains(entry.id)) continue;
-            std::string line;
-            for (const auto& cell : row_of(console, entry))
-                line += (line.empty() || cell.empty() ? "" : "  ") + cell;
-            news.text += printable(line) + "\n";
-        }
-        shown = std::move(now);
-        return news.text.empty() ? std::nullopt : std::optional(std::move(news));
+    ChangeFollower follower(console, options, from_ms);
+    const auto read = [&](const auto& event, bool is_first) {
+        return follower.read(event, is_first);
     };
-    return watch_api(console, watch);
+    return watch_events(console, {options.http_addr, "journal", read});
 }
 
 int run_journal(const Console& console, const JournalOptions& options) {

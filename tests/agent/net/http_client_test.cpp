@@ -124,6 +124,15 @@ protected:
     std::vector<std::string> requests_;
 };
 
+TEST_F(HttpClient, gives_up_on_a_silent_server_before_its_timeout) {
+    silent_ = true;
+    auto request = get("http://" + serve({}));
+    request.timeout = std::chrono::hours(1);
+    request.silence_max = std::chrono::milliseconds(20);
+
+    EXPECT_TRUE(std::get<agent::net::HttpFailure>(fetch(request)).timed_out);
+}
+
 TEST_F(HttpClient, a_request_is_sent_and_its_reply_is_read) {
     const auto host = serve(
         [](const auto&) { return "HTTP/1.1 200 OK\r\nX-A: b\r\nContent-Length: 5\r\n\r\nhello"; });

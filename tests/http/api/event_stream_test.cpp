@@ -101,6 +101,24 @@ TEST(EventStream, tells_a_client_to_read_everything_again_if_it_was_away_too_lon
     EXPECT_EQ(events[1].kind, "reset");
 }
 
+TEST(EventStream, tells_a_client_that_entries_of_the_journal_came_too_fast) {
+    Face face;
+    face.publish(web_publication(10));
+    auto client = face.client();
+    follow(client);
+    client.receive_chunk();
+    ASSERT_TRUE(face.parked(1));
+
+    auto news = std::make_shared<agent::journal::News>();
+    news->entries.resize(10'001);
+    face.server().publish(std::shared_ptr<const agent::journal::News>(news));
+    const auto events = parse(client.receive_chunk());
+
+    ASSERT_EQ(events.size(), 10'001U);
+    EXPECT_EQ(events.front().kind, "journal");
+    EXPECT_EQ(events.back().kind, "reset");
+}
+
 TEST(EventStream, begins_anew_after_an_id_that_is_not_its_own) {
     Face face;
     face.publish(web_publication(10));

@@ -31,6 +31,21 @@ TEST(StatusCommand, shows_what_is_wrong_and_what_is_off_on_purpose) {
     EXPECT_EQ(ran.out.find('\x1b'), std::string::npos) << "a reason must not steer the terminal";
 }
 
+TEST(StatusCommand, does_not_watch_what_is_no_stream_of_an_agent) {
+    for (const auto& reply : {tests::FakeReply{200, "{}"},
+                              tests::FakeReply{200, "event: overview\ndata: [\n\n"},
+                              tests::FakeReply{200, std::string(17U << 20U, 'x')},
+                              tests::FakeReply{404, "no such path"}}) {
+        tests::FakeAgent fake([&](const auto&, const auto&) { return reply; });
+
+        const auto ran = tests::run_command({"status", "--watch", "--http-addr", fake.address()});
+
+        EXPECT_NE(ran.code, agent::cli::exit_ok);
+        EXPECT_EQ(ran.out, "");
+        EXPECT_EQ(fake.requests(), std::vector<std::string>{"GET /v1/roster/events"});
+    }
+}
+
 TEST(StatusCommand, of_an_agent_that_cannot_say_fails) {
     EXPECT_EQ(status(404, "no such path").code, agent::cli::exit_not_found);
     EXPECT_EQ(status(200, "[]").code, agent::cli::exit_failed);
