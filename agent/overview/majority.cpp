@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace agent::overview {
 namespace {
 
@@ -27,22 +29,50 @@ std::string describe(const Majority& core) {
                                        : fmt::format("the core can lose {} more.", core.may_fail));
 }
 
+bool counts(const CoreServer& server) {
+    return server.role == ServerRole::voter && is_working(server);
+}
+
+std::string describe_future(const Majority& core) {
+    const auto state = fmt::format(
+        "{} of {} voters would work, and writes need {}: ", core.working, core.voters, core.needed);
+    if (core.working < core.needed) return state + "writes would end";
+    if (core.may_fail == 0) return state + "the next failure would end writes";
+    return state + fmt::format("the core could lose {} more", core.may_fail);
+}
+
+Majority majority_of(std::size_t working, std::size_t voters) {
+    const auto needed = voters / 2 + 1;
+    return {voters, working, needed, working - std::min(working, needed)};
+}
+
+// Without a leader, a server knows only its own links.
+std::string advise_without_leader(const std::vector<CoreServer>& servers) {
+    std::string lost;
+    for (const auto& server : servers)
+        if (!server.is_connected && server.role == ServerRole::voter) add_name(lost, server);
+    const auto core = count_majority(servers);
+    auto text = fmt::format("The core has no leader, so nothing can be registered or changed. A "
+                            "leader needs {} of the {} voters.\n",
+                            core.needed,
+                            core.voters);
+    if (!lost.empty())
+        text += "Unreachable from here: " + lost + "; start them again, or check the network\n";
+    return text +
+           "Stop no server now. If the majority is lost for good, see 'roster recover --help'\n";
+}
+
 }  // namespace
 
 Majority count_majority(const std::vector<CoreServer>& servers) {
-    Majority core;
-    for (const auto& server : servers) {
-        if (server.role != ServerRole::voter) continue;
-        ++core.voters;
-        if (is_working(server)) ++core.working;
-    }
-    core.needed = core.voters / 2 + 1;
-    if (core.working > core.needed) core.may_fail = core.working - core.needed;
-    return core;
+    const auto votes = [](const CoreServer& server) { return server.role == ServerRole::voter; };
+    return majority_of(
+        static_cast<std::size_t>(std::count_if(servers.begin(), servers.end(), counts)),
+        static_cast<std::size_t>(std::count_if(servers.begin(), servers.end(), votes)));
 }
 
 std::string why_needed(const std::vector<CoreServer>& servers, const CoreServer& server) {
-    if (server.role != ServerRole::voter || !is_working(server)) return {};
+    if (!counts(server)) return {};
     const auto core = count_majority(servers);
     if (core.may_fail > 0) return {};
     if (core.voters == 1) return "it is the only voter";
@@ -50,8 +80,23 @@ std::string why_needed(const std::vector<CoreServer>& servers, const CoreServer&
         "writes need {} voters, and {} of {} work", core.needed, core.working, core.voters);
 }
 
+std::string foresee_stop(const std::vector<CoreServer>& servers, const CoreServer& server) {
+    if (!counts(server)) return {};
+    const auto core = count_majority(servers);
+    return describe_future(majority_of(core.working - 1, core.voters));
+}
+
+std::string warn_of_removal(const std::vector<CoreServer>& servers, const CoreServer& server) {
+    const auto core = count_majority(servers);
+    if (!counts(server) || core.voters == 1) return {};
+    const auto after = majority_of(core.working - 1, core.voters - 1);
+    return after.may_fail == 0 ? describe_future(after) : std::string();
+}
+
 std::string advise(const std::vector<CoreServer>& servers) {
     if (servers.empty()) return {};
+    const auto leads = [](const CoreServer& server) { return server.leads; };
+    if (std::none_of(servers.begin(), servers.end(), leads)) return advise_without_leader(servers);
     std::string free;
     std::string needed;
     std::string late;

@@ -25,6 +25,13 @@ Majority count_majority(const std::vector<CoreServer>& servers);
 // Returns why this server must keep running; empty: it may be stopped now.
 std::string why_needed(const std::vector<CoreServer>& servers, const CoreServer& server);
 
+// Says what the core is left with while this server is stopped; empty: it does not count anyway.
+std::string foresee_stop(const std::vector<CoreServer>& servers, const CoreServer& server);
+
+// Warns if writes would end without this server's vote, or with the next failure; empty: the core is
+// no worse off, or can still lose a server.
+std::string warn_of_removal(const std::vector<CoreServer>& servers, const CoreServer& server);
+
 // Says in a few lines how many servers may fail, which may be stopped, and which not, and why.
 std::string advise(const std::vector<CoreServer>& servers);
 

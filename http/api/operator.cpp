@@ -87,20 +87,24 @@ json::object encode_upgrade(const CatalogView& catalog, const coord::PendingUpgr
 // members.
 json::object encode_configuration(const CatalogView& catalog,
                                   const coord::MembershipAnswer& answer) {
+    const agent::overview::ServerNodes nodes(catalog.server_nodes().begin(),
+                                             catalog.server_nodes().end());
+    const auto core = agent::overview::describe_core(answer, nodes, {}, 0).servers;
     json::array servers;
     json::array waiting;
     for (const auto& server : answer.servers) {
+        auto one = encode_server(catalog, server);
         const bool waits = server.role == coord::ListedServer::Role::waiting;
-        (waits ? waiting : servers).push_back(encode_server(catalog, server));
+        const auto warning =
+            waits ? "" : agent::overview::warn_of_removal(core, core.at(servers.size()));
+        if (!warning.empty()) one["IfRemoved"] = warning;
+        (waits ? waiting : servers).push_back(std::move(one));
     }
     json::object object{{"Servers", std::move(servers)},
                         {"Index", answer.index},
                         {"Cluster", id_of(answer.cluster)},
                         {"Waiting", std::move(waiting)}};
-    const agent::overview::ServerNodes nodes(catalog.server_nodes().begin(),
-                                             catalog.server_nodes().end());
-    object["Advice"] =
-        agent::overview::advise(agent::overview::describe_core(answer, nodes, {}, 0).servers);
+    object["Advice"] = agent::overview::advise(core);
     if (!answer.why.empty()) object["State"] = answer.why;
     if (answer.upgrade) object["Upgrade"] = encode_upgrade(catalog, *answer.upgrade);
     return object;

@@ -45,14 +45,16 @@ json::array encode_lines(const std::vector<overview::Line>& lines) {
 json::object encode_core(const overview::Core& core) {
     json::array servers;
     for (const auto& server : core.servers) {
-        servers.emplace_back(json::object{{"Node", text(server.node)},
-                                          {"Address", text(server.address)},
-                                          {"Role", word(server.role)},
-                                          {"Leader", server.leads},
-                                          {"Connected", server.is_connected},
-                                          {"Late", server.is_late},
-                                          {"Needed", overview::why_needed(core.servers, server)},
-                                          {"SinceMs", server.since_ms}});
+        servers.emplace_back(
+            json::object{{"Node", text(server.node)},
+                         {"Address", text(server.address)},
+                         {"Role", word(server.role)},
+                         {"Leader", server.leads},
+                         {"Connected", server.is_connected},
+                         {"Late", server.is_late},
+                         {"Needed", overview::why_needed(core.servers, server)},
+                         {"IfStopped", overview::foresee_stop(core.servers, server)},
+                         {"SinceMs", server.since_ms}});
     }
     json::value may_fail;  // null: not known
     if (core.may_fail) may_fail = *core.may_fail;
@@ -92,6 +94,11 @@ overview::Reader reader_of(const Who& who) {
 overview::Overview look(Api& api, const Who& who) {
     auto known = api.picture.look(reader_of(who));
     if (!api.catalog.synced()) known.text = "This agent has not read the catalog yet.";
+    // Says how old the picture is.
+    const auto silence = api.catalog.last_contact(std::chrono::steady_clock::now());
+    for (auto& line : known.wrong)
+        if (line.subject == overview::Subject::core && silence.count() > 0)
+            line.since_ms = api.options.clock_ms() - silence.count();
     return known;
 }
 

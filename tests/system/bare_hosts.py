@@ -1,6 +1,7 @@
 """Freshly installed hosts. Each is a network namespace with an agent in its default configuration, and an operator runs commands there."""
 
 import json
+import os
 import pathlib
 import shutil
 import socket
@@ -96,6 +97,17 @@ class Host(Operator):
 
     def run(self, *command, check=False):
         return subprocess.run([*self.inside, *command], capture_output=True, text=True, timeout=60, check=check)
+
+    def answer(self, typed, *arguments):
+        """Runs a command on a terminal, where a person types this line. Returns its exit code, and whether it asked."""
+        keyboard, terminal = os.openpty()
+        with open(keyboard, "r+b", buffering=0) as person:
+            person.write(f"{typed}\n".encode())
+            ran = subprocess.run([*self.inside, BINARY, *arguments], stdin=terminal, stderr=terminal, stdout=subprocess.DEVNULL, timeout=120)
+            os.write(terminal, b"\0")
+            shown = b"".join(iter(lambda: person.read(1), b"\0"))
+        os.close(terminal)
+        return ran.returncode, b"[y/N]" in shown
 
     def log(self):
         return (self.directory / "log").read_text(errors="replace")

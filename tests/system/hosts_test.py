@@ -97,11 +97,36 @@ class AbsentHosts(BareHosts):
         self.assertRegex(advice, f"Must keep running.*{server.name}")
         self.assertRegex(advice, f"Unreachable: {master.name}")
         self.assertRegex(fifth.refusal("servers"), server.name)
+        self.assertEqual(server.answer("n", "drain", "--all", "--now"), (1, True))
+        self.assertIsNone(self.find_line(server, "OnPurpose", server.name))
+        self.assertEqual(fifth.answer("y", "drain", "--node", server.name, "--now"), (0, True))
+        self.assertEqual(server.answer("n", "drain", "--node", server.name, "--now", "--yes"), (0, False))
+        self.assertEqual(server.answer("n", "drain", "--node", fifth.name, "--now"), (0, False))
         drain = server.roster("drain", "--node", server.name, "--now")
         self.assertRegex(drain.stderr, f"do not stop host {server.name} now")
 
         master.start()
         self.await_states(self.hosts, states)
+
+    def test_commands_ask_before_they_risk_the_majority(self):
+        first, second, third, _, fifth = self.start_cluster()
+        wait_until("all know that one may fail", lambda: json.loads(fifth.roster("status", "--json", fails=None).stdout)["Core"]["MayFail"] == 1)
+        self.assertIn("2 of 3 voters", fifth.roster("drain", "--node", third.name, "--now").stderr)
+        for change in ("remove", "demote"):
+            self.assertEqual(first.answer("", "servers", change, third.name), (1, True))
+        self.assertEqual(list(first.servers().values()), ["voter"] * 3)
+        self.assertEqual(first.answer("y", "servers", "demote", third.name), (0, True))
+        self.assertEqual(first.answer("n", "servers", "remove", third.name), (0, False), "a stand-by does not count")
+
+        token = first.invite()
+        second.kill()
+        wait_until("there is no leader", lambda: "no leader" in first.roster("servers").stdout)
+        self.assertEqual(first.answer("n", "join", "--discard", token), (1, True))
+
+        def age_of_picture():
+            said = fifth.roster("status", "--json", fails=None)
+            return [line["SinceMs"] for line in json.loads(said.stdout)["Wrong"] if line["Kind"] == "core" and line["SinceMs"] and said.stderr]
+        wait_until("a plain member says how old its picture is", age_of_picture)
 
     def test_a_master_that_was_cut_off_does_not_call_the_others_lost(self):
         hosts = self.start_cluster()

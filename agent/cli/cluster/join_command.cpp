@@ -1,8 +1,11 @@
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/question.hpp"
+#include "agent/cli/reply.hpp"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <unistd.h>
@@ -14,6 +17,7 @@ struct JoinOptions {
     std::string http_addr;
     std::string token;
     bool discard = false;
+    bool yes = false;
 };
 
 // Reads the token from standard input: all users can read the arguments of programs, and any of them could
@@ -24,6 +28,29 @@ std::string read_token(const Console& console) {
     std::string token;
     std::getline(std::cin, token);
     return token;
+}
+
+// While the core has a leader, the agent does not let a server leave the others. Without one, it
+// cannot know whether they still need this server. Returns a warning, or nothing.
+std::string read_leaving(const JsonReader& in) {
+    const auto leads = read_list(in, "Servers", [](const auto& one) { return one.flag("Leader"); });
+    const auto votes = read_list(in, "Servers", [](const auto& one) { return one.flag("Voter"); });
+    const auto voters = std::count(votes.begin(), votes.end(), true);
+    if (in.has("State") || voters < 2 || std::count(leads.begin(), leads.end(), true) > 0)
+        return {};
+    return "this host has a server of a core that has no leader, and writes need " +
+           std::to_string(voters / 2 + 1) + " of its " + std::to_string(voters) +
+           " voters. If this server leaves with its data, the others may never have a majority "
+           "again";
+}
+
+bool may_leave(const Console& console, const JoinOptions& options) {
+    const auto read = read_object(
+        ApiClient(options.http_addr).get("/v1/operator/raft/configuration"), read_leaving);
+    const auto* warning = std::get_if<std::string>(&read);
+    if (warning == nullptr || warning->empty()) return true;
+    console.err << "roster join: warning: " << *warning << "\n";
+    return options.yes || !can_ask(console) || agrees(console, "Leave it anyway?");
 }
 
 int join_cluster(const Console& console, JoinOptions options) {
@@ -37,6 +64,8 @@ int join_cluster(const Console& console, JoinOptions options) {
     const auto known = read_cluster(api.get("/v1/roster/cluster"));
     if (const auto* failure = std::get_if<ApiFailure>(&known))
         return complain(console, "join", *failure);
+    if (options.discard && !may_leave(console, options))
+        return complain(console, "join", {exit_failed, "nothing was changed"});
     const auto* const query = options.discard ? "?discard" : "";
     const auto result = api.put(std::string("/v1/roster/cluster/join") + query, options.token);
     if (const auto* failure = std::get_if<ApiFailure>(&result))
@@ -68,6 +97,7 @@ void add_join_command(CLI::App& app, Choice& choice) {
         ->type_name("");
     command->add_flag(
         "--discard", options->discard, "Join even if this host loses its own keys and DNS names");
+    command->add_flag("--yes", options->yes, "Do not ask, even if other servers may need this one");
     add_http_addr(*command, options->http_addr);
     command->callback([options, &choice] {
         choice.command = [options, &console = choice.console] {

@@ -1,4 +1,5 @@
 #include "agent/cli/commands.hpp"
+#include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/model/service.hpp"
 #include "agent/net/endpoint.hpp"
@@ -32,6 +33,7 @@ struct ChangeOptions {
     std::string http_addr;
     std::string server;  // its node's name, its ID or its address
     bool voter = false;
+    bool yes = false;
     std::string wait = "10m";
 };
 
@@ -80,10 +82,12 @@ struct ListedServer {
     std::string id;
     std::string address;                  // with its port
     std::optional<std::int64_t> missing;  // log entries; nothing while the leader does not know
+    std::string if_removed;               // a warning; empty: the core can spare its vote
 };
 
 ListedServer read_listed_server(const JsonReader& in) {
-    ListedServer server{in.text("Node"), in.text("ID"), in.text("Address"), {}};
+    ListedServer server{
+        in.text("Node"), in.text("ID"), in.text("Address"), {}, in.text("IfRemoved")};
     if (in.has("Behind")) server.missing = in.number("Behind");
     return server;
 }
@@ -119,7 +123,26 @@ bool has_port(const std::string& server) {
     return !net::is_ip_address(server) && server.find(':') != std::string::npos;
 }
 
+// The core itself refuses a change that leaves too few connected voters.
+bool is_confirmed(const Console& console, const ChangeOptions& options) {
+    if (options.yes || !can_ask(console)) return true;
+    const ApiClient api(options.http_addr);
+    const auto address = has_port(options.server)
+                             ? options.server
+                             : find_address(api, "Servers", options.server, {options.server});
+    const auto listed = list_servers(api, "Servers");
+    const auto* servers = std::get_if<std::vector<ListedServer>>(&listed);
+    if (servers == nullptr) return true;
+    const auto server = std::find_if(
+        servers->begin(), servers->end(), [&](const auto& one) { return one.address == address; });
+    return server == servers->end() || server->if_removed.empty() ||
+           agrees(console, "Without " + options.server + ", " + server->if_removed + ".\nGo on?");
+}
+
 int change(const Console& console, const ChangeOptions& options, const ServerChange& what) {
+    const auto command = std::string("servers ") + what.name;
+    if (&what != &promotion && !is_confirmed(console, options))
+        return complain(console, command, {exit_failed, "nothing was changed"});
     auto server = options.server;
     if (net::is_ip_address(server)) {
         const auto found = find_address(ApiClient(options.http_addr), "Servers", server, {server});
@@ -128,7 +151,7 @@ int change(const Console& console, const ChangeOptions& options, const ServerCha
     const auto query = (has_port(server) ? "?address=" : "?id=") + coord::percent_encode(server);
     const auto result = ApiClient(options.http_addr).send(what.method, what.path + query);
     if (const auto* failure = std::get_if<ApiFailure>(&result))
-        return complain(console, std::string("servers ") + what.name, *failure);
+        return complain(console, command, *failure);
     console.out << options.server << ": " << what.done << "\n";
     const auto advice =
         read_object(result, [](const JsonReader& servers) { return servers.text("Advice"); });
@@ -251,6 +274,9 @@ void add_change(CLI::App& servers, Choice& choice, const ServerChange& what) {
     auto* command = servers.add_subcommand(what.name, what.about);
     const auto options =
         options_of(*command, "Its node, ID or address, as 'roster servers' lists it", "SERVER");
+    if (&what != &promotion)
+        command->add_flag(
+            "--yes", options->yes, "Do not ask, even if the core could then lose no server");
     command->callback([options, &what, &choice] {
         choice.command = [options, &what, &console = choice.console] {
             return change(console, *options, what);

@@ -2,6 +2,7 @@
 #include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/fleet/job_tables.hpp"
 #include "agent/cli/fleet/progress_report.hpp"
+#include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "agent/model/process_label.hpp"
@@ -10,7 +11,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <iostream>
 #include <memory>
 
 namespace agent::cli {
@@ -143,13 +143,10 @@ std::string describe_losses(const ApiClient& api, const HeldLock& lock) {
 }
 
 bool ask_to_break(const Console& console, const std::string& name, const std::string& owner) {
-    console.err
-        << name << " is " << printable(owner)
-        << "\nBreak it? If its program does not notice, two owners run at the same time. [y/N] "
-        << std::flush;
-    std::string answer;
-    std::getline(std::cin, answer);
-    return answer == "y" || answer == "yes";
+    return agrees(
+        console,
+        name + " is " + printable(owner) +
+            "\nBreak it? If its program does not notice, two owners run at the same time.");
 }
 
 int break_lock(const Console& console, const LocksOptions& options) {

@@ -26,7 +26,7 @@ constexpr std::chrono::seconds reply_time = wait_time + wait_time / 16 + std::ch
 constexpr std::chrono::seconds retry_min{1};
 constexpr std::chrono::seconds retry_max{10};
 
-// A command that prints until a signal arrives, or until nobody reads its output.
+// A command that prints until a signal arrives, or until the reader of its output has gone.
 class Printer {
 public:
     Printer(const Console& console, std::string command)

@@ -1,8 +1,10 @@
 #include "agent/cli/commands.hpp"
+#include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/stop_limit.hpp"
 #include "agent/cli/services/unit_drop_in.hpp"
 #include "agent/cli/table.hpp"
+#include "agent/model/service.hpp"
 #include "agent/model/shell_word.hpp"
 #include "agent/net/duration.hpp"
 #include "agent/net/short_duration.hpp"
@@ -36,6 +38,7 @@ struct DrainOptions {
 
     bool stopping = false;
     bool now = false;
+    bool yes = false;
     std::string wait;
     std::string reason;
     std::string until;
@@ -159,35 +162,65 @@ void warn_of_wrong_clock(const Console& console, const Target& target) {
                 << " the cluster's: correct it. The drain still ends on time\n";
 }
 
-// Returns why the core needs the server on this host; empty if the host can go.
-std::string read_need(const JsonReader& overview, const std::string& node) {
+// The vote that the core loses while a host is stopped.
+struct Vote {
+    std::string node = {};
+    std::string if_stopped = {};  // empty: nothing
+    bool is_needed = false;
+};
+
+std::vector<Vote> read_votes(const JsonReader& overview) {
     const auto hosts =
         read_inner(overview, "Hosts", [](const JsonReader& in) { return in.number("All"); });
-    std::string need;
-    read_inner(overview, "Core", [&](const JsonReader& core) {
-        return read_list(core, "Servers", [&](const JsonReader& server) {
-            if (hosts > 1 && server.text("Node") == node) need = server.text("Needed");
-            return 0;
+    if (hosts < 2) return {};
+    return read_inner(overview, "Core", [](const JsonReader& core) {
+        return read_list(core, "Servers", [](const JsonReader& server) {
+            return Vote{
+                server.text("Node"), server.text("IfStopped"), !server.text("Needed").empty()};
         });
     });
-    return need;
 }
 
-// People drain a host before they stop it.
-void warn_of_majority(const Console& console, const DrainOptions& options, const Target& target) {
-    if (!target.id.empty()) return;
-    const auto need =
-        read_object(send(options, "GET", "/v1/roster/overview"),
-                    [&](const JsonReader& overview) { return read_need(overview, target.node); });
-    const auto* why = std::get_if<std::string>(&need);
-    if (why == nullptr || why->empty()) return;
-    console.err << "roster drain: warning: do not stop host " << target.node
-                << " now: it has a server of the core, and " << printable(*why)
-                << ". See 'roster servers'\n";
+std::string find_node(const DrainOptions& options) {
+    if (!options.all) return options.node;
+    const auto name =
+        read_object(send(options, "GET", "/v1/agent/self"), [](const JsonReader& self) {
+            return read_inner(
+                self, "Config", [](const JsonReader& in) { return in.text("NodeName"); });
+        });
+    const auto* text = std::get_if<std::string>(&name);
+    return text == nullptr ? "" : *text;
+}
+
+Vote find_vote(const DrainOptions& options) {
+    const auto read = read_object(send(options, "GET", "/v1/roster/overview"), read_votes);
+    const auto* votes = std::get_if<std::vector<Vote>>(&read);
+    if (votes == nullptr || votes->empty()) return {};
+    const auto node = fold_case(find_node(options));
+    const auto found = std::find_if(votes->begin(), votes->end(), [&](const Vote& vote) {
+        return fold_case(vote.node) == node;
+    });
+    return found == votes->end() ? Vote() : *found;
+}
+
+// People drain a host before they stop it. The drain itself does not change the core.
+bool may_drain_host(const Console& console, const DrainOptions& options) {
+    const auto vote = find_vote(options);
+    if (vote.if_stopped.empty()) return true;
+    const auto loss = "has a server of the core. While it is stopped, " + vote.if_stopped;
+    if (!vote.is_needed) {
+        console.err << "roster drain: host " << printable(vote.node + " " + loss) << "\n";
+        return true;
+    }
+    console.err << "roster drain: warning: do not stop host "
+                << printable(vote.node + " now: it " + loss) << ". See 'roster servers'\n";
+    return options.yes || !can_ask(console) || agrees(console, "Drain it anyway?");
 }
 
 int drain(const Console& console, const DrainOptions& options) {
     if (options.stopping) return wait_for_clients(console, options);
+    if (options.id.empty() && !may_drain_host(console, options))
+        return complain(console, "drain", {exit_failed, "nothing was drained"});
     auto path = path_of(options);
     add_parameter(path, "reason", options.reason);
     add_parameter(path, "until", options.until);
@@ -197,7 +230,6 @@ int drain(const Console& console, const DrainOptions& options) {
         return complain(console, "drain", *failure);
     console.out << "draining " << name_of(std::get<Target>(target)) << "\n" << std::flush;
     warn_of_wrong_clock(console, std::get<Target>(target));
-    warn_of_majority(console, options, std::get<Target>(target));
     auto waiting = options;
     waiting.node = std::get<Target>(target).node;
     waiting.all = false;
@@ -298,6 +330,7 @@ void add_drain_command(CLI::App& app, Choice& choice) {
     out->add_option("--reason", options->reason, "Why; shown by 'roster services'")
         ->type_name("TEXT");
     add_duration(*out, "--until", options->until, "Undrain after this time", "2h");
+    out->add_flag("--yes", options->yes, "Do not ask, even if the core needs the host's server");
     auto* back = app.add_subcommand("undrain", "Put a drained service or host back into service");
     add_target(*back, choice, undrain);
 }

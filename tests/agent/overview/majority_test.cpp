@@ -11,6 +11,7 @@ std::vector<CoreServer> servers(std::string_view states) {
     for (const char state : states)
         all.push_back({.node = "host" + std::to_string(all.size() + 1),
                        .role = state == 's' ? ServerRole::standby : ServerRole::voter,
+                       .leads = all.empty(),
                        .is_connected = state != 'x',
                        .is_late = state == 'l'});
     return all;
@@ -53,6 +54,34 @@ TEST(Majority, knows_which_servers_must_keep_running) {
     EXPECT_EQ(needed("vvvvx"), "");
     EXPECT_EQ(needed("vvxvx"), "124");
     EXPECT_EQ(needed("vxx"), "1") << "one more is needed for the majority to return";
+}
+
+TEST(Majority, knows_what_is_left_without_a_server) {
+    const auto stop = [](std::string_view states) {
+        return foresee_stop(servers(states), servers(states).back());
+    };
+    const auto removal = [](std::string_view states) {
+        return warn_of_removal(servers(states), servers(states).back());
+    };
+
+    EXPECT_TRUE(stop("vvvvv").starts_with("4 of 5"));
+    EXPECT_TRUE(stop("vvv").starts_with("2 of 3"));
+    EXPECT_TRUE(stop("vxv").ends_with("writes would end"));
+    EXPECT_TRUE(removal("vvv").starts_with("2 of 2"));
+    EXPECT_TRUE(removal("vlv").ends_with("writes would end"));
+    for (const auto* harmless : {"vvvv", "vvx", "vvs", "v"})
+        EXPECT_EQ(removal(harmless), "") << harmless;
+    for (const auto* harmless : {"vvx", "vvs"}) EXPECT_EQ(stop(harmless), "") << harmless;
+}
+
+TEST(Majority, without_a_leader_no_server_may_be_stopped) {
+    auto all = servers("vxxs");
+    all.front().leads = false;
+    const auto advice = advise(all);
+
+    EXPECT_NE(advice.find("no leader"), std::string::npos);
+    EXPECT_NE(advice.find("host2, host3;"), std::string::npos);
+    EXPECT_EQ(advice.find("May be stopped"), std::string::npos);
 }
 
 TEST(Majority, is_explained_to_people) {

@@ -8,6 +8,7 @@ TEST(JoinCommand, waits_until_the_agent_is_connected_to_the_new_cluster) {
     int looked = 0;
     tests::FakeAgent fake([&](const std::string& line, const auto&) -> tests::FakeReply {
         if (line.starts_with("PUT")) return {202, R"({"Restarts":true})"};
+        if (line.ends_with("/configuration")) return {200, "{}"};
         if (++looked == 1) return {200, R"({"Cluster":"","Connected":true})"};
         if (looked == 2) return {200, R"({"Cluster":"roster-1","Connected":false})"};
         return {200,
@@ -19,7 +20,7 @@ TEST(JoinCommand, waits_until_the_agent_is_connected_to_the_new_cluster) {
 
     EXPECT_EQ(ran.code, agent::cli::exit_ok) << ran.err;
     EXPECT_EQ(ran.out, "joined roster-1 as agent at 10.0.0.4\n");
-    EXPECT_EQ(fake.requests().at(1), "PUT /v1/roster/cluster/join?discard\nTOKEN");
+    EXPECT_EQ(fake.requests().at(2), "PUT /v1/roster/cluster/join?discard\nTOKEN");
 }
 
 TEST(JoinCommand, says_why_the_host_may_not) {

@@ -77,7 +77,7 @@ TEST(DrainCommand, does_not_wait_for_maintenance) {
 
     EXPECT_EQ(ran.out, "draining host h1\n") << ran.err;
     EXPECT_EQ(fake.requests(),
-              (Requests{"PUT /v1/roster/drain?node=_agent&now=true", "GET /v1/roster/overview"}));
+              (Requests{"GET /v1/roster/overview", "PUT /v1/roster/drain?node=_agent&now=true"}));
 }
 
 TEST(DrainCommand, says_if_the_host_stays_drained) {
