@@ -73,6 +73,14 @@ std::size_t count_expected(const HostsBulletin& hosts) {
     return hosts.known - std::min<std::size_t>(hosts.known, static_cast<std::size_t>(off));
 }
 
+// The agent of a server talks only to that server. So it loses its session if the server can store
+// nothing, though the leader has been in touch with it all the time.
+bool is_stuck_server(const Inquiry& inquiry, const AbsentHost& host) {
+    return std::any_of(inquiry.servers.begin(), inquiry.servers.end(), [&](const auto& server) {
+        return server.node == host.node && server.is_connected && server.since_ms < host.since_ms;
+    });
+}
+
 // Hosts that disappear together have one cause.
 void join_lost(std::vector<Finding>& findings) {
     constexpr std::size_t some = 3;
@@ -160,6 +168,10 @@ void Findings::conclude_lost(const Inquiry& inquiry,
         return;
     }
     auto cause = diagnose_lost(heard.others);
+    if (is_stuck_server(inquiry, host))
+        cause = {
+            FindingKind::disk_full,
+            "its server of the core runs, but stores nothing: its disk is full or does not answer"};
     to.push_back({.id = host.node,
                   .kind = cause.kind,
                   .host = host.node,

@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,7 @@ struct Inquiry {
     const HostsBulletin& hosts;
     std::int64_t now_ms = 0;  // since 1970
     std::chrono::steady_clock::time_point now = {};
+    std::span<const CoreServer> servers = {};
 };
 
 class Findings {

@@ -4,10 +4,12 @@
 #include "agent/model/field_reader.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
+#include <set>
 #include <sstream>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -60,6 +62,14 @@ Memory memory_of(const std::string& directory, const ReadFile& read) {
 
 bool is_below(std::uint64_t free, std::uint64_t all, std::uint64_t percent) {
     return all != 0 && free < all / 100 * percent;
+}
+
+// The kernel writes a space as \040.
+std::string with_spaces(std::string path) {
+    constexpr std::string_view space = "\\040";
+    for (auto at = path.find(space); at != std::string::npos; at = path.find(space, at))
+        path.replace(at, space.size(), " ");
+    return path;
 }
 
 }  // namespace
@@ -117,16 +127,54 @@ std::optional<Disk> read_disk(const std::string& path) {
                 .is_read_only = (found.f_flag & ST_RDONLY) != 0};
 }
 
-// The root of an immutable system is read-only on purpose.
+// A line: "36 25 8:17 / /srv ro,noatime shared:1 - ext4 /dev/sdb1 rw". The agent's sandbox makes each
+// mount read-only, so only the last field tells whether others can write.
+std::vector<std::string> find_mounts(const std::string& mountinfo) {
+    constexpr std::size_t path_bytes_max = 200;
+    constexpr std::array<std::string_view, 7> local{
+        "ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "zfs"};
+    std::vector<std::string> folders;
+    std::istringstream lines(mountinfo);
+    for (std::string line; std::getline(lines, line);) {
+        std::istringstream fields(line);
+        std::string folder;
+        std::string skipped;
+        fields >> skipped >> skipped >> skipped >> skipped >> folder;
+        while (fields >> skipped && skipped != "-") {
+        }
+        std::string type;
+        std::string options;
+        fields >> type >> skipped >> options;
+        const bool is_local = std::find(local.begin(), local.end(), type) != local.end();
+        const bool is_for_data =
+            !(folder + "/").starts_with("/boot/") && !folder.starts_with("/media/");
+        if (is_local && is_for_data && options.starts_with("rw") && folder.size() <= path_bytes_max)
+            folders.push_back(with_spaces(std::move(folder)));
+    }
+    std::stable_sort(folders.begin(), folders.end(), [](const auto& a, const auto& b) {
+        return a.size() < b.size();
+    });
+    return folders;
+}
+
 std::vector<Disk> read_disks(const std::filesystem::path& data_dir) {
     std::vector<Disk> disks;
-    struct ::stat data {};
-    struct ::stat root {};
-    const bool has_data = ::stat(data_dir.c_str(), &data) == 0;
-    if (auto disk = has_data ? read_disk(data_dir) : std::nullopt) disks.push_back(*disk);
-    const bool is_same = has_data && ::stat("/", &root) == 0 && data.st_dev == root.st_dev;
-    auto disk = is_same ? std::nullopt : read_disk("/");
-    if (disk && !disk->is_read_only) disks.push_back(*disk);
+    std::set<::dev_t> devices;
+    const auto add = [&](std::optional<Disk> disk) {
+        struct ::stat folder {};
+        const bool is_folder =
+            disk && ::stat(disk->path.c_str(), &folder) == 0 && S_ISDIR(folder.st_mode);
+        if (is_folder && devices.insert(folder.st_dev).second) disks.push_back(std::move(*disk));
+    };
+    add(read_disk(data_dir));
+    // The root of an immutable system is read-only on purpose.
+    if (auto root = read_disk("/"); root && !root->is_read_only) add(std::move(root));
+    for (const auto& folder : find_mounts(read_whole("/proc/self/mountinfo"))) {
+        if (disks.size() >= disks_max) break;
+        auto disk = read_disk(folder);
+        if (disk) disk->is_read_only = false;
+        add(std::move(disk));
+    }
     return disks;
 }
 

@@ -96,7 +96,11 @@ struct Memory {
 Memory find_memory(const ReadFile& read);
 
 std::optional<Disk> read_disk(const std::string& path);
-// `data_dir` and / are looked at; once, if they are on one file system.
+// The folders where local, writable file systems are mounted, from the text of /proc/self/mountinfo;
+// the shortest names first. /boot and /media are left out: services keep no data there.
+std::vector<std::string> find_mounts(const std::string& mountinfo);
+inline constexpr std::size_t disks_max = 16;
+// The disks of `data_dir`, of / and of find_mounts(), each of them once.
 std::vector<Disk> read_disks(const std::filesystem::path& data_dir);
 // Everything but the node's name, the version and the clock.
 HostFacts read_host(const std::filesystem::path& data_dir);

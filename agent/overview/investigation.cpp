@@ -7,6 +7,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -16,7 +17,9 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds review_every{250};
+constexpr std::chrono::milliseconds review_within{250};
+constexpr std::chrono::milliseconds heard_within{
+    50};                                         // witnesses that write together are heard together
 constexpr std::chrono::seconds retell_every{5};  // alerts that have not been delivered
 constexpr std::chrono::minutes tenure{10};       // before an ill master hands over again
 constexpr auto never = Clock::time_point::max();
@@ -56,7 +59,7 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         findings = {};
         is_restored = false;
         last.reset();
-        hearing.emplace(client, malformed, [this] { review_soon(); });
+        hearing.emplace(client, malformed, [this] { review_soon(heard_within); });
         review_soon();
     }
 
@@ -67,7 +70,7 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         next_review = never;
     }
 
-    void review_soon(std::chrono::milliseconds pause = review_every) {
+    void review_soon(std::chrono::milliseconds pause = review_within) {
         const auto at = Clock::now() + pause;
         if (fence == 0 || at >= next_review) return;
         next_review = at;
@@ -85,10 +88,11 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         if (!is_in_touch || !hosts) return;
         if (!std::exchange(is_restored, true)) findings.restore(bulletins.now().ill.findings);
         const auto& reports = hearing->reports.entries();
-        findings.conclude({ill, reports, *hosts, options.clock_ms(), Clock::now()});
+        // First, so that the next master does not repeat an alert that this one has begun.
+        if (hand_over_if_ill(reports)) return;
+        findings.conclude({ill, reports, *hosts, options.clock_ms(), Clock::now(), servers});
         publish();
         tell();
-        if (hand_over_if_ill(reports)) return;
         if (findings.is_waiting()) review_soon();
     }
 
@@ -115,16 +119,26 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         if (is_any_untold && !findings.is_waiting()) review_soon(retell_every);
     }
 
+    // Returns why another agent would be a better master; empty if none would.
+    [[nodiscard]] std::string_view find_own_illness(const Reports& reports) const {
+        const auto is_ill = [this](const std::string& host) {
+            return ill.all().contains({"", "", host});
+        };
+        if (ill.hosts().size() < 2) return {};
+        if (is_cut_off(options.node, reports)) return "this host does not reach what others reach";
+        const bool is_full = options.has_full_disk();
+        if (!is_full && !is_ill(options.node)) return {};
+        if (std::all_of(ill.hosts().begin(), ill.hosts().end(), is_ill)) return {};
+        return is_full ? "a disk of this host is full" : "a check of this host fails";
+    }
+
     bool hand_over_if_ill(const Reports& reports) {
         const auto now = Clock::now();
-        if (ill.hosts().size() < 2 || (handed_over && now - *handed_over < tenure)) return false;
-        const bool is_full = options.has_full_disk();
-        if (!is_full && !is_cut_off(options.node, reports)) return false;
+        if (handed_over && now - *handed_over < tenure) return false;
+        const auto why = find_own_illness(reports);
+        if (why.empty()) return false;
         handed_over = now;
-        coord::logger("agent.overview")
-            .warn("another agent becomes the master why=\"{}\"",
-                  is_full ? "the disk of this host is full"
-                          : "this host does not reach what others reach");
+        coord::logger("agent.overview").warn("another agent becomes the master why=\"{}\"", why);
         options.step_down();
         return true;
     }
@@ -138,6 +152,7 @@ struct Investigation::State : std::enable_shared_from_this<State> {
     Findings findings;
     std::optional<std::vector<Finding>> last;  // as published
     std::optional<HostsBulletin> hosts;
+    std::vector<CoreServer> servers;
     bool is_in_touch = false;  // with the core, and the catalog is complete
     bool is_restored = false;  // what an earlier master has found
     Clock::time_point next_review = never;
@@ -168,7 +183,9 @@ void Investigation::publish(const catalog::Publication& publication) {
 }
 
 void Investigation::publish(const Bulletins& bulletins) {
-    const bool is_news = !state_->hosts || *state_->hosts != bulletins.hosts;
+    const bool is_news = !state_->hosts || *state_->hosts != bulletins.hosts ||
+                         state_->servers != bulletins.core.servers;
+    state_->servers = bulletins.core.servers;
     state_->hosts = bulletins.hosts;
     if (is_news) state_->review_soon();
 }

@@ -4,9 +4,9 @@
 // Fed by:  IllList; the reports of all witnesses; the list of absent hosts.
 // Read by: every agent, through BulletinStore; a person, through Alerts.
 // Thread:  agent.
-// Holds:   findings are reviewed at most four times a second, and only while there are some. A
-//          master whose own disk is full, or that reaches no port that others reach, hands over,
-//          but not twice in ten minutes.
+// Holds:   findings are reviewed only after news, or while a case waits. A master whose own check
+//          fails, whose disk is full, or that reaches no port that others reach, hands over, but not
+//          twice in ten minutes.
 
 #include "agent/overview/alerts.hpp"
 #include "agent/overview/bulletin_store.hpp"

@@ -204,6 +204,8 @@ void Picture::add_findings(const Reader& reader, Overview& to) const {
         line.finding = best->kind;
         line.why = best->cause;
         line.evidence = best->evidence;
+        if (line.subject == Subject::service && best->service.empty())
+            line.since_ms = best->since_ms;
         std::erase_if(line.evidence,
                       [&](const auto& one) { return !sees(reader.sees_host, one.by); });
     }

@@ -3,6 +3,7 @@
 #include "agent/host/sockets.hpp"
 #include "agent/net/connect.hpp"
 #include "agent/net/within.hpp"
+#include "coord/base/awaited.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -17,9 +18,10 @@ namespace asio = boost::asio;
 using asio::ip::tcp;
 using Clock = std::chrono::steady_clock;
 
-constexpr std::chrono::seconds patience{1};  // for a port
+// For a port. The kernel would repeat a lost packet only after a second.
+constexpr std::chrono::milliseconds patience{500};
 constexpr std::chrono::milliseconds accepted_within{300};
-constexpr std::chrono::seconds look_every{10};
+constexpr std::chrono::seconds examine_every{10};
 constexpr std::chrono::seconds written_every{1};
 constexpr std::size_t looks_max = 32;  // at a time
 
@@ -54,6 +56,10 @@ coord::Task<Tried> connect(asio::io_context& io, net::HostPort to) {
                            failure->find("no route") != std::string::npos ||
                            failure->find("timed out") != std::string::npos;
     co_return Tried{is_refused ? Port::refused : is_silent ? Port::silent : Port::untried, {}};
+}
+
+coord::Task<void> deliver(std::shared_ptr<coord::Awaited<Port>> to, coord::Task<Port> trying) {
+    to->set(co_await std::move(trying));
 }
 
 }  // namespace
@@ -131,7 +137,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
         for (auto& [patient, look] : looks) {
             if (running >= looks_max) break;
             if (look.is_running || look.next > now) continue;
-            look.next = now + look_every;
+            look.next = now + examine_every;
             if (!is_mine(patient, look.at)) {
                 if (std::exchange(look.saw, std::nullopt)) write_soon();
                 continue;
@@ -164,15 +170,22 @@ struct Witness::State : std::enable_shared_from_this<State> {
         self->write_soon();
     }
 
-    // Any port that answers proves that the host is up.
+    // Tries all ports at once. Any that answers proves that the host is up.
     coord::Task<void> look_there(const std::vector<net::HostPort>& at, Sighting& saw) {
+        std::vector<std::shared_ptr<coord::Awaited<Port>>> tries;
         for (const auto& place : at) {
-            const auto port = co_await try_port(io, place, options.address);
+            tries.push_back(std::make_shared<coord::Awaited<Port>>(io));
+            coord::spawn(
+                io, "witness", deliver(tries.back(), try_port(io, place, options.address)));
+        }
+        for (std::size_t i = 0; i < at.size(); ++i) {
+            const auto tried = co_await tries[i]->wait();
+            const auto port = tried.value_or(Port::untried);
             const bool says_more = saw.port == Port::untried || port == Port::open ||
                                    (saw.port == Port::silent && port == Port::refused);
             if (port == Port::untried || !says_more) continue;
             saw.port = port;
-            saw.asked = place.port;
+            saw.asked = at[i].port;
             if (port == Port::open) co_return;
         }
     }
@@ -186,8 +199,10 @@ struct Witness::State : std::enable_shared_from_this<State> {
         if (tried.port == Port::untried) co_return;
         saw.asked = at.port;
         if (tried.port == Port::refused) co_return;
-        asio::steady_timer moment(io, accepted_within);
-        co_await moment.async_wait(coord::use_tuple);
+        if (tried.port == Port::open) {
+            asio::steady_timer moment(io, accepted_within);
+            co_await moment.async_wait(coord::use_tuple);
+        }
         saw.has_queue = host::waiting_connections(at.port) > 0;
     }
 

@@ -59,7 +59,7 @@ private:
     std::shared_ptr<State> state_;
 };
 
-// Tries a port, for a second at most. `near`: this host's address. The loopback of another host
+// Tries a port, for half a second at most. `near`: this host's address. The loopback of another host
 // cannot be tried.
 coord::Task<Port> try_port(boost::asio::io_context& io, net::HostPort to, std::string near);
 

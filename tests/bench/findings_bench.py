@@ -21,10 +21,15 @@ import findings_test  # noqa: E402
 import machines  # noqa: E402
 
 PATIENCE = 60
+QUIET = 2  # seconds between faults: witnesses and the master write once a second at most
 
 
 class Timed(findings_test.Findings):
     """Each fault of the test, with the time until it is named."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        time.sleep(QUIET)
 
     def await_finding(self, name: str, kind: str, at: int = 0) -> dict[str, Any]:
         begun, noticed = time.monotonic(), 0.0

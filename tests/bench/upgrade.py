@@ -212,7 +212,7 @@ class Fleet:
         wait_until("all agents are up to date", lambda: all(map(self.is_in_step, self.agents)), 60)
         for agent in self.plain:
             body = {"Name": "web", "ID": f"web-{agent.name}", "Port": 80, "Address": web_address(agent),
-                    "Check": {"TTL": "24h", "Status": "passing"}}
+                    "Check": {"TTL": "20000h", "Status": "passing"}}
             assert agent.request("PUT", "/v1/agent/service/register", json.dumps(body)).status == 200, agent.log()
 
     def is_in_step(self, agent: Agent) -> bool:
@@ -634,7 +634,7 @@ def wrong_clock(load: Load, release: str) -> Iterator[None]:
 
 def at_another_time(fleet: Fleet, release: str, days: int) -> str:
     """Writes a script that runs this release with a clock that is ahead by `days`."""
-    clock, program = fleet.directory / "clock.so", fleet.directory / f"{pathlib.Path(release).name}-{days}-days-later"
+    clock, program = fleet.directory / "clock.so", fleet.directory / f"{release.replace('/', '_')}-{days}-days-later"
     if not clock.exists():
         source = pathlib.Path(machines.__file__).with_name("wrong_clock.c")
         subprocess.run(["cc", "-shared", "-fPIC", "-o", clock, source], check=True, timeout=60)

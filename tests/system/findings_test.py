@@ -3,6 +3,8 @@
 
 import contextlib
 import json
+import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -107,6 +109,40 @@ class Findings(ThreeMachines):
         lost = self.machine[self.where]
         lost.part(*(machine for machine in self.switch.machines if machine is not lost))
         self.await_finding(self.where.name, "host_unreachable")
+
+
+class IllMaster(ThreeMachines):
+    """Each agent has a small disk of its own."""
+
+    status = Findings.status
+    await_finding = Findings.await_finding
+
+    @classmethod
+    def prepare(cls):
+        for server in cls.servers:
+            disk = server.directory / "data"
+            disk.mkdir()
+            machines.run("mount", "-t", "tmpfs", "-o", "size=96m,nr_inodes=10000,mode=700", "none", str(disk))
+            cls.addClassCleanup(machines.run, "umount", "-l", str(disk))
+
+    def find_master(self):
+        """Returns the master, and the number of another server."""
+        wait_until("all is well", lambda: self.status()["Well"] and self.status()["Core"]["MayFail"] == 1, 30)
+        master = next(server for server in self.servers if server.name == self.status()["Master"])
+        return master, self.servers.index(self.others(master)[0])
+
+    def test_a_master_whose_disk_runs_out_of_files_hands_over(self):
+        master, other = self.find_master()
+        filler = master.directory / "data/filler"
+        filler.mkdir()
+        self.addCleanup(shutil.rmtree, filler)
+        for number in range(os.statvfs(filler).f_favail - 50):
+            (filler / str(number)).touch()
+
+        self.await_finding(master.name, "disk_full", at=other)
+
+        wait_until("another agent is the master", lambda: self.status(other)["Master"] != master.name)
+        self.assertIn("another agent becomes the master", master.log())
 
 
 if __name__ == "__main__":

@@ -48,6 +48,14 @@ class WrongClocks(unittest.TestCase):
                     wait_until("it is back", lambda: other.healthy_ports("web") == [3, 5])
                 self.assertRegex(other.log(), r"clock differs from the cluster's: set the wrong one ahead_s=-?86[34]\d\d")
 
+    def test_every_host_names_the_one_whose_clock_is_wrong(self):
+        one = self.start("one", 0)
+        self.start("other", DAY, connect=one.coord)
+
+        wrong = wait_until("something is wrong", lambda: one.get("/v1/roster/overview").json()["Wrong"], 30)
+
+        self.assertEqual([(line["Kind"], line["Name"], "clock" in line["Why"]) for line in wrong], [("host", "other", True)])
+
 
 if __name__ == "__main__":
     unittest.main()

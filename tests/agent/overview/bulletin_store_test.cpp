@@ -4,6 +4,9 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
+#include <random>
+
 namespace agent::overview {
 namespace {
 
@@ -104,6 +107,106 @@ TEST_F(BulletinStoreTest, a_malformed_znode_is_counted_and_written_anew) {
 
     ASSERT_TRUE(run_task(io, other.client.remove("/roster/findings/hosts")));
     EXPECT_TRUE(learns(other, 0));
+}
+
+// Three agents become the master in turn, and no former master learns that it was replaced. Each has
+// an event loop of its own, which the seed pauses between any two steps: also between a read and
+// its write.
+class RivalMasters {
+public:
+    explicit RivalMasters(unsigned seed) : random_(seed) {
+        reader_.store.subscribe(
+            [this](const auto& now) { seen_.emplace_back(now->ill.fence, now->ill.more); });
+        for (auto* rival : {&reader_, &rivals_[0], &rivals_[1], &rivals_[2]}) {
+            rival->store.start();
+            rival->client.start();
+            EXPECT_TRUE(run_task(rival->io, rival->client.ensure_path(std::string(findings_root))));
+        }
+        elect(rivals_[0]);
+    }
+
+    void step() {
+        auto& rival = rivals_.at(random_() % rivals_.size());
+        const auto choice = random_() % 20;
+        if (choice == 0) return elect(rival);
+        if (choice < 4 && rival.fence != 0) return publish(rival);
+        rival.io.restart();
+        rival.io.run_one_for(std::chrono::microseconds(200));
+    }
+
+    // Lets all go on. Returns whether the reader then has the last word of the newest master.
+    bool settle() {
+        for (auto& rival : rivals_)
+            if (rival.fence != 0) publish(rival);
+        return run_until(reader_.io, [&] {
+            for (auto& rival : rivals_) {
+                rival.io.restart();
+                rival.io.poll();
+            }
+            return !seen_.empty() && seen_.back() == newest_;
+        });
+    }
+
+    using Word = std::pair<std::int64_t, std::uint32_t>;  // the fence, and a serial number
+    // The bulletins that the reader got, in order.
+    [[nodiscard]] const std::vector<Word>& seen() const { return seen_; }
+    void read() {
+        reader_.io.restart();
+        reader_.io.poll();
+    }
+
+private:
+    struct Rival {
+        explicit Rival(const coord::RunningCore& core)
+            : client(io, {.connect = address_of(core), .resume = {}}), store(client, "host") {}
+        ~Rival() {
+            store.stop();
+            client.abandon();
+        }
+        Rival(const Rival&) = delete;
+        Rival& operator=(const Rival&) = delete;
+
+        boost::asio::io_context io;
+        coord::Client client;
+        BulletinStore store;
+        std::int64_t fence = 0;
+    };
+
+    // The number of a master is the transaction that gave it the lock.
+    void elect(Rival& rival) {
+        const auto lock =
+            run_task(reader_.io, reader_.client.set_data(std::string(findings_root), ""));
+        rival.fence = static_cast<std::int64_t>(lock->mzxid);
+        rival.store.end();
+        rival.store.begin(lock->mzxid);
+        publish(rival);
+    }
+    void publish(Rival& rival) {
+        rival.store.put(IllBulletin{.more = ++serial_});
+        newest_ = std::max(newest_, Word(rival.fence, serial_));
+    }
+
+    std::mt19937 random_;
+    coord::RunningCore core_{quick_core()};
+    Rival reader_{core_};
+    std::array<Rival, 3> rivals_{Rival(core_), Rival(core_), Rival(core_)};
+    std::vector<Word> seen_;
+    Word newest_;
+    std::uint32_t serial_ = 0;
+};
+
+TEST(BulletinsOfRivalMasters, never_go_back_to_an_earlier_master_or_an_earlier_word) {
+    for (unsigned seed = 1; seed <= 4; ++seed) {
+        RivalMasters masters(seed);
+        for (int i = 0; i < 3000; ++i) {
+            masters.step();
+            masters.read();
+        }
+        EXPECT_TRUE(masters.settle()) << "seed " << seed;
+        EXPECT_TRUE(std::is_sorted(masters.seen().begin(), masters.seen().end()))
+            << "seed " << seed;
+        EXPECT_GT(masters.seen().size(), 2U) << "seed " << seed;
+    }
 }
 
 }  // namespace

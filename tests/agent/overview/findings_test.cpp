@@ -53,7 +53,7 @@ protected:
     }
 
     const std::vector<Finding>& conclude(std::chrono::seconds after = 0s) {
-        return findings.conclude({ill, reports, hosts, today_ms, start + after});
+        return findings.conclude({ill, reports, hosts, today_ms, start + after, servers});
     }
 
     std::vector<std::shared_ptr<const catalog::NodeView>> nodes;
@@ -61,6 +61,7 @@ protected:
     IllList ill;
     Reports reports;
     HostsBulletin hosts{.known = 4};
+    std::vector<CoreServer> servers;
     Findings findings;
     std::chrono::steady_clock::time_point start{100s};
 };
@@ -109,6 +110,20 @@ TEST_F(FindingsTest, names_a_lost_host) {
     ASSERT_EQ(found.size(), 1U);
     EXPECT_EQ(found[0].id, "host2");
     EXPECT_EQ(found[0].kind, agent_gone);
+}
+
+TEST_F(FindingsTest, a_lost_server_that_has_stayed_connected_cannot_write) {
+    hosts.known = 5;
+    lose(2);
+    conclude();
+    const auto kind_with = [&](bool is_connected, std::int64_t since_ms) {
+        servers = {{.node = "host2", .is_connected = is_connected, .since_ms = since_ms}};
+        return conclude(Findings::patience).at(0).kind;
+    };
+
+    EXPECT_EQ(kind_with(true, today_ms - 1000), disk_full);
+    EXPECT_EQ(kind_with(false, today_ms - 1000), host_unreachable);
+    EXPECT_EQ(kind_with(true, today_ms), host_unreachable) << "it is just coming back";
 }
 
 TEST_F(FindingsTest, concludes_nothing_if_half_of_the_hosts_are_lost) {

@@ -57,6 +57,19 @@ TEST(HostFacts, tells_a_full_disk_from_one_that_fills) {
     EXPECT_EQ(describe_full({{"/", 1000 * mib, 500 * mib}}), "");
 }
 
+TEST(HostFacts, finds_the_local_disks_that_services_can_write_to) {
+    const auto mounts = find_mounts(
+        "31 1 8:17 / /var/lib/my\\040data ro,noatime shared:1 master:2 - xfs /dev/sdb1 rw,attr2\n"
+        "25 1 8:1 / / ro,relatime - ext4 /dev/sda1 rw,errors=remount-ro\n"
+        "26 25 8:2 / /boot rw - ext2 /dev/sda2 rw\n"
+        "27 25 0:5 / /proc rw - proc proc rw\n"
+        "28 25 0:40 / /shared rw - nfs4 files:/shared rw\n"
+        "29 25 7:0 / /image ro - ext4 /dev/loop0 ro\n"
+        "30 25 cut\n");
+
+    EXPECT_EQ(mounts, (std::vector<std::string>{"/", "/var/lib/my data"}));
+}
+
 TEST(HostFacts, reads_this_host) {
     const auto here = read_host("/tmp");
 

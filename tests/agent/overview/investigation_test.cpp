@@ -103,5 +103,24 @@ TEST_F(InvestigationTest, a_master_with_a_full_disk_hands_over_once) {
         io, [&] { return stepped_down == 2; }, std::chrono::seconds(1)));
 }
 
+TEST_F(InvestigationTest, a_master_whose_check_fails_hands_over_unless_all_hosts_are_ill) {
+    const auto fail = [](const catalog::NodeView& host) {
+        auto now = std::make_shared<catalog::NodeView>(host);
+        now->record.checks = {{.definition = {}, .status = {Health::critical, "too hot"}}};
+        return now;
+    };
+    step.services.clear();
+    step.nodes = {{host1, fail(*host1)}, {host2, fail(*host2)}};
+    ill.publish(step);
+    begin();
+    ASSERT_TRUE(run_until(io, [&] { return !found().empty(); }));
+    EXPECT_EQ(stepped_down, 0);
+
+    step.nodes = {{step.nodes[1].after, host2}};
+    ill.publish(step);
+    investigation.publish(step);
+    EXPECT_TRUE(run_until(io, [&] { return stepped_down == 1; }));
+}
+
 }  // namespace
 }  // namespace agent::overview
