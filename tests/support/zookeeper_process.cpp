@@ -3,6 +3,7 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
@@ -13,6 +14,7 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <fstream>
+#include <random>
 #include <stdexcept>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -39,10 +41,24 @@ std::string class_path() {
     return path;
 }
 
+// Java needs seconds to open its port. Until then the kernel could give one of its own range to any
+// other socket, so take one below that range, and claim it as tests/system/roster.py does.
 std::uint16_t free_port() {
-    asio::io_context io;
-    tcp::acceptor acceptor(io, tcp::endpoint(asio::ip::address_v4::loopback(), 0));
-    return acceptor.local_endpoint().port();
+    static asio::io_context io;
+    static std::vector<asio::local::stream_protocol::socket> claims;
+    std::random_device random;
+    for (;;) {
+        const auto port = std::uniform_int_distribution<std::uint16_t>(16384, 32767)(random);
+        boost::system::error_code is_taken;
+        tcp::socket tried(io, tcp::v4());
+        tried.bind({asio::ip::address_v4::loopback(), port}, is_taken);
+        if (is_taken) continue;
+        asio::local::stream_protocol::socket claim(io, asio::local::stream_protocol());
+        claim.bind(std::string(1, '\0') + "roster-test-" + std::to_string(port), is_taken);
+        if (is_taken) continue;
+        claims.push_back(std::move(claim));
+        return port;
+    }
 }
 
 // A server that is still starting may not close the connection, so use a short timeout.

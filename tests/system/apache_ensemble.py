@@ -8,9 +8,9 @@ import socket
 import subprocess
 import tempfile
 
-from roster import free_port, wait_until
+from roster import QUICK_JAVA, free_port, wait_until
 
-SMALL = ("-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dzookeeper.forceSync=no")
+SMALL = ("-Xmx128m", *QUICK_JAVA, "-Dzookeeper.forceSync=no")
 JARS = ":".join(["/etc/zookeeper/conf", *map(str, pathlib.Path("/usr/share/java").glob("*.jar"))])
 
 

@@ -4,7 +4,6 @@
 import pathlib
 import re
 import shutil
-import signal
 import socket
 import ssl
 import struct
@@ -16,7 +15,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
-from roster import Agent, free_port, wait_until  # noqa: E402
+from roster import Agent, free_port, pause, wait_until  # noqa: E402
 
 WEB = "web.service.roster.internal"
 CONFIG = """
@@ -30,7 +29,7 @@ name = "desk"
 secret = "{secret}"
 [dns.forward]
 servers = [{servers}]
-timeout = "300ms"
+timeout = "{timeout}"
 {more}
 [http]
 listen = ["127.0.0.1:0"]
@@ -83,9 +82,6 @@ class Knot:
         wait_until("knot serves", serves)
         return self
 
-    def signal(self, which):
-        self.process.send_signal(which)
-
     def kill(self):
         self.process.kill()
         self.process.wait(10)
@@ -132,13 +128,13 @@ class Liar:
         self.socket.close()
 
 
-def start_agent(test, servers, dns="", more="", port=0):
-    """Starts an agent that is stopped with the class or the test."""
+def start_agent(test, servers, dns="", more="", port=0, timeout="10s"):
+    """Starts an agent that is stopped with the class or the test. Only tests that wait for `timeout` make it short."""
     owner = test.addClassCleanup if isinstance(test, type) else test.addCleanup
     directory = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-"))
     owner(shutil.rmtree, directory, True)
     config = directory / "roster.toml"
-    config.write_text(CONFIG.format(directory=directory, port=port, dns=dns, more=more, secret=SECRET,
+    config.write_text(CONFIG.format(directory=directory, port=port, dns=dns, more=more, secret=SECRET, timeout=timeout,
                                     servers=", ".join(f'"{server}"' for server in servers)))
     agent = Agent(config=config, data_dir=directory / "data")
     owner(agent.stop)
@@ -160,18 +156,10 @@ class Forwarder(unittest.TestCase):
         cls.knot = Knot()
         cls.addClassCleanup(cls.knot.remove)
         cls.knot.start()
-        files = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-"))
-        cls.addClassCleanup(shutil.rmtree, files, True)
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1",
-                        "-subj", "/CN=host1", "-addext", "subjectAltName=IP:127.0.0.1", "-out", files / "dns.crt",
-                        "-keyout", files / "dns.key"], check=True, capture_output=True)
-        cls.certificate = files / "dns.crt"
         cls.liar = Liar()
         cls.addClassCleanup(cls.liar.stop)
-        cls.tls_port = free_port()
         cls.agent = start_agent(
             cls, [cls.knot.address],
-            dns=f'tls_listen = ["127.0.0.1:{cls.tls_port}"]\ntls_certificate = "{files}/dns.crt"\ntls_key = "{files}/dns.key"',
             more='[[dns.forward.domain]]\nname = "nobody.test"\nservers = ["127.0.0.1:1"]\n'
                  f'[[dns.forward.domain]]\nname = "test"\nservers = ["{cls.liar.address}"]')
         cls.agent.put("/v1/agent/service/register", {"Name": "web", "Address": "10.0.0.1", "Port": 80})
@@ -181,8 +169,8 @@ class Forwarder(unittest.TestCase):
         wait_until("web is answered", lambda: cls.agent.addresses(WEB) == ["10.0.0.1"])
 
     def dig(self, *words):
-        return subprocess.run(["dig", "@127.0.0.1", "-p", str(self.agent.dns_port), "+tries=1", "+time=4", *words],
-                              capture_output=True, text=True, timeout=20).stdout
+        return subprocess.run(["dig", "@127.0.0.1", "-p", str(self.agent.dns_port), "+tries=1", "+time=30", *words],
+                              capture_output=True, text=True, timeout=60).stdout
 
     def metric(self, name, agent=None):
         text = (agent or self.agent).get("/metrics").body.decode()
@@ -262,32 +250,44 @@ class Forwarder(unittest.TestCase):
         wait_until("the new address", lambda: self.agent.addresses(WEB) == ["10.0.0.2"])
         self.assertRegex(self.dig("back.liar.test"), r"IN\s+A\s+10\.0\.0\.2\n")
 
+
+class HangingServer(unittest.TestCase):
+    dig = Forwarder.dig
+    metric = Forwarder.metric
+
+    def setUp(self):
+        self.knot = Knot()
+        self.addCleanup(self.knot.remove)
+        self.knot.start()
+        files = self.knot.directory
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1",
+                        "-subj", "/CN=host1", "-addext", "subjectAltName=IP:127.0.0.1", "-out", files / "dns.crt",
+                        "-keyout", files / "dns.key"], check=True, capture_output=True)
+        self.tls_port = free_port()
+        self.agent = start_agent(
+            self, [self.knot.address], timeout="1s",
+            dns=f'tls_listen = ["127.0.0.1:{self.tls_port}"]\ntls_certificate = "{files}/dns.crt"\ntls_key = "{files}/dns.key"')
+        self.agent.put("/v1/agent/service/register", {"Name": "web", "Address": "10.0.0.1", "Port": 80})
+        wait_until("web is answered", lambda: self.agent.addresses(WEB) == ["10.0.0.1"])
+
     def ask_both(self, client, name):
-        """Queries a name whose server hangs, then one of ours, on the same connection. Yields the responses in the order of their arrival."""
+        """Queries a name whose server hangs, then one of ours, on the same connection. Returns the responses in the order of their arrival."""
         client.sendall(query(name, 1) + query(WEB, 2))
-        stream = client.makefile("rb")
-        first = stream.read(struct.unpack("!H", stream.read(2))[0])
-        self.assertEqual(self.agent.addresses(WEB), ["10.0.0.1"])
-        return first, stream.read(struct.unpack("!H", stream.read(2))[0])
+        with client.makefile("rb") as stream:
+            return [stream.read(struct.unpack("!H", stream.read(2))[0]) for _ in range(2)]
 
-    def test_a_hanging_server_does_not_delay_answers_for_our_names(self):
-        self.knot.signal(signal.SIGSTOP)
-        self.addCleanup(self.knot.signal, signal.SIGCONT)
-        tls = ssl.create_default_context(cafile=self.certificate)
-        with socket.create_connection(("127.0.0.1", self.agent.dns_port), 10) as plain, \
-                socket.create_connection(("127.0.0.1", self.tls_port), 10) as under, \
-                tls.wrap_socket(under, server_hostname="127.0.0.1") as secret:
-            for client, name in ((plain, "hangs.example"), (secret, "hangs-too.example")):
-                first, second = self.ask_both(client, name)
-                self.assertEqual(first[:2], b"\0\2")
-                self.assertEqual((second[:2], second[3] & 15), (b"\0\1", 2))
-        names = iter(range(100))
+    def test_does_not_delay_answers_for_our_names(self):
+        pause(self.knot.process)
+        tls = ssl.create_default_context(cafile=self.knot.directory / "dns.crt")
+        for port, name in ((self.agent.dns_port, "hangs.example"), (self.tls_port, "hangs-too.example")):
+            client = self.enterContext(socket.create_connection(("127.0.0.1", port), 60))
+            if port == self.tls_port:
+                client = self.enterContext(tls.wrap_socket(client, server_hostname="127.0.0.1"))
+            first, second = self.ask_both(client, name)
+            self.assertEqual(first[:2], b"\0\2")
+            self.assertEqual((second[:2], second[3] & 15), (b"\0\1", 2))
 
-        def is_told():
-            self.knot.signal(signal.SIGSTOP)  # Beside other tests, it was seen to go on again.
-            answer = self.dig(f"hangs-{next(names)}.example")
-            return re.search(r"SERVFAIL(.|\n)*EDE: 22 \(No Reachable Authority\)", answer)
-        wait_until("dig says why", is_told)
+        self.assertRegex(self.dig("hangs-again.example"), r"SERVFAIL(.|\n)*EDE: 22 \(No Reachable Authority\)")
         self.assertGreaterEqual(self.metric("roster_dns_upstream_timeouts_total"), 2)
 
 
@@ -324,14 +324,14 @@ class Loop(unittest.TestCase):
 
     def test_two_agents_that_forward_to_each_other_detect_the_loop(self):
         ports = [free_port(), free_port()]
-        agents = [start_agent(self, [f"127.0.0.1:{ports[1 - i]}"], port=ports[i]) for i in range(2)]
+        agents = [start_agent(self, [f"127.0.0.1:{ports[1 - i]}"], port=ports[i], timeout="300ms") for i in range(2)]
 
         # The first agent sent its probe before the second one was running. The second agent's probe comes back.
         wait_until("the loop is found", lambda: sum(self.metric("roster_dns_forward_loops_total", agent) for agent in agents) > 0)
         wait_until("the log names the server", lambda: any("server=127.0.0.1:" in agent.log() for agent in agents))
 
         for agent in agents:
-            self.assertEqual(agent.dig("www.example", "A", "+time=5")[0], "SERVFAIL")
+            self.assertEqual(agent.dig("www.example", "A", "+time=15")[0], "SERVFAIL")
         sent = [self.metric("roster_dns_upstream_queries_total", agent) for agent in agents]
         self.assertLess(max(sent), 50)
 

@@ -11,6 +11,7 @@ import pathlib
 import random
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -21,6 +22,8 @@ BINARY = os.environ.get("ROSTER_BINARY", "build/dev/roster")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # How many times as long a test waits as it needs to on an idle machine: more under a sanitizer. Only a test that fails waits so long.
 PATIENCE = float(os.environ.get("TEST_PATIENCE", "4"))
+# Java's best compiler and its parallel collector cost more than they save in a test.
+QUICK_JAVA = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 
 
 def wait_until(what, condition, seconds=15.0, every=0.02):
@@ -34,6 +37,15 @@ def wait_until(what, condition, seconds=15.0, every=0.02):
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds} s: {what} (last: {value!r})")
         time.sleep(every)
+
+
+def pause(process):
+    """Stops a process with SIGSTOP. Its threads go on until one of them has taken the signal, so wait for all."""
+    def states():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # A thread has just ended.
+            return {(task / "stat").read_text().rsplit(")", 1)[1].split()[0] for task in pathlib.Path(f"/proc/{process.pid}/task").iterdir()}
+    process.send_signal(signal.SIGSTOP)
+    wait_until("all threads have stopped", lambda: states() == {"T"})
 
 
 class Reply:
@@ -218,15 +230,15 @@ def zookeeper(settings=("tickTime=500", "minSessionTimeout=1000"), properties=()
         "maxClientCnxns=0\n4lw.commands.whitelist=*\n" + "".join(f"{setting}\n" for setting in settings))
     jars = ":".join(["/etc/zookeeper/conf", *map(str, pathlib.Path("/usr/share/java").glob("*.jar"))])
     with open(directory / "log", "w") as log:
-        server = subprocess.Popen(["java", "-Xmx512m", "-Dzookeeper.forceSync=no", *(f"-D{text}" for text in properties), "-cp", jars,
+        server = subprocess.Popen(["java", "-Xmx512m", *QUICK_JAVA, "-Dzookeeper.forceSync=no", *(f"-D{text}" for text in properties), "-cp", jars,
                                    "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(directory / "zoo.cfg")],
                                   stdout=log, stderr=log, cwd=directory)
 
     def serving():
         assert server.poll() is None, (directory / "log").read_text()
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 1) as connection:
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 5) as connection:
             connection.sendall(b"srvr")
-            return b"Mode:" in connection.recv(8192)
+            return b"Mode:" in b"".join(iter(lambda: connection.recv(8192), b""))
         return False
 
     try:

@@ -14,7 +14,7 @@ from kazoo.client import KazooClient
 import machines
 from cluster import Server
 from cluster_load import Load, addresses
-from roster import wait_until
+from roster import pause, wait_until
 
 SESSION_TIMEOUT = 3.0
 
@@ -153,7 +153,7 @@ class ThreeMachines(unittest.TestCase):
 
     def stop(self, server):
         """Pauses a server with SIGSTOP."""
-        server.process.send_signal(signal.SIGSTOP)
+        pause(server.process)
         self.addCleanup(self.go_on, server)
 
     @staticmethod

@@ -15,9 +15,9 @@ import unittest
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
 from kazoo.security import ACL, Id
-from roster import Agent, free_port, wait_until, zookeeper
+from roster import PATIENCE, QUICK_JAVA, Agent, free_port, wait_until, zookeeper
 
-PATIENCE = 15
+WAIT = 15 * PATIENCE  # seconds: Java's first handshake loads hundreds of classes
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)  # The tests stop servers before their clients.
 KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
 
@@ -81,12 +81,18 @@ client_auth = "{client_auth}"
 def secure_zookeeper(folder, client_auth="want"):
     """Runs Apache ZooKeeper with a secureClientPort, and yields that port."""
     port = free_port()
-    with zookeeper(("tickTime=500", f"secureClientPort={port}", "secureClientPortAddress=127.0.0.1",
+    with zookeeper(("tickTime=500", "maxSessionTimeout=600000", f"secureClientPort={port}", "secureClientPortAddress=127.0.0.1",
                     "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
                     f"ssl.keyStore.location={folder}/server-both.pem", "ssl.keyStore.type=PEM",
                     f"ssl.trustStore.location={folder}/ca.pem", "ssl.trustStore.type=PEM",
                     f"ssl.clientAuth={client_auth}")):
+        wait_until("the secure port is open too", lambda: is_open(port))
         yield port
+
+
+def is_open(port):
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 5):
+        return True
 
 
 def handshake_failures(agent):
@@ -114,11 +120,11 @@ class Tls(unittest.TestCase):
     def kazoo(self, port, certificate="client", start=True):
         files = dict(certfile=f"{self.folder}/{certificate}.pem", keyfile=f"{self.folder}/{certificate}.key") \
             if certificate else {}
-        client = KazooClient(f"localhost:{port}", use_ssl=True, ca=str(self.authority.pem), verify_certs=True, **files)
+        client = KazooClient(f"localhost:{port}", timeout=WAIT, use_ssl=True, ca=str(self.authority.pem), verify_certs=True, **files)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
         if start:
-            client.start(PATIENCE)
+            client.start(WAIT)
         return client
 
     def id_of(self, port, certificate):
@@ -155,8 +161,8 @@ class Tls(unittest.TestCase):
             self.assertEqual(owner.get("/mine")[0], b"secret")
             with self.assertRaises(NoAuthError):
                 self.kazoo(port, certificate=None).get("/mine")
-            plain = KazooClient(agent.coord)
-            plain.start(PATIENCE)
+            plain = KazooClient(agent.coord, timeout=WAIT)
+            plain.start(WAIT)
             self.addCleanup(plain.stop)
             with self.assertRaises(NoAuthError):
                 plain.get("/mine")
@@ -179,22 +185,22 @@ class Tls(unittest.TestCase):
         openssl("pkcs12", "-export", "-in", self.folder / "client-both.pem", "-out", both, "-passout", "pass:secret")
         subprocess.run(["keytool", "-importcert", "-noprompt", "-file", self.authority.pem, "-keystore", trust,
                         "-storetype", "PKCS12", "-storepass", "secret", "-alias", "ca"], check=True,
-                       capture_output=True, timeout=60)
+                       capture_output=True, timeout=4 * WAIT)
         stores = {"PEM": (self.folder / "client-both.pem", self.authority.pem, ""), "PKCS12": (both, trust, "secret")}
         jars = ":".join(["/etc/zookeeper/conf", *map(str, pathlib.Path("/usr/share/java").glob("*.jar"))])
         with Agent(config=config):
             for kind, (own, trusted, password) in stores.items():
                 ran = subprocess.run(
-                    ["java", "-Xmx256m", "-cp", jars,
+                    ["java", "-Xmx256m", *QUICK_JAVA, "-cp", jars,
                      "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
                      "-Dzookeeper.client.secure=true",
                      f"-Dzookeeper.ssl.keyStore.location={own}", f"-Dzookeeper.ssl.keyStore.type={kind}",
                      f"-Dzookeeper.ssl.keyStore.password={password}",
                      f"-Dzookeeper.ssl.trustStore.location={trusted}", f"-Dzookeeper.ssl.trustStore.type={kind}",
                      f"-Dzookeeper.ssl.trustStore.password={password}",
-                     "org.apache.zookeeper.ZooKeeperMain", "-server", f"localhost:{port}"],
+                     "org.apache.zookeeper.ZooKeeperMain", "-waitforconnection", "-server", f"localhost:{port}"],
                     input=f"create /{kind} hello\nget /{kind}\nwhoami\nquit\n", capture_output=True, text=True,
-                    timeout=60)
+                    timeout=4 * WAIT)
                 with self.subTest(kind):
                     self.assertIn("hello", ran.stdout.splitlines(), ran.stderr)
                     self.assertIn("x509: CN=client,O=Example", ran.stdout)
@@ -220,7 +226,7 @@ class Tls(unittest.TestCase):
                     with contextlib.suppress(ConnectionResetError):
                         raw.recv(100)
             wait_until("each is counted", lambda: handshake_failures(agent).get("not_tls", 0) >= 2)
-            self.assertEqual(handshake_failures(agent)["unsupported"], 1)
+            wait_until("the old version is counted", lambda: handshake_failures(agent).get("unsupported") == 1)
             self.assertTrue(client.create("/still-here"))
 
     def test_certificates_are_reloaded_without_a_restart(self):
@@ -259,12 +265,14 @@ listen = ["127.0.0.1:0"]
 listen = ["127.0.0.1:0"]
 [coord]
 connect = "localhost:{secure}"
+session_timeout = "60s"
 [coord.connect_tls]
 ca = "{self.authority.pem}"
 cert = "{self.folder}/client.pem"
 key = "{self.folder}/client.key"
 """)
             with Agent(config=config) as agent:
+                wait_until("it is connected", lambda: b"\nroster_catalog_connected 1" in agent.get("/metrics").body)
                 agent.put("/v1/agent/service/register", {"Name": "web", "Port": 80})
                 wait_until("the service is there", lambda: agent.healthy_ports("web") == [80])
                 self.assertEqual(len(self.kazoo(secure).get_children("/services/web")), 1)
