@@ -94,8 +94,8 @@ struct Deed {
     agent::journal::Entry entry;
 };
 
-// Carries out the write, and records it in the journal if it changes someone else's service. An
-// empty id means shared state.
+// Carries out the write, and records it in the journal if it is a drain, or changes someone
+// else's service. An empty id means shared state.
 coord::Task<agent::registry::Verdict>
 carry_out_openly(Api& api, const Deed& deed, const std::string& service_id, const Write& write) {
     const auto& services = api.backend.registrar.services();
@@ -105,7 +105,8 @@ carry_out_openly(Api& api, const Deed& deed, const std::string& service_id, cons
         is_known ? service->second.belongs_to(deed.who->owner()) : !service_id.empty();
     const auto name = is_known ? service->second.definition.name : std::string();
     auto verdict = co_await write();
-    if (verdict || is_own) co_return verdict;
+    const bool is_drain = deed.entry.what.ends_with("drained");
+    if (verdict || (is_own && !is_drain)) co_return verdict;
     auto entry = deed.entry;
     if (!name.empty()) entry.service = name;
     if (entry.host.empty()) entry.host = api.options.node;

@@ -73,6 +73,14 @@ class Journal(unittest.TestCase):
         self.assertEqual([entry for entry in after[0] if entry in before[0]], before[0])
         self.assertEqual(self.entries(again, "app/flag")[-1]["Change"], "removed")
 
+    def test_a_drain_of_ones_own_service_has_its_author(self):
+        self.roster("register", "--name", "web", "--port", "80")
+        self.roster("drain", "web", "--now", "--reason", "new version")
+        self.roster("undrain", "web")
+
+        wait_until("the other agent knows who did it", lambda: [("drained", "new version"), ("undrained", "")] == [
+            (entry["Change"], entry["Reason"]) for entry in self.entries(self.far, "web") if entry["By"].startswith("user ")])
+
     def test_an_agent_that_was_away_says_what_it_has_missed(self):
         self.roster("register", "--name", "web", "--port", "80")
         wait_until("far answers", lambda: self.far.healthy_ports("web") == [80])
