@@ -178,6 +178,12 @@ std::string complaint(const CLI::App& app, const CLI::ParseError& wrong) {
     if (text == "A subcommand is required") return complaint_of_command(app);
     if (dynamic_cast<const CLI::ArgumentMismatch*>(&wrong) != nullptr && text.ends_with(" missing"))
         return text.substr(0, text.find(':')) + " needs a value";
+    // The value of an unknown option may have been taken for a file.
+    for (const auto& word : app.remaining(true)) {
+        if (dynamic_cast<const CLI::ExcludesError*>(&wrong) != nullptr && word.starts_with("--") &&
+            word != "--")
+            return "unknown option " + word + suggest_option(app, word);
+    }
     if (dynamic_cast<const CLI::ExtrasError*>(&wrong) == nullptr) return text;
     // With an unknown option, its value is left over as well.
     text.erase(0, text.rfind(": ") + 2);

@@ -36,6 +36,13 @@ protected:
     tests::FakeAgent fake_;
 };
 
+TEST(RegisterOptions, names_an_unknown_option_whose_value_looks_like_a_file) {
+    const auto ran = tests::run_command({"register", "--name", "web", "--tcp", "127.0.0.1:80"});
+
+    EXPECT_EQ(ran.code, agent::cli::exit_usage);
+    EXPECT_NE(ran.err.find("--tcp"), std::string::npos) << ran.err;
+}
+
 TEST_F(RegisterCommand, flags_make_a_registration) {
     const auto ran = run({"--name",
                           "web",
