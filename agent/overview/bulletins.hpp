@@ -31,9 +31,13 @@ struct CoreServer {
     bool is_connected = false;  // to the leader
     bool is_late = false;       // it lacks many entries of the log
     std::int64_t since_ms = 0;  // when it was connected or lost
+    bool is_stuck = false;      // it is connected, but takes no entries
 
     bool operator==(const CoreServer&) const = default;
 };
+
+inline constexpr std::string_view stuck_cause =
+    "its server of the core runs, but stores nothing: its disk is full or does not answer";
 
 // The core as its leader sees it.
 struct CoreBulletin {
@@ -164,6 +168,7 @@ constexpr auto fields_of(const CoreServer*) {
         Field{&CoreServer::is_connected, {.znode = "connected"}},
         Field{&CoreServer::is_late, {.znode = "late"}},
         Field{&CoreServer::since_ms, {.znode = "since"}},
+        Field{&CoreServer::is_stuck, {.znode = "stuck"}},
     };
 }
 constexpr auto fields_of(const CoreBulletin*) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace agent::overview {
 namespace {
@@ -38,6 +39,27 @@ CoreBulletin describe_core(const coord::MembershipAnswer& answer,
         bulletin.servers.push_back(std::move(now));
     }
     return bulletin;
+}
+
+void StuckServers::mark(const coord::MembershipAnswer& answer,
+                        std::chrono::steady_clock::time_point now,
+                        CoreBulletin& to) {
+    const auto before = std::exchange(halts_, {});
+    for (const auto& server : answer.servers) {
+        const auto behind = server.behind.value_or(0);
+        if (!server.connected || behind == 0) continue;
+        const auto entry = answer.index - behind;
+        const auto known = before.find(server.address);
+        if (known != before.end() && known->second.entry == entry)
+            halts_.insert(*known);
+        else if (behind <= late_entries)
+            halts_[server.address] = {entry, now};
+    }
+    for (auto& server : to.servers) {
+        const auto halt = halts_.find(server.address);
+        server.is_stuck = halt != halts_.end() && now - halt->second.since >= patience;
+        server.is_late = server.is_late || server.is_stuck;
+    }
 }
 
 }  // namespace agent::overview

@@ -2,12 +2,13 @@
 // The servers of the core as their leader sees them, for the bulletin.
 //
 // Fed by:  HostKeeper, with the leader's list of servers.
-// Thread:  any; a pure function.
+// Thread:  any; pure code.
 // Holds:   a server is late only if it lacks many entries: a few are always in flight.
 
 #include "agent/overview/bulletins.hpp"
 #include "coord/base/membership.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -21,5 +22,24 @@ CoreBulletin describe_core(const coord::MembershipAnswer& answer,
                            const ServerNodes& nodes,
                            const CoreBulletin& before,
                            std::int64_t now_ms);
+
+// Finds servers that stay at one entry though the leader has newer ones. A host whose server can store
+// nothing cannot say so itself. One that lacked many entries at first may be receiving a snapshot.
+class StuckServers {
+public:
+    static constexpr std::chrono::seconds patience{10};
+
+    // Sets `is_stuck` and `is_late` in `to`, which describes `answer`.
+    void mark(const coord::MembershipAnswer& answer,
+              std::chrono::steady_clock::time_point now,
+              CoreBulletin& to);
+
+private:
+    struct Halt {
+        std::uint64_t entry = 0;
+        std::chrono::steady_clock::time_point since;
+    };
+    std::map<std::string, Halt> halts_;  // by address
+};
 
 }  // namespace agent::overview

@@ -81,6 +81,20 @@ bool is_stuck_server(const Inquiry& inquiry, const AbsentHost& host) {
     });
 }
 
+void add_stuck(const Inquiry& inquiry, std::vector<Finding>& to) {
+    for (const auto& server : inquiry.servers) {
+        const auto& host = server.node;
+        if (!server.is_stuck || !inquiry.ill.hosts().contains(host) ||
+            inquiry.ill.all().contains({"", "", host}))
+            continue;
+        to.push_back({.id = host,
+                      .kind = FindingKind::disk_full,
+                      .host = host,
+                      .since_ms = inquiry.now_ms,
+                      .cause = std::string(stuck_cause)});
+    }
+}
+
 // Hosts that disappear together have one cause.
 void join_lost(std::vector<Finding>& findings) {
     constexpr std::size_t some = 3;
@@ -117,6 +131,7 @@ const std::vector<Finding>& Findings::conclude(const Inquiry& inquiry) {
         const bool is_lost = patient.service.empty() && !inquiry.ill.hosts().contains(patient.host);
         return !is_lost && !inquiry.ill.all().contains(patient);
     });
+    add_stuck(inquiry, now);
     join_lost(now);
     findings_ = carry_over(findings_, summarize(std::move(now)), inquiry.now_ms);
     return findings_;
@@ -168,10 +183,7 @@ void Findings::conclude_lost(const Inquiry& inquiry,
         return;
     }
     auto cause = diagnose_lost(heard.others);
-    if (is_stuck_server(inquiry, host))
-        cause = {
-            FindingKind::disk_full,
-            "its server of the core runs, but stores nothing: its disk is full or does not answer"};
+    if (is_stuck_server(inquiry, host)) cause = {FindingKind::disk_full, std::string(stuck_cause)};
     to.push_back({.id = host.node,
                   .kind = cause.kind,
                   .host = host.node,

@@ -55,6 +55,7 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
         std::optional<Clock::time_point> judges_all_from;
         std::optional<HostsBulletin> told_hosts;
         CoreBulletin told_core;
+        StuckServers stuck;
         bool is_changed = false;
         Clock::time_point review_at;   // if nothing changes: hosts are forgotten after some time
         Clock::time_point next_early;  // not looked at again before that, even if a host vanishes
@@ -146,6 +147,7 @@ coord::Task<void> HostKeeper::State::tell_core(TermPtr now) {
     if (term != now || !is_known || answer.servers.empty()) co_return;
     const auto& before = now->told_core.servers.empty() ? bulletins.now().core : now->told_core;
     auto core = describe_core(answer, sightings.servers(), before, options.clock_ms());
+    now->stuck.mark(answer, Clock::now(), core);
     if (core == now->told_core) co_return;
     now->told_core = core;
     bulletins.put(std::move(core));

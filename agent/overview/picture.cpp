@@ -191,6 +191,11 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
     to.master = bulletins_.core.by;
     if (to.core.servers.empty()) return;
     to.core.may_fail = count_majority(to.core.servers).may_fail;
+    for (const auto& server : to.core.servers) {
+        const auto host = hosts_.find(server.node);
+        if (server.is_stuck && host != hosts_.end() && sees(reader.sees_host, server.node))
+            put(to.wrong, line_of(*host->second, std::string(stuck_cause)), to.left_out);
+    }
 }
 
 // The master knows the cause better than the check that failed.
@@ -204,8 +209,7 @@ void Picture::add_findings(const Reader& reader, Overview& to) const {
         line.finding = best->kind;
         line.why = best->cause;
         line.evidence = best->evidence;
-        if (line.subject == Subject::service && best->service.empty())
-            line.since_ms = best->since_ms;
+        if (best->service.empty() && best->hosts == 1) line.since_ms = best->since_ms;
         std::erase_if(line.evidence,
                       [&](const auto& one) { return !sees(reader.sees_host, one.by); });
     }

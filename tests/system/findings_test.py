@@ -39,11 +39,15 @@ class Findings(ThreeMachines):
         self.web = None
         self.start_web()
         self.where.request("PUT", "/v1/agent/service/register", json.dumps({
-            "Name": "web", "Port": PORT, "Address": self.where.host,
-            "Check": {"HTTP": f"http://{self.where.host}:{PORT}/", "Interval": "1s", "Timeout": "1s"}}))
-        wait_until("web works", lambda: self.status()["Well"], 30)
-        wait_until("a person knows that all is well", lambda: 2 * self.states().count("ended") == len(self.states()), 30)
-        self.told.write_text("")
+            "Name": "web", "ID": self._testMethodName, "Port": PORT, "Address": self.where.host,
+            "Check": {"HTTP": f"http://{self.where.host}:{PORT}/", "Interval": "1s", "Timeout": "3s"}}))
+        self.addCleanup(wait_until, "web is deregistered", self.deregister, 30)
+        wait_until("web works", lambda: self.servers[0].request("GET", "/v1/health/service/web?passing").json() and self.status()["Well"], 30)
+
+    def deregister(self):
+        self.heal()
+        with contextlib.suppress(OSError):
+            return self.where.request("PUT", f"/v1/agent/service/deregister/{self._testMethodName}").status in (200, 404)
 
     def start_web(self):
         self.stop_web()
@@ -78,8 +82,9 @@ class Findings(ThreeMachines):
         return [state for state, *_ in self.alerts()]
 
     def alerts(self):
-        return [(alert["state"], alert["id"].split("/")[0], alert["kind"])
-                for alert in map(json.loads, self.told.read_text().splitlines())]
+        """Those about this test's instance: alerts of earlier tests may still come."""
+        return [(alert["state"], alert["service"], alert["kind"])
+                for alert in map(json.loads, self.told.read_text().splitlines()) if alert["instance"] == self._testMethodName]
 
     def test_a_killed_process_has_ended_and_a_person_is_told_once(self):
         self.web.kill()
@@ -143,6 +148,25 @@ class IllMaster(ThreeMachines):
 
         wait_until("another agent is the master", lambda: self.status(other)["Master"] != master.name)
         self.assertIn("another agent becomes the master", master.log())
+
+    def test_a_server_that_can_store_nothing_is_named_and_loses_no_entry_of_its_journal(self):
+        master, _ = self.find_master()
+        leader = self.leader()
+        server, other = self.others(leader, master)[0], self.servers.index(leader)
+        filler = server.directory / "data/filler"
+        self.addCleanup(filler.unlink, missing_ok=True)
+        with contextlib.suppress(OSError):
+            filler.write_bytes(bytes(96 << 20))
+
+        wait_until("it is noticed", lambda: server.metrics().get("roster_raft_disk_full") == 1)
+        leader.request("PUT", "/v1/kv/written", "while the disk is full")
+        self.await_finding(server.name, "disk_full", at=other)
+        wait_until("it does not count for the majority", lambda: self.status(other)["Core"]["MayFail"] == 0)
+
+        filler.unlink()
+        wait_until("all is well", lambda: self.status(other)["Well"], 30)
+        wait_until("its journal has the entry", lambda: server.request("GET", "/v1/roster/journal?name=written").json())
+        wait_until("its journal is written", lambda: server.metric("roster_journal_stopped") == 0)
 
 
 if __name__ == "__main__":

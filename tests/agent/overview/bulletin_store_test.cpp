@@ -117,7 +117,7 @@ public:
     explicit RivalMasters(unsigned seed) : random_(seed) {
         reader_.store.subscribe(
             [this](const auto& now) { seen_.emplace_back(now->ill.fence, now->ill.more); });
-        for (auto* rival : {&reader_, &rivals_[0], &rivals_[1], &rivals_[2]}) {
+        for (auto* rival : {&reader_, &rivals_.at(0), &rivals_.at(1), &rivals_.at(2)}) {
             rival->store.start();
             rival->client.start();
             EXPECT_TRUE(run_task(rival->io, rival->client.ensure_path(std::string(findings_root))));

@@ -52,5 +52,27 @@ TEST(CoreState, a_few_missing_entries_are_not_late) {
     EXPECT_TRUE(state.servers[2].is_late);
 }
 
+TEST(StuckServers, are_those_that_stay_at_one_entry_while_there_are_newer_ones) {
+    StuckServers stuck;
+    auto answer = three_servers();
+    std::chrono::steady_clock::time_point now;
+    const auto is_stuck_later = [&](std::uint64_t last, std::uint64_t has) {
+        answer.index = last;
+        answer.servers[1].behind = last - has;
+        auto state = describe_core(answer, two_nodes, {}, 7);
+        stuck.mark(answer, now += StuckServers::patience, state);
+        return state.servers[1].is_stuck;
+    };
+
+    EXPECT_FALSE(is_stuck_later(10, 10));
+    EXPECT_FALSE(is_stuck_later(10, 10)) << "there is nothing to take";
+    EXPECT_FALSE(is_stuck_later(20, 15));
+    EXPECT_FALSE(is_stuck_later(30, 25)) << "it follows";
+    EXPECT_TRUE(is_stuck_later(40, 25));
+    EXPECT_TRUE(is_stuck_later(9000, 25));
+    EXPECT_FALSE(is_stuck_later(9000, 26));
+    EXPECT_FALSE(is_stuck_later(9000, 26)) << "it may be receiving a snapshot";
+}
+
 }  // namespace
 }  // namespace agent::overview
