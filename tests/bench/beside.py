@@ -8,6 +8,7 @@ affects both alike. Prints medians. Needs the packages dnsperf and wrk, and coor
 """
 
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -38,9 +39,9 @@ def processor_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def start(binary):
+def start(running, binary):
     roster.BINARY = str(binary.resolve())
-    agent = roster.Agent(session_timeout="30s").start()
+    agent = running.enter_context(roster.Agent(session_timeout="30s"))
     for number in range(SERVICES * INSTANCES):
         agent.put("/v1/agent/service/register", {"ID": f"i{number}", "Name": f"svc-{number % SERVICES}", "Port": 8000,
                                                  "Address": f"10.0.{number >> 8}.{number & 255}", "Tags": ["v1"]})
@@ -84,8 +85,8 @@ OPERATIONS = {
     "core: get": coord("get"),
 }
 
-agents = [start(arguments.other), start(arguments.this)]
-try:
+with contextlib.ExitStack() as running:
+    agents = [start(running, arguments.other), start(running, arguments.this)]
     print(f"{'CPU time per operation':24}{'other':>12}{'this':>12}{'ratio':>8}")
     for what, load in OPERATIONS.items():
         costs = [[], []]
@@ -96,6 +97,3 @@ try:
                 cost.append((processor_seconds(agent.process.pid) - before) / operations * 1e6)
         other, this = map(statistics.median, costs)
         print(f"{what:24}{other:9.2f} us{this:9.2f} us{this / other:8.2f}", flush=True)
-finally:
-    for agent in agents:
-        agent.stop()

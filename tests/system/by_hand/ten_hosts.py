@@ -173,9 +173,10 @@ class TenHosts(unittest.TestCase):
         self.await_finding(host.name, "disk_full")
 
         self.began = time.monotonic()
-        host.run("systemctl", "kill", "--signal=QUIT", "--kill-whom=main", POSTGRESQL)
-        host.run("sh", "-c", "sync; cat /dev/zero >>/var/lib/postgresql/filler", check=False)
-        host.run("systemctl", "restart", POSTGRESQL, check=False)
+        # After a crash, it has no room for its lock file.
+        host.run("sh", "-c", f"""systemctl kill --signal=KILL {POSTGRESQL}; rm /var/lib/postgresql/*/main/postmaster.pid
+            sync; cat /dev/zero >>/var/lib/postgresql/filler; sync; head -c 65536 /dev/zero | dd bs=512 >>/var/lib/postgresql/filler
+            systemctl restart {POSTGRESQL}""", check=False)
         self.assertIn("/var/lib/postgresql", self.await_finding("db", "disk_full")["Why"])
 
     def test_a_firewall_rule(self):
