@@ -24,7 +24,10 @@ std::string encode(History history) {
 }
 
 std::string encode(Report report) {
-    for (auto& [name, set] : report.sets) cut_texts({&set.error, &set.edits, &set.note});
+    for (auto& entry : report.sets) {
+        auto& set = entry.second;
+        cut_texts({&set.error, &set.edits, &set.note});
+    }
     return boost::json::serialize(fields_json(report, &Keys::znode));
 }
 

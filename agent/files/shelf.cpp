@@ -127,7 +127,8 @@ void check_target(const std::string& name, const fs::path& target, const Files& 
 void inherit(const fs::path& staged, fs::path real, const fs::path& top, ::mode_t mode) {
     struct ::stat old {};
     bool is_found = ::stat(real.c_str(), &old) == 0;
-    if (is_found && S_ISDIR(old.st_mode) == fs::is_directory(staged)) mode = old.st_mode & 0777U;
+    const bool was_folder = S_ISDIR(old.st_mode);
+    if (is_found && was_folder == fs::is_directory(staged)) mode = old.st_mode & 0777U;
     const auto named = real;
     while (!is_found && real != top) {
         real = real.parent_path();

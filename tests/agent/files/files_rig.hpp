@@ -35,7 +35,7 @@ struct FilesAgent {
                const std::string& core,
                const FilesHost& host,
                std::optional<coord::SessionIdentity> resume)
-        : client(io, {.connect = core, .resume = std::move(resume)}),
+        : client(io, {.connect = core, .resume = resume}),
           registrar(
               io, client, {.node = node_of(host), .data_dir = {}, .clock_ms = [] { return 1; }}),
           runner(io, {}, {}),
@@ -96,7 +96,7 @@ protected:
 
     FilesAgent& first() { return agents.front(); }
     FilesAgent& start(const FilesHost& host, std::optional<coord::SessionIdentity> resume = {}) {
-        return agents.emplace_back(io, address_of(core), host, std::move(resume));
+        return agents.emplace_back(io, address_of(core), host, resume);
     }
     void end_second_session() {
         second->stop();

@@ -11,7 +11,7 @@ namespace {
 class FilesInstall : public testing::Test, protected RealPaths {
 protected:
     InstallReply ask(const InstallRequest& request) {
-        return coord::run_task(io_, install(io_, disk_, config_, request));
+        return coord::run_task(io, install(io, disk, settings, request));
     }
     InstallReply stage(std::uint32_t number, const std::string& text) {
         return ask(staging(number, files_with(text)));
@@ -23,12 +23,13 @@ protected:
         return {"/bin/sh", "-c", "cd " + etc.string() + " && " + text};
     }
 
-    boost::asio::io_context io_;
-    boost::asio::thread_pool disk_{1};
-    config::FilesConfig config_{.set = "web",
-                                .into = into(),
-                                .check = script("! grep invalid {dir}/main.conf {dir}/site/a"),
-                                .reload = script("cat main.conf >> loads; ! grep fatal main.conf")};
+    boost::asio::io_context io;
+    boost::asio::thread_pool disk{1};
+    config::FilesConfig settings{.set = "web",
+                                 .into = into(),
+                                 .check = script("! grep invalid {dir}/main.conf {dir}/site/a"),
+                                 .reload =
+                                     script("cat main.conf >> loads; ! grep fatal main.conf")};
 };
 
 TEST_F(FilesInstall, a_version_is_checked_switched_reloaded_and_approved) {
@@ -52,11 +53,11 @@ TEST_F(FilesInstall, a_refused_version_cannot_be_activated) {
 }
 
 TEST_F(FilesInstall, a_check_that_hangs_or_changes_files_refuses) {
-    config_.check = script("echo more >> {dir}/site/a");
+    settings.check = script("echo more >> {dir}/site/a");
     EXPECT_THAT(stage(1, "one").error, testing::HasSubstr("site/a"));
 
-    config_.check = script("sleep 1000");
-    config_.timeout = std::chrono::milliseconds(100);
+    settings.check = script("sleep 1000");
+    settings.timeout = std::chrono::milliseconds(100);
     EXPECT_THAT(stage(1, "one").error, testing::HasSubstr("killed"));
     EXPECT_TRUE(activate(1, "one").is_unstaged);
 }

@@ -46,31 +46,31 @@ class FilesPush : public testing::Test {
 protected:
     // Returns the outcome if the hosts a and b end their turns like this.
     Outcome push(const Label& label, const char* step, TurnState of_b, const std::string& on = {}) {
-        unneeded_ = add_push(history_, decision_, {.label = label, .on = on});
-        auto order = make_order("web", history_, decision_, false);
+        unneeded = add_push(history, decision, {.label = label, .on = on});
+        auto order = make_order("web", history, decision, false);
         EXPECT_EQ(label_in(order.params), label);
         order.hosts = {"b", "a"};
         order.away = {"c"};
         order.state = of_b == TurnState::done ? OrderState::done : OrderState::failed;
-        if (step == activate_step) decision_ = *decode_decision(order.decision.at(0).data).value;
-        conclude(history_,
-                 decision_,
+        if (step == activate_step) decision = *decode_decision(order.decision.at(0).data).value;
+        conclude(history,
+                 decision,
                  order,
                  {{"a", {.step = step, .state = TurnState::done}},
                   {"b", {.step = step, .state = of_b, .why = "cause"}}});
-        EXPECT_FALSE(decision_.rolling);
-        return history_.pushes.back().outcome;
+        EXPECT_FALSE(decision.rolling);
+        return history.pushes.back().outcome;
     }
 
-    History history_;
-    Decision decision_;
-    std::vector<Label> unneeded_;
+    History history;
+    Decision decision;
+    std::vector<Label> unneeded;
 };
 
 TEST_F(FilesPush, one_no_decides_nothing) {
     EXPECT_EQ(push(one, stage_step, TurnState::refused), Outcome::refused);
-    EXPECT_EQ(history_.pushes.back().why, "b: cause");
-    EXPECT_EQ(decision_, Decision());
+    EXPECT_EQ(history.pushes.back().why, "b: cause");
+    EXPECT_EQ(decision, Decision());
 }
 
 TEST_F(FilesPush, a_failed_or_skipped_activation_withdraws_the_version) {
@@ -79,24 +79,24 @@ TEST_F(FilesPush, a_failed_or_skipped_activation_withdraws_the_version) {
     EXPECT_EQ(push(two, activate_step, TurnState::failed), Outcome::withdrawn);
     EXPECT_EQ(push(two, activate_step, TurnState::skipped), Outcome::withdrawn);
 
-    EXPECT_EQ(decision_, (Decision{.common = one, .withdrawn = {two}}));
+    EXPECT_EQ(decision, (Decision{.common = one, .withdrawn = {two}}));
 }
 
 TEST_F(FilesPush, a_host_that_falls_silent_after_its_vote_does_not_stop_it) {
     EXPECT_EQ(push(one, activate_step, TurnState::unknown), Outcome::activated);
-    EXPECT_EQ(decision_, Decision{one});
+    EXPECT_EQ(decision, Decision{one});
 }
 
 TEST_F(FilesPush, chosen_hosts_have_their_own_version_until_a_push_to_all) {
     push(one, activate_step, TurnState::done);
 
     push(two, activate_step, TurnState::done, "zone=x");
-    for (const auto* host : {"a", "b", "c"}) EXPECT_EQ(decided_for(decision_, host), two);
-    EXPECT_EQ(decided_for(decision_, "d"), one);
-    EXPECT_EQ(find_earlier(history_), one);
+    for (const auto* host : {"a", "b", "c"}) EXPECT_EQ(decided_for(decision, host), two);
+    EXPECT_EQ(decided_for(decision, "d"), one);
+    EXPECT_EQ(find_earlier(history), one);
 
     push(one, activate_step, TurnState::done);
-    EXPECT_EQ(decision_, Decision{one});
+    EXPECT_EQ(decision, Decision{one});
 }
 
 TEST_F(FilesPush, refused_pushes_do_not_crowd_out_the_way_back) {
@@ -104,14 +104,14 @@ TEST_F(FilesPush, refused_pushes_do_not_crowd_out_the_way_back) {
     push(two, activate_step, TurnState::done);
 
     for (std::size_t i = 0; i < 2 * pushes_max; ++i)
-        push(label_for(history_, std::to_string(i)), stage_step, TurnState::refused);
+        push(label_for(history, std::to_string(i)), stage_step, TurnState::refused);
 
-    EXPECT_EQ(history_.pushes.size(), pushes_max);
-    EXPECT_EQ(history_.kept.size(), pushes_max);
-    EXPECT_EQ(unneeded_.size(), 1U);
-    EXPECT_EQ(find_earlier(history_), one);
-    EXPECT_EQ(label_for(history_, one.digest), one) << "the same files are the same version";
-    EXPECT_EQ(label_for(history_, "new").number, 2 * pushes_max + 3);
+    EXPECT_EQ(history.pushes.size(), pushes_max);
+    EXPECT_EQ(history.kept.size(), pushes_max);
+    EXPECT_EQ(unneeded.size(), 1U);
+    EXPECT_EQ(find_earlier(history), one);
+    EXPECT_EQ(label_for(history, one.digest), one) << "the same files are the same version";
+    EXPECT_EQ(label_for(history, "new").number, 2 * pushes_max + 3);
 }
 
 }  // namespace

@@ -21,22 +21,22 @@ protected:
                        "[[files]]\nset = \"plain\"\ninto.a = \"" + (etc / "a").string() + "\"\n");
         for (const auto& path : {root / "roster.toml", etc})
             permissions(path, open, std::filesystem::perm_options::remove);
-        helper_.start();
+        helper.start();
     }
 
     // The agent's idea of the set must not matter.
     InstallReply ask(const InstallRequest& request) {
         const config::FilesConfig lie{.set = "web", .into = {{"main.conf", etc / "elsewhere"}}};
-        return coord::run_task(io_, install_as_root(io_, root / "socket", lie, request));
+        return coord::run_task(io, install_as_root(io, root / "socket", lie, request));
     }
 
-    boost::asio::io_context io_;
-    sinks::RootHelper helper_{
-        io_,
-        {io_, {(root / "socket").string()}},
+    boost::asio::io_context io;
+    sinks::RootHelper helper{
+        io,
+        {io, {(root / "socket").string()}},
         {.config = root / "roster.toml",
          .user = ::geteuid(),
-         .duties = {{root_duty_name, make_root_duty(io_, root / "roster.toml")}}}};
+         .duties = {{root_duty_name, make_root_duty(io, root / "roster.toml")}}}};
 };
 
 TEST_F(FilesRootInstall, paths_come_from_the_helpers_configuration) {

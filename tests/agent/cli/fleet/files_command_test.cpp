@@ -11,16 +11,16 @@ namespace {
 
 class FilesCommand : public testing::Test {
 protected:
-    FilesCommand() { std::ofstream(folder_ / "a") << "new\n"; }
+    FilesCommand() { std::ofstream(folder / "a") << "new\n"; }
 
     tests::Ran files(std::vector<std::string> words) {
         words.insert(words.begin(), "files");
-        words.insert(words.end(), {"--http-addr", fake_.address()});
+        words.insert(words.end(), {"--http-addr", fake.address()});
         return tests::run_command(words);
     }
 
-    coord::TemporaryDirectory folder_;
-    tests::FakeAgent fake_{[](const std::string& line, const auto&) -> tests::FakeReply {
+    coord::TemporaryDirectory folder;
+    tests::FakeAgent fake{[](const std::string& line, const auto&) -> tests::FakeReply {
         if (line.starts_with("PUT"))
             return {200, R"({"ID": 3, "Name": "web", "State": "running"})"};
         if (line.ends_with("=1"))
@@ -37,7 +37,7 @@ TEST_F(FilesCommand, a_push_sends_files_keys_and_flags) {
     const auto ran = files({"push",
                             "web",
                             "-C",
-                            folder_.path(),
+                            folder.path(),
                             "--from-key",
                             "b=app/b",
                             "a",
@@ -47,7 +47,7 @@ TEST_F(FilesCommand, a_push_sends_files_keys_and_flags) {
                             "0s"});
 
     ASSERT_EQ(ran.code, exit_ok) << ran.err;
-    const auto request = fake_.requests().at(0);
+    const auto request = fake.requests().at(0);
     const auto body = boost::json::parse(request.substr(request.find('\n')));
     EXPECT_EQ(
         body.at("Files"),
@@ -59,15 +59,15 @@ TEST_F(FilesCommand, a_push_sends_files_keys_and_flags) {
 TEST_F(FilesCommand, wrong_files_are_refused_before_anything_is_sent) {
     EXPECT_EQ(files({"push", "web"}).code, exit_usage);
     EXPECT_EQ(files({"push", "web", "--from-key", "b"}).code, exit_usage);
-    EXPECT_EQ(files({"push", "web", "-C", folder_.path(), "a", "--from-key", "a=k"}).code,
+    EXPECT_EQ(files({"push", "web", "-C", folder.path(), "a", "--from-key", "a=k"}).code,
               exit_usage);
-    EXPECT_EQ(files({"push", "web", "-C", folder_.path(), "../a"}).code, exit_failed);
-    EXPECT_TRUE(fake_.requests().empty());
+    EXPECT_EQ(files({"push", "web", "-C", folder.path(), "../a"}).code, exit_failed);
+    EXPECT_TRUE(fake.requests().empty());
 }
 
 TEST_F(FilesCommand, diff_shows_the_last_push_or_what_files_would_change) {
     EXPECT_EQ(files({"diff", "web"}).out, "--- v1/a\n+++ v2/a\n@@ -1 +1 @@\n-1\n+2\n");
-    EXPECT_EQ(files({"diff", "web", "-C", folder_.path(), "a"}).out,
+    EXPECT_EQ(files({"diff", "web", "-C", folder.path(), "a"}).out,
               "--- v1/a\n+++ new/a\n@@ -1 +1 @@\n-1\n+new\n");
     EXPECT_EQ(files({"diff", "web", "--from", "2", "--to", "2"}).out, "");
 }
