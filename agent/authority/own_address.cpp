@@ -3,6 +3,7 @@
 #include "agent/authority/credentials.hpp"
 #include "agent/net/endpoint.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/result.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
