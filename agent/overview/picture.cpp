@@ -63,16 +63,19 @@ int closeness(const Line& line, const Finding& finding) {
     return line.name == finding.host ? 2 : is_summary ? 1 : 0;
 }
 
-void put(std::vector<Line>& lines, Line line, std::size_t& left_out) {
-    if (lines.size() < Picture::list_max)
-        lines.push_back(std::move(line));
-    else
-        ++left_out;
-}
-
 bool comes_first(const Line& a, const Line& b) {
     return std::tuple(b.level, a.since_ms, a.subject, a.name) <
            std::tuple(a.level, b.since_ms, b.subject, b.name);
+}
+
+// `lines` is a heap with the least urgent on top, which makes room if the list is full.
+void put(std::vector<Line>& lines, Line line, std::size_t& left_out) {
+    lines.push_back(std::move(line));
+    std::push_heap(lines.begin(), lines.end(), comes_first);
+    if (lines.size() <= Picture::list_max) return;
+    std::pop_heap(lines.begin(), lines.end(), comes_first);
+    lines.pop_back();
+    ++left_out;
 }
 
 bool sees(const std::function<bool(std::string_view)>& may, std::string_view name) {

@@ -226,5 +226,15 @@ TEST(Picture, counts_what_finds_no_place_in_a_list) {
     EXPECT_EQ(overview.down, Picture::list_max + 5);
 }
 
+TEST(OverviewPicture, a_full_list_keeps_the_worst) {
+    Picture picture({});
+    for (std::size_t i = 0; i < Picture::list_max; ++i)
+        picture.apply(
+            publish("a" + std::to_string(i), {{.node = seen_host, .health = Health::warning}}));
+    picture.apply(publish("z", {{.node = seen_host, .health = Health::critical}}));
+
+    EXPECT_EQ(picture.look().wrong.front().name, "z");
+}
+
 }  // namespace
 }  // namespace agent::overview
