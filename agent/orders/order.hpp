@@ -64,9 +64,8 @@ struct Order {
     // service, or are servers of the core.
     std::vector<std::vector<std::uint32_t>> groups = {};
     bool stops_on_failure = false;
-    std::vector<Write> decision = {};    // committed when the last of several steps begins
-    std::vector<Write> retraction = {};  // committed if that step ends before all had their turn
-    std::string by = {};                 // "user deploy on host1"
+    std::vector<Write> decision = {};  // committed when the last of several steps begins
+    std::string by = {};               // "user deploy on host1"
     std::string reason = {};
     // These change while it runs:
     std::uint32_t step = 0;
@@ -167,7 +166,6 @@ constexpr auto fields_of(const Order*) {
         Field{&Order::groups, {.znode = "groups"}},
         Field{&Order::stops_on_failure, {.consul = "StopOnFailure", .znode = "stopOnFailure"}},
         Field{&Order::decision, {.znode = "decision"}},
-        Field{&Order::retraction, {.znode = "retraction"}},
         Field{&Order::by, {.consul = "By", .znode = "by"}},
         Field{&Order::reason, {.consul = "Reason", .znode = "reason"}},
         Field{&Order::step, {.znode = "step"}},

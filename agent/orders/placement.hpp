@@ -38,7 +38,7 @@ constexpr auto fields_of(const Targets*) {
 }
 
 struct Placement {
-    Order order;  // with kind, name, params, steps, decision, retraction and by
+    Order order;  // with kind, name, params, steps, decision and by
     Targets targets = {};
     // Choose only among the hosts that offer it; `on` may then be empty. Otherwise, the others are
     // part of the order, and refuse.

@@ -239,7 +239,6 @@ private:
         } else {
             next.state = order_.cancelled_by.empty() ? OrderState::failed : OrderState::cancelled;
             next.why = valid_utf8(why, why_bytes_max);
-            if (is_last_ && !is_whole) writes = order_.retraction;
         }
         Transaction ops{coord::SetDataOp{order_path(number_), encode(next), job_.order->version}};
         for (auto& [path, data] : writes)

@@ -48,7 +48,6 @@ protected:
         auto order = order_for({"a", "b"}, batch);
         order.steps = {"stage", "activate"};
         order.decision = {{"/version", "7"}};
-        order.retraction = {{"/version", "6"}};
         tree.put("/version", "6");
         return order;
     }
@@ -175,10 +174,6 @@ TEST_F(OrderPlanner, the_last_step_begins_with_the_decision_when_all_have_agreed
     EXPECT_EQ(settle(), "ordered waiting");
     EXPECT_EQ(tree.turn("a", 1)->step, "activate");
     EXPECT_EQ(tree.znodes["/version"].data, "7");
-
-    report("a", TurnState::failed, true);
-    EXPECT_EQ(settle(), "failed skipped");
-    EXPECT_EQ(tree.znodes["/version"].data, "6");
 }
 
 TEST_F(OrderPlanner, one_no_ends_a_vote) {
