@@ -25,6 +25,7 @@ template <std::size_t number = 0>
 std::unique_ptr<Probe> find_probe(const ProbeNeeds& needs) {
     constexpr auto kind = static_cast<CheckKind>(number);
     if constexpr (is_polled(kind)) {
+        // NOLINTNEXTLINE(readability-redundant-declaration): only if the definition is in this unit
         std::unique_ptr<Probe> make_probe(ProbeOf<kind>, const ProbeNeeds&);
         if (needs.check.kind == kind) return make_probe(ProbeOf<kind>(), needs);
     }
