@@ -187,7 +187,9 @@ int relay(::pid_t owner, ::pid_t guard) {
 }
 
 // Forks a child and becomes the subreaper of its orphans. Then leaves the program's process group, which
-// `timeout --kill-after` and others kill as a whole.
+// `timeout --kill-after` and others kill as a whole. It leaves the session, too: otherwise the kernel takes the
+// end of the program for the moment in which the group is orphaned, and hangs up on it if it has a stopped
+// process.
 template <class Run>
 ::pid_t fork_below(Run run) {
     ::signal(SIGCHLD, SIG_DFL);
@@ -200,7 +202,7 @@ template <class Run>
     const int error = errno;
     if (child < 0) (void)!::write(report_descriptor, &error, sizeof error);
     ::close(report_descriptor);
-    ::setpgid(0, 0);
+    ::setsid();  // It fails only for the leader of a group, which is not the caller's then.
     hide_words();
     return child;
 }

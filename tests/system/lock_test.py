@@ -178,6 +178,13 @@ class Lock(WithAgent):
         self.assertFalse(is_alive(program))
         wait_until("what it started is gone", lambda: not is_alive(int(sleeper.read_text())))
 
+    def test_the_end_of_a_program_signals_no_other_process_of_a_service(self):
+        script = 'sleep 600 >&- 2>&- & kill -STOP $!; until grep -q stopped /proc/$!/status; do :; done; "$@"; grep State /proc/$!/status; kill -9 $!'
+
+        _, state, _ = self.run_lock(self.name, "--", "true", prefix=["sh", "-c", script, "sh"], start_new_session=True)
+
+        self.assertIn("stopped", state)
+
     def test_a_paused_owner_loses_the_lock_and_the_next_one_has_a_higher_fencing_token(self):
         with self.agent_of_short_sessions() as agent:
             holder, program = self.hold(agent=agent, then="echo $ROSTER_FENCE; exec sleep 60")
