@@ -75,8 +75,12 @@ struct Deed {
     std::string body = {};
 };
 
-// Writes that change nothing of others: the entries of a queue belong to all its users.
+// Writes that change nothing of others: the entries of a queue belong to all its users. The author of
+// a job's cancellation needs an agent with orders, and so the system test of jobs.
 constexpr std::string_view harmless[] = {"/v1/roster/answers/",
+                                         "/v1/roster/jobs/",
+                                         "/v1/roster/progress/",
+                                         "/v1/roster/shares/",
                                          "/v1/roster/ids/",
                                          "/v1/roster/questions",
                                          "/v1/roster/queue/",

@@ -115,6 +115,8 @@ class Jobs(BareHosts):
 
         job = self.ended(1)
         self.assertEqual((job["State"], self.states(job)), ("cancelled", ["cancelled", "skipped", "skipped", "skipped"]))
+        wait_until("the journal names both authors", lambda: [entry["By"] for entry in self.ask("journal", "deaf")] == [
+            job["By"], job["CancelledBy"]])
         self.assertNotEqual(self.first.run("kill", "-0", (self.first.directory / "pid").read_text().strip()).returncode, 0)
 
     def test_a_host_that_has_joined_orders_only_with_a_right(self):

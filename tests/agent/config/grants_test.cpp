@@ -67,7 +67,8 @@ TEST(AccessControl, mistakes_say_what_would_be_right) {
     EXPECT_EQ(wrong("access_control = true"), Lines{"1: access_control off warn on"});
     EXPECT_EQ(wrong("[[grant]]\nuser = \"a\"\nunit = \"a.service\"\nmay = [\"operat\"]"),
               (Lines{"1: user unit address host",
-                     "4: may read register register NAME kv kv PREFIX operate operat"}));
+                     "4: may read register register NAME kv kv PREFIX run run COMMAND push push "
+                     "SET operate operat"}));
     EXPECT_EQ(wrong("[[grant]]\naddress = \"10.0.0.1\""),
               (Lines{"1: may operate", "2: address 10.0.0.0/8 10.0.0.1"}));
 }
