@@ -18,7 +18,7 @@ inline constexpr std::chrono::hours invitation_lasts{24};
 inline constexpr std::chrono::hours invitation_lasts_max{24 * 366};
 inline constexpr std::int64_t invited_hosts_max = 100'000;
 
-// What `roster invite` asks for.
+// The options of `roster invite`.
 struct InvitationTerms {
     HostRole role = HostRole::agent;
     std::int64_t hosts = 1;

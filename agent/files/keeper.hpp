@@ -7,7 +7,7 @@
 // Thread:  agent. metrics() may be called from any thread.
 // Holds:   a version is activated only if the decision, read at that moment, allows it. In a new
 //          session, the services of a set are critical until the host has its decided version.
-// Fails:   the turn and the report say why. Catching up is retried, at last every five minutes.
+// Fails:   the turn and the report say why. Catching up is retried, at least every five minutes.
 
 #include "agent/checks/check_runner.hpp"
 #include "agent/config/config.hpp"

@@ -51,7 +51,7 @@ public:
     // Call it once, after start(). Completes when the child itself has ended, even if processes
     // that it started still run.
     coord::Task<ChildEnd> wait();
-    // What it has written so far; valid until wait() completes.
+    // Its output so far; valid until wait() completes.
     [[nodiscard]] const ChildEnd& so_far() const;
     void send(int signal);
     void kill();  // SIGKILL; wait() then ends soon

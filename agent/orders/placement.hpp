@@ -15,7 +15,7 @@
 
 namespace agent::orders {
 
-// What the flags of every order say.
+// The flags that every order has.
 struct Targets {
     std::vector<std::string> on = {};  // "service=web", "zone=a,b", "host1"; see host_choice.hpp
     std::string batch = {};            // "3", "10%"; empty: all at once
