@@ -5,6 +5,7 @@
 // Read by: MemberOrders, which executes them.
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -41,6 +42,7 @@ struct ListedServer {
     bool leads = false;
     bool connected = false;                    // to the leader
     std::optional<std::uint64_t> behind = {};  // log entries missing; nullopt: unknown
+    std::optional<std::size_t> agents = {};    // whose sessions it has; nullopt: not counted
 };
 
 // After an upgrade, all servers keep writing the previous release's format, so that a downgrade

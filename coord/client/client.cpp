@@ -196,6 +196,20 @@ Result<void> Client::set_servers(std::string_view connect) {
     return {};
 }
 
+Result<void> Client::rank_servers(std::string_view connect, std::chrono::milliseconds spread) {
+    auto parsed = parse_connect_string(connect);
+    if (!parsed) return parsed.error();
+    session_->rank_hosts(std::move(parsed->hosts), spread);
+    return {};
+}
+
+bool Client::move_to(std::string_view server) {
+    const auto parsed = parse_connect_string(server);
+    return parsed && session_->move_to(parsed->hosts.front());
+}
+
+std::string Client::server() const { return session_->server(); }
+
 void Client::reload_tls() { session_->reload_tls(); }
 
 // Operations keep the session alive, so the client may be destroyed while they run.

@@ -103,6 +103,14 @@ public:
     Task<void> close(std::chrono::milliseconds patience);
     // Replaces the servers of `connect` for the next connection. Fails: Errc::bad_arguments.
     Result<void> set_servers(std::string_view connect);
+    // The same, but they are tried in this order, from the first after each lost connection. If a
+    // server closes the connection, the client first waits for a random time up to `spread`.
+    Result<void> rank_servers(std::string_view connect, std::chrono::milliseconds spread);
+    // Takes the session to `server`, one of those it has; if that fails, back to this one. Returns
+    // false and stays if it is not connected, or if a request is in flight.
+    bool move_to(std::string_view server);
+    // The name or address of the server that it is connected to, without the port; empty: none.
+    [[nodiscard]] std::string server() const;
     // Reloads our certificate and the trusted authorities, if there are any.
     void reload_tls();
     // Connects to another server, if there is one, if this one has been silent for this time. After

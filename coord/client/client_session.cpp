@@ -130,7 +130,8 @@ Task<void> ClientSession::run() {
         const auto link = std::make_shared<Link>(io_, host.name, options_.frame_bytes_max);
         link_ = link;
         // Each host gets an equal part of the timeout, as in Java's client.
-        join_by_ = Clock::now() + options_.session_timeout / static_cast<int>(hosts_.size());
+        join_by_ =
+            Clock::now() + options_.session_timeout / static_cast<int>(hosts_.attempts_per_round());
         check_connection();
         ++tried_;
         attempts_.add();
@@ -303,10 +304,15 @@ Task<void> ClientSession::serve(std::shared_ptr<Link> link) {
 }
 
 void ClientSession::lost() {
+    if (std::exchange(is_moving_, false)) return;
     // If the connection lasted for a while, the ensemble works: start with short pauses again. If
     // it broke at once, this client may be the cause, so keep the longer pauses.
     if (Clock::now() - joined_at_ >= longest_pause) backoff_.reset();
-    tried_ = hosts_.size();
+    tried_ = hosts_.attempts_per_round();
+    hosts_.lost();
+    // All clients of a server lose it at once. After a long silence, there is no time to wait.
+    if (Clock::now() - heard_ < timeout_ / 2)
+        held_back_ = backoff_.any_up_to(std::min(spread_, timeout_ / 5));
     losses_.add();
     auto in_flight = std::exchange(in_flight_, {});
     outstanding_.set(waiting_.size());
@@ -349,13 +355,13 @@ void ClientSession::refused() {
     last_zxid_ = {};
 }
 
-// Tries all hosts without a pause, then waits.
+// Tries a round of hosts without a pause, then waits.
 Task<void> ClientSession::pause() {
-    if (tried_ < hosts_.size()) co_return;
+    if (tried_ < hosts_.attempts_per_round()) co_return;
     tried_ = 0;
     auto delay = backoff_.next();
     if (refused_locally_) delay = std::min<std::chrono::microseconds>(delay, longest_pause_local);
-    pause_.expires_after(delay);
+    pause_.expires_after(delay + std::exchange(held_back_, {}));
     co_await pause_.async_wait(use_tuple);
 }
 
@@ -559,6 +565,27 @@ void ClientSession::leave_if_silent(std::chrono::milliseconds silence) {
     if (state_ != SessionState::connected || Clock::now() < heard_ + silence) return;
     logger("coord.client").debug("server is silent session={}", hex(identity_.id));
     link_->close();
+}
+
+void ClientSession::rank_hosts(std::vector<EnsembleHost> hosts, std::chrono::milliseconds spread) {
+    hosts_.rank(std::move(hosts));
+    spread_ = spread;
+}
+
+bool ClientSession::move_to(const EnsembleHost& host) {
+    if (state_ != SessionState::connected || closing_ || !in_flight_.empty()) return false;
+    logger("coord.client").info("session moves session={} to={}", hex(identity_.id), host.name);
+    moves_.add();
+    hosts_.move_to(host);
+    is_moving_ = true;
+    link_->close();
+    state_ = SessionState::connecting;  // So new requests wait for the next connection.
+    report(SessionState::connecting);
+    return true;
+}
+
+std::string ClientSession::server() const {
+    return state_ == SessionState::connected ? link_->host : std::string();
 }
 
 // Fails requests that have waited for a connection longer than the session timeout.

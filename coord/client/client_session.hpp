@@ -57,6 +57,9 @@ public:
         if (tls_) tls_->reload();
     }
     void set_hosts(std::vector<EnsembleHost> hosts) { hosts_.replace(std::move(hosts)); }
+    void rank_hosts(std::vector<EnsembleHost> hosts, std::chrono::milliseconds spread);
+    bool move_to(const EnsembleHost& host);
+    [[nodiscard]] std::string server() const;
     // Disables all callbacks, because their owner is being destroyed.
     void mute() { muted_ = true; }
 
@@ -145,6 +148,9 @@ private:
     ReconnectBackoff backoff_;
     std::size_t tried_ = 0;         // hosts tried since the last pause
     bool refused_locally_ = false;  // the last host is on loopback and refused the connection
+    bool is_moving_ = false;        // the connection was closed for move_to()
+    std::chrono::milliseconds spread_{0};
+    std::chrono::microseconds held_back_{0};  // added to the next pause
 
     SessionState state_ = SessionState::connecting;
     SessionIdentity identity_;  // {0}: the next handshake asks for a new session
@@ -184,6 +190,8 @@ private:
                       "roster_client_connects_total",
                       "Connections on which a session was opened or resumed."};
     Counter losses_{metrics_, "roster_client_connection_losses_total", "Connections lost."};
+    Counter moves_{
+        metrics_, "roster_client_moves_total", "Connections closed to move to a better server."};
     Counter expirations_{metrics_, "roster_client_expirations_total", "Sessions that expired."};
     Counter requests_{metrics_, "roster_client_requests_total", "Requests sent."};
     Counter replies_{metrics_, "roster_client_replies_total", "Responses received."};

@@ -76,9 +76,38 @@ HostCycle::HostCycle(std::vector<EnsembleHost> hosts, std::uint64_t seed) : rand
 
 void HostCycle::replace(std::vector<EnsembleHost> hosts) {
     assert(!hosts.empty());
+    ranked_.clear();
     hosts_ = std::move(hosts);
     at_ = 0;
     std::shuffle(hosts_.begin(), hosts_.end(), random_);
+}
+
+void HostCycle::rank(std::vector<EnsembleHost> hosts) {
+    assert(!hosts.empty());
+    hosts_ = ranked_ = std::move(hosts);
+    at_ = 0;
+}
+
+void HostCycle::lost() {
+    if (ranked_.empty()) return;
+    hosts_ = ranked_;
+    at_ = 0;
+    std::stable_partition(
+        hosts_.begin(), hosts_.end(), [this](const auto& host) { return host != last_; });
+}
+
+void HostCycle::move_to(const EnsembleHost& host) {
+    if (!ranked_.empty()) hosts_ = ranked_;
+    at_ = 0;
+    for (const auto& first : {last_, host}) {
+        std::stable_partition(
+            hosts_.begin(), hosts_.end(), [&first](const auto& each) { return each == first; });
+    }
+}
+
+std::size_t HostCycle::attempts_per_round() const {
+    constexpr std::size_t attempts_max = 5;
+    return std::min(hosts_.size(), attempts_max);
 }
 
 const EnsembleHost& HostCycle::next() {
@@ -104,6 +133,11 @@ std::chrono::microseconds ReconnectBackoff::next() {
     step_ = std::min(step_ * 2, longest_);
     std::uniform_int_distribution<std::int64_t> jitter(step.count() / 2, step.count());
     return std::chrono::microseconds(jitter(random_));
+}
+
+std::chrono::microseconds ReconnectBackoff::any_up_to(std::chrono::microseconds longest) {
+    std::uniform_int_distribution<std::int64_t> any(0, longest.count());
+    return std::chrono::microseconds(any(random_));
 }
 
 }  // namespace coord

@@ -32,7 +32,7 @@ struct ConnectString {
 Result<ConnectString> parse_connect_string(std::string_view text);
 
 // Returns the hosts in a random order, again and again. So clients that start together connect to
-// different servers.
+// different servers. A client that knows better ranks them itself.
 class HostCycle {
 public:
     HostCycle(std::vector<EnsembleHost> hosts, std::uint64_t seed);
@@ -42,11 +42,22 @@ public:
     [[nodiscard]] bool has_another() const;
     // Starts again with other hosts.
     void replace(std::vector<EnsembleHost> hosts);
-    [[nodiscard]] std::size_t size() const { return hosts_.size(); }
+    // Starts again with other hosts, and keeps their order.
+    void rank(std::vector<EnsembleHost> hosts);
+    // Call it when the connection to the last host has ended. Ranked hosts then start again with
+    // the best one, and the last host comes last.
+    void lost();
+    // Starts again with `host`. If that fails, the last host is next.
+    void move_to(const EnsembleHost& host);
+
+    // How many hosts are tried within a session timeout, and without a pause. With more than a few,
+    // none would have time to answer.
+    [[nodiscard]] std::size_t attempts_per_round() const;
 
 private:
     std::mt19937_64 random_;
-    std::vector<EnsembleHost> hosts_;
+    std::vector<EnsembleHost> ranked_;  // empty: the order is random
+    std::vector<EnsembleHost> hosts_;   // in the order of the next attempts
     EnsembleHost last_;
     std::size_t at_ = 0;
 };
@@ -59,6 +70,8 @@ public:
                      std::uint64_t seed);
 
     std::chrono::microseconds next();
+    // A random time up to `longest`.
+    std::chrono::microseconds any_up_to(std::chrono::microseconds longest);
     void reset() { step_ = first_; }
     [[nodiscard]] std::chrono::milliseconds longest() const { return longest_; }
 

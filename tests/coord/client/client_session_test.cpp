@@ -388,6 +388,41 @@ TEST_F(ClientSessionTest, tries_the_next_host_after_a_refused_connection) {
     await_state(SessionState::connected);
 }
 
+TEST_F(ClientSessionTest, moves_its_session_between_requests) {
+    ScriptedServer better(io);
+    connect(options());
+    ASSERT_TRUE(client->rank_servers(better.address() + "," + server.address(), milliseconds(0)));
+    ask("/a");
+    const auto asked = server.await_request();
+    EXPECT_FALSE(client->move_to(better.address()));
+    server.reply(asked.xid, Zxid{77}, 0, stat_body());
+    ASSERT_TRUE(logged(1));
+
+    ASSERT_TRUE(client->move_to(better.address()));
+    ask("/b");
+
+    EXPECT_EQ(better.await_connect().session, session_id);
+    better.accept_session(session_id);
+    better.reply(better.await_request().xid, Zxid{78}, 0, stat_body());
+    ASSERT_TRUE(logged(2));
+    EXPECT_THAT(log, ElementsAre("/a 0", "/b 0"));
+    EXPECT_EQ(metric("roster_client_moves_total"), 1);
+    EXPECT_EQ(metric("roster_client_connection_losses_total"), 0);
+}
+
+TEST_F(ClientSessionTest, returns_if_the_better_server_refuses) {
+    connect(options());
+    ASSERT_TRUE(client->rank_servers("127.0.0.1:1," + server.address(), milliseconds(0)));
+
+    ASSERT_TRUE(client->move_to("127.0.0.1:1"));
+
+    EXPECT_EQ(client->server(), "");
+    EXPECT_EQ(server.await_connect().session, session_id);
+    server.accept_session(session_id);
+    await_state(SessionState::connected);
+    EXPECT_EQ(client->server(), "127.0.0.1");
+}
+
 TEST_F(ClientSessionTest, retries_a_closed_local_port_often) {
     auto chosen = options();
     chosen.connect = "127.0.0.1:1";

@@ -67,6 +67,35 @@ TEST(HostCycle, returns_every_host_before_repeating_one) {
     }
 }
 
+std::string next_names(HostCycle& cycle, int count) {
+    std::string names;
+    for (int i = 0; i < count; ++i) names += cycle.next().name;
+    return names;
+}
+
+TEST(HostCycle, starts_with_the_best_ranked_host_and_tries_a_lost_one_last) {
+    HostCycle cycle({{"x"}}, 7);
+    cycle.rank({{"a"}, {"b"}, {"c"}, {"d"}});
+    EXPECT_EQ(next_names(cycle, 6), "abcdab");
+    cycle.lost();
+    EXPECT_EQ(next_names(cycle, 5), "acdba");
+    cycle.lost();
+    EXPECT_EQ(next_names(cycle, 4), "bcda");
+}
+
+TEST(HostCycle, returns_to_the_last_host_if_a_move_fails) {
+    HostCycle cycle({{"x"}}, 7);
+    cycle.rank({{"a"}, {"b"}, {"c"}, {"d"}});
+    EXPECT_EQ(next_names(cycle, 4), "abcd");
+    cycle.move_to({"b"});
+    EXPECT_EQ(next_names(cycle, 4), "bdac");
+}
+
+TEST(HostCycle, a_round_has_five_attempts_at_most) {
+    EXPECT_EQ(HostCycle({{"a"}, {"b"}, {"c"}}, 7).attempts_per_round(), 3U);
+    EXPECT_EQ(HostCycle(std::vector<EnsembleHost>(25), 7).attempts_per_round(), 5U);
+}
+
 TEST(HostCycle, knows_if_there_is_another_host) {
     HostCycle cycle({{"a"}}, 7);
     cycle.next();
