@@ -81,6 +81,7 @@ coord::Ruling CoreGate::judge(Client& client, const coord::ZnodeUse& use) {
         client.known.rules = permissions_->of(client.caller);
     }
     const auto ruling = agent::rights::judge(client.known, use);
+    if (use.kind == coord::ZnodeUse::Kind::read_all) return ruling;
     if (ruling.is_allowed)
         return access_control == config::AccessControl::on ? ruling : coord::Ruling();
     const bool is_on = access_control == config::AccessControl::on;

@@ -178,6 +178,7 @@ Ruling judge(const CoreClient& client, const coord::ZnodeUse& use) {
     const auto place = find_place(path);
     const bool operates =
         client.node.empty() && client.rules->find(Resource::operations, "") >= Access::write;
+    if (use.kind == Kind::read_all) return {.is_allowed = operates || !client.node.empty()};
     // By setting an ACL at the top, one client could keep all others from creating znodes.
     const bool is_top = use.path == "/" || use.path == "/zookeeper" || use.path == quotas;
     if (!place) return {.is_allowed = use.kind != Kind::administer || !is_top || operates};

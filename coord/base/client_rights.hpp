@@ -14,7 +14,9 @@
 namespace coord {
 
 struct ZnodeUse {
-    enum class Kind : std::uint8_t { read, create, write, remove, administer };
+    // read_all asks whether the client may read every znode. A refusal only means that each event
+    // is checked for itself.
+    enum class Kind : std::uint8_t { read, create, write, remove, administer, read_all };
 
     Kind kind{};
     std::string_view path;  // of a sequential znode: with any sequence number

@@ -31,6 +31,10 @@ struct ServerLimits {
     std::size_t output_bytes_total_max = std::size_t{256} << 20U;
     // How long the event loop may spend at a time on sending one change to its watchers.
     std::chrono::milliseconds turn_max{5};
+    // Threads that send changes to followers. 0: one for every four processors, up to eight.
+    std::size_t fan_out_threads = 0;
+    // Changes that wait for one follower. Above this, it is told to read them itself.
+    std::size_t follower_bytes_max = std::size_t{4} << 20U;
 
     // Size of all paths and data, which every server keeps in memory. Above this, new data is
     // refused; see write_need.hpp.
@@ -83,6 +87,9 @@ void each_limit(Limits& limits, Visit visit) {
     visit("output_bytes_max", limits.output_bytes_max, mib, 4 * gib);
     visit("output_bytes_total_max", limits.output_bytes_total_max, 16 * mib, 1024 * gib);
     visit("turn_max", limits.turn_max, milliseconds(1), milliseconds(1'000));
+    visit("fan_out_threads", limits.fan_out_threads, std::size_t{0}, std::size_t{64});
+    // They are sent in one frame, and clients accept 16 MiB.
+    visit("follower_bytes_max", limits.follower_bytes_max, std::size_t{1024}, 8 * mib);
     visit("data_bytes_max", limits.data_bytes_max, mib, 1024 * gib);
     visit("reply_children_max", limits.reply_children_max, std::size_t{1}, many);
     visit("reply_bytes_max", limits.reply_bytes_max, std::size_t{65536}, gib);

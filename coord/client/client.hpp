@@ -38,6 +38,7 @@
 namespace coord {
 
 class ClientSession;
+class Subscription;
 
 struct Created {
     std::string path;
@@ -93,7 +94,8 @@ public:
     // Add callbacks before start(), so that they miss nothing. States are reported in order, and
     // session() is valid when `connected` is reported. A callback may close or destroy the client.
     void on_state(std::function<void(SessionState)> callback);
-    // Adds a callback for every watch event of this session.
+    // Adds a callback for every watch event of this session, and for every change that a
+    // Subscription receives.
     void on_event(std::function<void(const WatcherEvent&)> callback);
 
     // Connects, and reconnects with backoff until close() or abandon().
@@ -130,6 +132,7 @@ public:
     Task<Result<void>> add_watch(std::string path, WatchMode mode);
     // Sets a persistent recursive watch, and returns the changes that it would have reported since
     // `seen`. Returns nullopt if the server does not know them any more, or is Apache ZooKeeper.
+    // The watch ends with the connection.
     Task<Result<std::optional<MissedChanges>>> resume_watch(std::string path, Zxid seen);
     // Reads many znodes, 128 in one request (multiRead, ZooKeeper >= 3.6), in the given order.
     Task<Result<std::vector<Result<ZnodeData>>>> get_data_of(std::vector<std::string> paths);
@@ -147,14 +150,17 @@ public:
     // When the last connection requested the session. The leader has received something from this
     // client after that.
     [[nodiscard]] std::chrono::steady_clock::time_point attached_after() const;
-    // The newest zxid in any response of this session. Right after an awaited operation, it is the
-    // zxid of its response; all events up to it have been delivered to `on_event`.
+    // The newest zxid in any response or frame of changes of this session. Right after an awaited
+    // operation, it is the zxid of its response. All events up to it have been delivered to
+    // `on_event`.
     [[nodiscard]] Zxid last_zxid() const;
     [[nodiscard]] boost::asio::io_context& io() const;
     // May be called from any thread.
     [[nodiscard]] std::vector<Metric> metrics() const;
 
 private:
+    friend class Subscription;
+
     std::shared_ptr<ClientSession> session_;
 };
 

@@ -37,6 +37,7 @@ struct ClientOptions {
     std::size_t request_bytes_max = 1048575;  // servers close the connection beyond jute.maxbuffer
     std::size_t outstanding_max = 10000;      // beyond this, requests wait
     std::size_t waiting_max = 100000;         // beyond this: throttled_op or connection_loss
+    bool asks_for_feeds = true;  // false: subscriptions use watches, as with Apache ZooKeeper
 };
 
 enum class SessionState {

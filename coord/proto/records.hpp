@@ -106,6 +106,7 @@ enum class OpCode : std::int32_t {
     set_watches2 = 105,
     add_watch = 106,
     who_am_i = 107,
+    follow = 10'000,  // our own, only on connections that have agreed on feeds; see feed.hpp
     create_session = -10,
     close_session = -11,
     // Our own, from here to reset_sessions: used only in the log, never on a client's connection.

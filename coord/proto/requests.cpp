@@ -26,6 +26,16 @@ std::optional<bool> decode_read_only(Decoder& in) {
     return in.boolean();
 }
 
+// Ends the request and the response of a handshake that agrees on feeds.
+constexpr std::string_view feeds_mark = "RSTRFEED";
+
+void encode_feeds(Encoder& out, bool is_set) {
+    if (is_set) out.ustring(feeds_mark);
+}
+
+// Takes a copy, because other trailing bytes are not an error.
+bool decode_feeds(Decoder in) { return in.ustring() == feeds_mark; }
+
 }  // namespace
 
 void ConnectRequest::encode(Encoder& out) const {
@@ -35,6 +45,7 @@ void ConnectRequest::encode(Encoder& out) const {
     out.int64(static_cast<std::int64_t>(session));
     out.buffer(password);
     if (read_only) out.boolean(*read_only);
+    encode_feeds(out, read_only && asks_for_feeds);
 }
 
 Result<ConnectRequest> ConnectRequest::decode(std::string_view body) {
@@ -46,6 +57,7 @@ Result<ConnectRequest> ConnectRequest::decode(std::string_view body) {
     request.session = SessionId{in.int64()};
     request.password = in.buffer().value_or(std::string_view());
     request.read_only = decode_read_only(in);
+    request.asks_for_feeds = decode_feeds(in);
     if (in.failed()) return Errc::marshalling_error;
     return request;
 }
@@ -56,6 +68,7 @@ void ConnectResponse::encode(Encoder& out) const {
     out.int64(static_cast<std::int64_t>(session));
     out.buffer(std::string_view(password.data(), password.size()));
     if (read_only) out.boolean(*read_only);
+    encode_feeds(out, read_only && has_feeds);
 }
 
 Result<ConnectResponse> ConnectResponse::decode(std::string_view body) {
@@ -66,6 +79,7 @@ Result<ConnectResponse> ConnectResponse::decode(std::string_view body) {
     response.session = SessionId{in.int64()};
     const auto password = in.buffer().value_or(std::string_view());
     response.read_only = decode_read_only(in);
+    response.has_feeds = decode_feeds(in);
     if (in.failed() || password.size() != response.password.size()) return Errc::marshalling_error;
     std::copy(password.begin(), password.end(), response.password.begin());
     return response;

@@ -24,6 +24,7 @@ inline constexpr std::int32_t notification_xid = -1;
 inline constexpr std::int32_t ping_xid = -2;
 inline constexpr std::int32_t auth_xid = -4;
 inline constexpr std::int32_t set_watches_xid = -8;
+inline constexpr std::int32_t changes_xid = -100;  // our own; see feed.hpp
 
 using Password = std::array<char, 16>;
 
@@ -33,6 +34,8 @@ struct ConnectRequest {
     SessionId session{};
     std::string_view password;      // 16 bytes; ignored if session is 0
     std::optional<bool> read_only;  // absent from old clients, and then from the response
+    // Our own extension, after `read_only`. ZooKeeper ignores bytes after a request.
+    bool asks_for_feeds = false;
 
     void encode(Encoder& out) const;
     static Result<ConnectRequest> decode(std::string_view body);
@@ -43,6 +46,7 @@ struct ConnectResponse {
     SessionId session{};
     Password password{};
     std::optional<bool> read_only;
+    bool has_feeds = false;  // our own extension, only for a client that has asked
 
     void encode(Encoder& out) const;
     static Result<ConnectResponse> decode(std::string_view body);

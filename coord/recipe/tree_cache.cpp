@@ -463,7 +463,8 @@ void TreeCache::State::wake_waiters() {
 TreeCache::TreeCache(Client& client,
                      std::string root,
                      std::size_t depth,
-                     TreeCacheCallbacks callbacks)
+                     TreeCacheCallbacks callbacks,
+                     Following /*following*/)
     : state_(std::make_shared<State>(client, std::move(root), depth, std::move(callbacks))) {}
 
 TreeCache::~TreeCache() { stop(); }

@@ -61,6 +61,7 @@ RequestKind kind_of(OpCode op) {
         case OpCode::expire_session:
         case OpCode::publish_members:
         case OpCode::reset_sessions:
+        case OpCode::follow:
         case OpCode::check:
         case OpCode::notification:
         case OpCode::error: return RequestKind::unsupported;

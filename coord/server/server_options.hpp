@@ -43,6 +43,7 @@ struct ServerOptions : ServerLimits {
     // How long new clients wait without a leader. After that, they can try another server.
     std::chrono::milliseconds leaderless_joining_max{1000};
     bool read_only_mode = false;  // readonlymode.enabled: serve reads without a leader
+    bool has_feeds = true;        // false: clients use watches, as with earlier releases
     std::size_t forwarded_bytes_max = std::size_t{16} << 20U;  // per member, not in the log yet
     std::size_t trailing_entries = 20'000;  // log entries kept for servers that lag behind
     std::size_t snapshot_log_bytes = std::size_t{64} << 20U;
