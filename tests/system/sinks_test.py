@@ -856,21 +856,22 @@ frontend web
                 with contextlib.suppress(OSError):  # HAProxy may close the connection.
                     self.request.sendall(f"{said[0]}\n".encode())
 
-        with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Says) as says:
-            threading.Thread(target=says.serve_forever, daemon=True).start()
-            self.addCleanup(says.shutdown)
-            self.agent.stop()
-            self.start_agent(self.sink_table(server=f"agent-check agent-inter 100ms agent-port {says.server_address[1]}"))
-            first, second = self.instances(2)
-            self.register(first, second)
-            wait_until("the agent is heard", lambda: self.servers().get(self.name(first)) == 128)
+        says = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Says)
+        self.addCleanup(says.server_close)  # after shutdown(): it joins threads, so no new one may be on its way
+        threading.Thread(target=says.serve_forever, daemon=True).start()
+        self.addCleanup(says.shutdown)
+        self.agent.stop()
+        self.start_agent(self.sink_table(server=f"agent-check agent-inter 100ms agent-port {says.server_address[1]}"))
+        first, second = self.instances(2)
+        self.register(first, second)
+        wait_until("the agent is heard", lambda: self.servers().get(self.name(first)) == 128)
 
-            self.agent.put(f"/v1/roster/drain/web-{first.port}")
-            wait_until("it drains", lambda: self.servers()[self.name(first)] == 0)
-            self.expect_answers(second)
-            said[0] = "20%"
-            self.agent.request("DELETE", f"/v1/roster/drain/web-{first.port}")
-            wait_until("the agent is heard again", lambda: self.servers()[self.name(first)] == 51)
+        self.agent.put(f"/v1/roster/drain/web-{first.port}")
+        wait_until("it drains", lambda: self.servers()[self.name(first)] == 0)
+        self.expect_answers(second)
+        said[0] = "20%"
+        self.agent.request("DELETE", f"/v1/roster/drain/web-{first.port}")
+        wait_until("the agent is heard again", lambda: self.servers()[self.name(first)] == 51)
 
     def test_all_standby_instances_are_used_if_the_others_fail(self):
         process, port = self.run_instance()
