@@ -284,6 +284,26 @@ coord::Task<JoinAnswer> Admissions::refuse_used(Invitation invitation) {
                           ". 'roster invite' prints a new one");
 }
 
+coord::Task<std::string> Admissions::enter(Listed listed, std::string key, coord::SetDataOp use) {
+    const auto& host = listed.host;
+    std::vector<coord::Op> ops{std::move(use),
+                               create(path(claim_of(host.node)), key),
+                               create(path("keys/" + key), listed.encode())};
+    const auto made = co_await client_.multi(std::move(ops));
+    if (made && made->first_error() == Errc::node_exists) {
+        co_return "the cluster has a host named " + host.node +
+            ": set another \"node\" in this host's roster.toml, or run 'roster members revoke " +
+            host.node + "' there if it is gone";
+    }
+    if (!made || made->first_error() != Errc::ok) co_return std::string(no_answer);
+    coord::logger("agent.authority")
+        .info("host admitted node={} role={} address={}",
+              host.node,
+              format(host.role),
+              host.addresses.front());
+    co_return std::string();
+}
+
 coord::Task<JoinAnswer> Admissions::admit(JoinRequest request, std::string key, std::string from) {
     const auto where = path("invitations/" + hash_of(request.secret));
     const auto found = co_await client_.get_data(where);
@@ -313,25 +333,9 @@ coord::Task<JoinAnswer> Admissions::admit(JoinRequest request, std::string key, 
             co_return refuse_host("this host has been admitted under the name " + node);
     } else {
         if (++invitation.used == invitation.hosts) invitation.key = key;
-        std::vector<coord::Op> ops{coord::SetDataOp{where, encode(invitation), found->stat.version},
-                                   create(path(claim_of(request.node)), key),
-                                   create(path("keys/" + key), listed.encode())};
-        const auto made = co_await client_.multi(std::move(ops));
-        if (!made) co_return refuse_host(no_answer);
-        const auto verdict = made->first_error();
-        if (verdict == Errc::node_exists) {
-            co_return refuse_host(
-                "the cluster has a host named " + request.node +
-                ": set another \"node\" in this host's roster.toml, or run 'roster "
-                "members revoke " +
-                request.node + "' there if it is gone");
-        }
-        if (verdict != Errc::ok) co_return refuse_host(no_answer);
-        coord::logger("agent.authority")
-            .info("host admitted node={} role={} address={}",
-                  request.node,
-                  format(listed.host.role),
-                  from);
+        coord::SetDataOp use{where, encode(invitation), found->stat.version};
+        if (auto why = co_await enter(listed, key, std::move(use)); !why.empty())
+            co_return refuse_host(std::move(why));
     }
     co_return co_await certify(std::move(request), std::move(key), std::move(listed));
 }

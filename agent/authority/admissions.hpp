@@ -90,6 +90,8 @@ private:
 
     coord::Task<JoinAnswer> judge(JoinRequest request, std::string from);
     coord::Task<JoinAnswer> admit(JoinRequest request, std::string key, std::string from);
+    // Lists a new host, in the transaction that uses its invitation. Returns why not, or nothing.
+    coord::Task<std::string> enter(Listed listed, std::string key, coord::SetDataOp use);
     coord::Task<JoinAnswer> refuse_used(Invitation invitation);
     coord::Task<JoinAnswer> certify(JoinRequest request, std::string key, Listed host);
     // Removes invitations that end before this time. Returns how many are left.
