@@ -45,6 +45,8 @@ struct Touched {
     bool restored = false;  // the index decreased: earlier results are void
 };
 
+class AddressIndex;
+
 class CatalogView {
 public:
     struct Service {
@@ -69,6 +71,13 @@ public:
     // Maps the raft_id of each current or former server of the core to its node's name, so that
     // operators can remove a lost server by name.
     [[nodiscard]] const ServerNodes& server_nodes() const { return server_nodes_; }
+    // The names of all services, if this view has only some of them; otherwise null.
+    [[nodiscard]] const agent::catalog::ServiceDirectory* directory() const {
+        return directory_.get();
+    }
+    // The services with an instance that has this address of its own, and the nodes that have it.
+    // The first call builds an index, which is then kept up to date.
+    [[nodiscard]] const AddressIndex& addresses();
     // The newest zxid that changed anything; at least 1.
     [[nodiscard]] std::uint64_t index() const { return index_; }
     // The index of one service; that of the catalog if there is no such service.
@@ -84,6 +93,8 @@ private:
     Services services_;
     Nodes nodes_;
     ServerNodes server_nodes_;
+    std::shared_ptr<const agent::catalog::ServiceDirectory> directory_;
+    std::shared_ptr<AddressIndex> addresses_;
     std::uint64_t index_ = 1;
     bool synced_ = false;
     bool connected_ = false;

@@ -16,6 +16,7 @@
 #include "agent/journal/notes.hpp"
 #include "agent/net/core_access.hpp"
 #include "agent/net/kept_sockets.hpp"
+#include "agent/net/servers.hpp"
 #include "agent/overview/host_keeper.hpp"
 #include "agent/overview/questions.hpp"
 #include "agent/registry/registrar.hpp"
@@ -45,6 +46,9 @@ class Coordination;
 }
 namespace agent::files {
 class Library;
+}
+namespace agent::following {
+class Following;
 }
 namespace agent::orders {
 class Orders;
@@ -79,9 +83,10 @@ struct Backend {
     agent::coordination::Coordination* coordination = nullptr;  // null: no locks, ids or queues
     agent::overview::HostKeeper* hosts = nullptr;               // null: no absent hosts
     agent::journal::Notes* notes = nullptr;  // null: only this agent's journal has the authors
-    agent::overview::Questions* questions = nullptr;  // null: hosts are not asked
-    agent::orders::Orders* orders = nullptr;          // null: no jobs
-    agent::files::Library* files = nullptr;           // null: no sets of files
+    agent::overview::Questions* questions = nullptr;   // null: hosts are not asked
+    agent::orders::Orders* orders = nullptr;           // null: no jobs
+    agent::files::Library* files = nullptr;            // null: no sets of files
+    agent::following::Following* following = nullptr;  // null: the catalog has everything
 };
 
 // Limits on clients. Each has a counter for how often it was reached.
@@ -140,6 +145,7 @@ struct ServerOptions {
     };
     std::function<std::int64_t()> clock_ms;  // milliseconds since 1970; any thread
     ServerLimits limits;
+    agent::net::Servers servers = {};            // that answer what this agent does not follow
     agent::net::KeptSockets* sockets = nullptr;  // null: opens new ones; for the constructor only
 };
 

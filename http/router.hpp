@@ -26,13 +26,24 @@ struct Api;
 
 using Handler = coord::Task<Response> (*)(Api&, const Request&);
 
+// What a handler reads of the catalog. This matters on an agent that follows only a part of it.
+enum class Sight {
+    own,         // this host, or whatever the handler asks for itself
+    service,     // the one in the request's parameter
+    host,        // the one in the request's parameter: a server answers for other hosts
+    everything,  // a server answers
+    overview,    // a server answers; if none does, the handler says what this agent knows
+};
+
 // The constructor requires a Need for every handler.
 struct Method {
     constexpr Method() = default;
-    constexpr Method(Need what, Handler how) : need(what), handler(how) {}
+    constexpr Method(Need what, Handler how, Sight reads = Sight::own)
+        : need(what), handler(how), sight(reads) {}
 
     Need need;
     Handler handler = nullptr;
+    Sight sight = Sight::own;
 };
 
 // If the pattern ends in '/', the rest of the path becomes the request's parameter.

@@ -1,5 +1,6 @@
 #pragma once
-// The current registrations of the whole cluster: an immutable view per service and per node.
+// The current registrations of the whole cluster, or of a chosen part: an immutable view per
+// service and per node.
 //
 // Fed by:  TreeCaches of services, nodes and drains, whose watches report each znode that changed.
 // Read by: dns, http, Journal, LeaseReaper, through Publications.
@@ -27,6 +28,8 @@ namespace agent::catalog {
 // Under load, a change waits at most this long to be published together with others.
 inline constexpr std::chrono::milliseconds held_back_max{250};
 
+class ChosenPart;
+
 class Catalog {
 public:
     explicit Catalog(coord::Client& client, CatalogOptions options = {});
@@ -44,6 +47,9 @@ public:
     void stop();  // Nothing is published any more.
     // Call it with every state of the client's session. A change is published.
     void set_connected(bool connected);
+
+    // Chooses what to follow. Null if the catalog follows all.
+    [[nodiscard]] ChosenPart* chosen() const;
 
     [[nodiscard]] bool synced() const;
     [[nodiscard]] CatalogIndex index() const;

@@ -27,6 +27,9 @@ struct SavedCatalog {
     // Names created by DNS UPDATE, with the content of their znodes.
     std::vector<std::pair<std::string, std::string>> dynamic_names;
     std::string acl;  // tokens, policies and roles: see AclTable
+    // Only if the agent follows what its host asks for:
+    std::shared_ptr<const ServiceDirectory> directory = {};
+    std::vector<std::pair<std::string, std::int64_t>> asked = {};  // and for how many more ms
 };
 
 std::string encode(const SavedCatalog& catalog);

@@ -80,6 +80,7 @@ struct ServiceView {
 };
 
 using coord::Change;
+class ServiceDirectory;
 
 // One consistent step of the catalog.
 struct Publication {
@@ -96,6 +97,8 @@ struct Publication {
     CatalogIndex changed_at{};
     std::vector<Change<ServiceView>> services;  // by name
     std::vector<Change<NodeView>> nodes;        // by name
+    // The names of all services, if the catalog has only some of them; otherwise null.
+    std::shared_ptr<const ServiceDirectory> directory = {};
 };
 
 using CatalogSubscriber = std::function<void(const std::shared_ptr<const Publication>&)>;
@@ -105,6 +108,7 @@ struct CatalogOptions {
     std::size_t services_max = 200'000;
     std::size_t nodes_max = 100'000;
     config::GuardConfig guard = {};
+    bool follows_all = true;  // false: only the services and nodes that are chosen
 };
 
 }  // namespace agent::catalog

@@ -304,6 +304,18 @@ struct RepairConfig {
     bool operator==(const RepairConfig&) const = default;
 };
 
+enum class Follow { all, asked };
+
+// [catalog]: which services an agent keeps in memory. The agent of a server keeps all.
+struct CatalogConfig {
+    Follow follow = Follow::all;
+    std::vector<std::string> always = {};        // also without a question: a name or "prefix*"
+    std::chrono::milliseconds keep{86'400'000};  // after the last question
+    std::size_t follow_max = 10'000;             // services and nodes that were asked for
+    // Agents that follow all: "http://10.0.0.1:8500". Empty: the servers of the joined cluster.
+    std::vector<std::string> servers = {};
+};
+
 struct Config {
     std::string node;     // default: the hostname
     std::string node_id;  // uuid; default: generated and kept in the data directory
@@ -324,6 +336,7 @@ struct Config {
     ChecksConfig checks;
     LogConfig log;
     GuardConfig guard;
+    CatalogConfig catalog;
     AlertsConfig alerts;
     RepairConfig repair;
     std::vector<Grant> grants;                 // [[grant]]

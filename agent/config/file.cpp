@@ -12,6 +12,7 @@
 #include "agent/config/sinks.hpp"
 #include "agent/config/table_reader.hpp"
 #include "agent/net/endpoint.hpp"
+#include "agent/net/url.hpp"
 #include "agent/net/written_host.hpp"
 #include "coord/proto/path.hpp"
 
@@ -72,6 +73,44 @@ void read_http(TableReader& in, HttpConfig& http) {
 void read_guard(TableReader& in, GuardConfig& guard) {
     in.take("share_percent", guard.share_percent, integer<unsigned>(1, 100));
     in.take("hold_max", guard.hold_max, duration(milliseconds(0), std::chrono::hours(24)));
+    in.finish();
+}
+
+Kind<Follow> what_to_follow() {
+    return {R"("all" or "asked")", [](const toml::node& node) -> std::optional<Follow> {
+                const auto word = node.value_exact<std::string>();
+                if (word == "all") return Follow::all;
+                return word == "asked" ? std::optional(Follow::asked) : std::nullopt;
+            }};
+}
+
+bool is_agent_url(const std::string& text) {
+    const auto url = net::parse_url(text);
+    return url && url->scheme != net::Url::Scheme::unix_socket && url->credentials.empty() &&
+           url->target == "/";
+}
+
+bool is_service_pattern(const std::string& text) {
+    return !text.empty() && text.find('*') >= text.size() - 1;
+}
+
+void read_catalog(TableReader& in, Config& config) {
+    auto& catalog = config.catalog;
+    in.take("follow", catalog.follow, what_to_follow());
+    in.take_list("always",
+                 catalog.always,
+                 text_that(R"(a service's name, "prefix*" or "*")", is_service_pattern));
+    in.take("keep", catalog.keep, duration(std::chrono::seconds(1), std::chrono::hours(24 * 30)));
+    in.take("follow_max", catalog.follow_max, integer<std::size_t>(1, 50'000));
+    in.take_list("servers",
+                 catalog.servers,
+                 text_that(R"(an agent such as "http://10.0.0.1:8500")", is_agent_url));
+    for (auto& url : catalog.servers)
+        if (url.ends_with('/')) url.pop_back();
+    if (catalog.follow == Follow::asked && !config.coord.connect.empty() && catalog.servers.empty())
+        in.report("with coord.connect, follow = \"asked\" needs \"servers\": agents that follow "
+                  "all, such as [\"http://10.0.0.1:8500\"]",
+                  "follow");
     in.finish();
 }
 
@@ -228,6 +267,7 @@ Config read_config(TableReader& in) {
     read_section(in, "checks", config.checks, read_checks);
     read_section(in, "log", config.log, read_log);
     read_section(in, "guard", config.guard, read_guard);
+    read_section(in, "catalog", config, read_catalog);
     read_section(in, "alerts", config.alerts, read_alerts);
     read_grants(in, config.grants);
     ServicesFile declared;

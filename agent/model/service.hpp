@@ -128,6 +128,7 @@ struct NodeRecord {
     bool leaving = false;  // its agent has announced the end of its session
     // Whether its agent reads /roster/drained. Agents of the first release do not.
     bool follows_drains = true;
+    bool follows_asked = false;  // its agent knows only the services that the host asks for
 
     bool operator==(const NodeRecord&) const = default;
 };
@@ -222,6 +223,7 @@ constexpr auto fields_of(const NodeRecord*) {
         Field{&NodeRecord::external, {.znode = "external"}},
         Field{&NodeRecord::leaving, {.znode = "leaving"}},
         Field{&NodeRecord::conditions, {.znode = "conditions"}},
+        Field{&NodeRecord::follows_asked, {.znode = "followsAsked"}},
     };
 }
 // clang-format on

@@ -109,7 +109,7 @@ public:
     }
 
 private:
-    // Call it before each read.
+    // Call it before connecting, and before each read.
     void limit_silence() {
         if (request_.silence_max.count() == 0) return;
         silence_.expires_after(request_.silence_max);
@@ -151,6 +151,7 @@ private:
     coord::Task<Answer> once(const Url& url) {
         boost::system::error_code ignored;  // A new connection for each request.
         tcp_.close(ignored);
+        limit_silence();
         if (url.scheme == Url::Scheme::unix_socket) {
             if (request_.reach == Reach::outsiders)
                 co_return HttpFailure{"unix sockets are only for checks in this host's files"};

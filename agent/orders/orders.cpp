@@ -2,12 +2,12 @@
 
 #include "agent/model/field_json.hpp"
 #include "agent/net/endpoint.hpp"
+#include "agent/net/server_link.hpp"
 #include "agent/orders/board.hpp"
 #include "agent/orders/dispatcher.hpp"
 #include "agent/orders/host_choice.hpp"
 #include "agent/orders/inbox.hpp"
 #include "agent/orders/own_progress.hpp"
-#include "agent/orders/server_link.hpp"
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
 
@@ -59,7 +59,7 @@ struct Orders::State {
             board.emplace(client, options.clock_ms);
             board->subscribe([this] { wake_dispatcher(); });
         } else if (options.certificate) {
-            link.emplace(client.io(), *options.certificate, options.servers);
+            link.emplace(client.io(), net::Servers{options.certificate, options.servers});
         }
     }
 
@@ -197,7 +197,7 @@ struct Orders::State {
     Inbox inbox;
     OwnProgress progress;
     std::optional<Board> board;            // on a server
-    std::optional<ServerLink> link;        // on a plain member
+    std::optional<net::ServerLink> link;   // on a plain member
     std::optional<Dispatcher> dispatcher;  // on the master
 };
 

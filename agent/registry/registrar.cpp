@@ -109,6 +109,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     bool checks_told_soon = false;
     bool stopped = false;
     std::function<void(const std::vector<Check>&)> checks_changed;
+    std::function<void(std::string_view path)> writes;
     std::function<void(const std::string&)> ttl_reported;
     coord::MetricSet metrics;
     coord::Gauge service_count{
@@ -147,7 +148,10 @@ void Registrar::State::write_lines(const Changes& changes) {
 void Registrar::State::apply() {
     const auto changes = registrations.take_changes();
     write_lines(changes);
-    for (const auto& path : changes.paths) reconciler.changed(path);
+    for (const auto& path : changes.paths) {
+        if (writes) writes(path);
+        reconciler.changed(path);
+    }
     if (changes.checks) {
         std::erase_if(late_reports,
                       [&](const auto& id) { return !registrations.checks().contains(id); });
@@ -485,6 +489,10 @@ void Registrar::set_check_status(const std::string& check_id, CheckStatus status
             .info("check flipped check={} to={} output=\"{}\"", check_id, format(health), line);
     }
     if (change == Change::health || change == Change::first_output) state.apply();
+}
+
+void Registrar::on_write(std::function<void(std::string_view path)> told) {
+    state_->writes = std::move(told);
 }
 
 void Registrar::on_checks_changed(std::function<void(const std::vector<Check>&)> told) {

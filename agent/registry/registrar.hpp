@@ -123,6 +123,8 @@ public:
     [[nodiscard]] std::chrono::milliseconds ttl_left(const std::string& check_id) const;
     // Called when a TTL check was reported, to restart its time to live.
     void on_ttl_reported(std::function<void(const std::string& check_id)> told);
+    // Called before a znode of this host is written or removed.
+    void on_write(std::function<void(std::string_view path)> told);
 
     [[nodiscard]] const std::map<std::string, LocalService>& services() const;  // by id
     [[nodiscard]] const std::map<std::string, Check>& checks() const;           // by id

@@ -20,6 +20,8 @@
 
 namespace http {
 
+class ServerProxy;
+
 struct Api {
     const ServerOptions& options;
     Backend& backend;
@@ -32,6 +34,7 @@ struct Api {
     AgentDoor& agent;
     Gate& gate;
     std::function<std::vector<coord::Metric>()> own_metrics;
+    ServerProxy* proxy = nullptr;  // null: the catalog has everything
 };
 
 // How long a handler waits for the agent thread, including writes to the ensemble.

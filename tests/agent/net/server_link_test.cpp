@@ -1,4 +1,4 @@
-#include "agent/orders/server_link.hpp"
+#include "agent/net/server_link.hpp"
 
 #include "tests/support/certificate.hpp"
 #include "tests/support/run_until.hpp"
@@ -10,7 +10,7 @@
 #include <fstream>
 #include <list>
 
-namespace agent::orders {
+namespace agent::net {
 namespace {
 
 // Servers that never answer. The system test of jobs has real ones.
@@ -28,13 +28,12 @@ protected:
         return "127.0.0.1:" + std::to_string(server.local_endpoint().port());
     }
     bool fails(const std::string& method, std::vector<std::string> configured) {
-        ServerLink link(
-            io, {folder / "pem", folder / "key", folder / "pem"}, std::move(configured));
-        net::HttpRequest request;
+        const coord::TlsOptions certificate{folder / "pem", folder / "key", folder / "pem"};
+        ServerLink link(io, {certificate, std::move(configured)});
+        HttpRequest request;
         request.method = method;
         request.url = "/v1/roster/jobs";
-        return std::holds_alternative<net::HttpFailure>(
-            coord::run_task(io, link.send(request, {})));
+        return std::holds_alternative<HttpFailure>(coord::run_task(io, link.send(request, {})));
     }
 
     coord::TemporaryDirectory folder;
@@ -59,4 +58,4 @@ TEST_F(ServerLinkTest, a_write_goes_on_to_the_next_server_if_the_first_refuses_t
 }
 
 }  // namespace
-}  // namespace agent::orders
+}  // namespace agent::net

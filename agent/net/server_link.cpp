@@ -1,0 +1,63 @@
+#include "agent/net/server_link.hpp"
+
+#include "agent/net/endpoint.hpp"
+
+#include <algorithm>
+#include <random>
+#include <utility>
+
+namespace agent::net {
+
+ServerLink::ServerLink(boost::asio::io_context& io, Servers servers)
+    : io_(io), servers_(std::move(servers)) {
+    // All hosts have the same list in their files. Those that have joined have their own order.
+    std::shuffle(servers_.urls.begin(), servers_.urls.end(), std::random_device());
+    if (servers_.urls.empty() && servers_.certificate)
+        tls_.emplace(io, "link to the servers", coord::TlsRole::client, *servers_.certificate);
+}
+
+std::vector<std::string> ServerLink::list_urls(const std::vector<std::string>& present) const {
+    std::vector<HostPort> servers;
+    for (const auto& written : servers_.joined)
+        if (auto server = parse_host_port(written)) servers.push_back(std::move(*server));
+    for (const auto& address : present) {
+        const auto is_it = [&address](const auto& server) { return server.host == address; };
+        if (!servers.empty() && std::none_of(servers.begin(), servers.end(), is_it))
+            servers.push_back({address, servers.front().port});
+    }
+    std::stable_partition(servers.begin(), servers.end(), [&present](const auto& server) {
+        return std::find(present.begin(), present.end(), server.host) != present.end();
+    });
+    auto urls = servers_.urls;
+    if (tls_)
+        for (const auto& server : servers) urls.push_back("https://" + format(server));
+    const auto last = std::find(urls.begin(), urls.end(), last_);
+    if (last != urls.end()) std::rotate(urls.begin(), last, last + 1);
+    return urls;
+}
+
+coord::Task<std::variant<HttpReply, HttpFailure>>
+ServerLink::send(HttpRequest request, std::vector<std::string> present, IsUseless is_useless) {
+    HttpFailure failure{"this agent knows no server"};
+    const auto target = request.url;
+    if (tls_) request.tls = tls_->current();
+    for (const auto& url : list_urls(present)) {
+        request.url = url + target;
+        auto answer = co_await fetch(io_, request);
+        const auto* const reply = std::get_if<HttpReply>(&answer);
+        if (reply != nullptr && !(is_useless && is_useless(*reply))) {
+            last_ = url;
+            co_return answer;
+        }
+        constexpr std::size_t quoted_max = 200;
+        if (reply == nullptr)
+            failure = std::get<HttpFailure>(std::move(answer));
+        else
+            failure = {std::to_string(reply->status) + " " + reply->body.substr(0, quoted_max)};
+        failure.message = url.substr(url.find("//") + 2) + ": " + failure.message;
+        if (request.method != "GET" && !failure.unreachable) break;
+    }
+    co_return failure;
+}
+
+}  // namespace agent::net
