@@ -8,12 +8,20 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
   set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
-  set(header ${PROJECT_SOURCE_DIR}/cmake/house_pch.hpp)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-    ${header} ${Boost_INCLUDE_DIRS}/boost/version.hpp ${CMAKE_CXX_COMPILER})
+  set(ccache_is_used ON)
+endif()
+
+# precompile(TARGET HEADER): the header is precompiled for the target, and for all that reuse it.
+function(precompile target header)
+  target_precompile_headers(${target} PRIVATE ${header})
+  if(NOT ccache_is_used)
+    return()
+  endif()
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header}
+    ${PROJECT_SOURCE_DIR}/cmake/house_pch.hpp ${Boost_INCLUDE_DIRS}/boost/version.hpp ${CMAKE_CXX_COMPILER})
   separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 ${flags} -E -P -dD ${header}
     OUTPUT_VARIABLE text ERROR_QUIET)
   string(SHA256 sum "${CMAKE_BUILD_TYPE} ${CMAKE_CXX_COMPILER_VERSION} ${text}")
-  file(WRITE ${CMAKE_BINARY_DIR}/CMakeFiles/house.dir/cmake_pch.hxx.gch.sum ${sum})
-endif()
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx.gch.sum ${sum})
+endfunction()

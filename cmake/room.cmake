@@ -1,4 +1,5 @@
 # How the rooms are built. A room has all sources in its folders, and one precompiled header serves all rooms.
+# Their tests have a second one.
 
 # All targets share these flags, because the precompiled header needs the same flags everywhere.
 add_library(house_flags INTERFACE)
@@ -10,6 +11,14 @@ if(ROSTER_WERROR)
     $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-mismatched-new-delete>)  # g++ 12 gives false warnings for coroutines
 else()
   target_compile_options(house_flags INTERFACE -w)  # Without warnings, compiling takes 10 % less time.
+endif()
+# GCC spends a tenth of its time collecting garbage. Where memory is plentiful, it begins at 2 GiB instead of 128 MiB.
+cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
+list(JOIN machine / mebibytes_per_core)
+math(EXPR mebibytes_per_core ${mebibytes_per_core})
+if(mebibytes_per_core GREATER 6000)
+  target_compile_options(house_flags INTERFACE
+    $<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=2097152>)
 endif()
 # The hardening that Debian uses for its packages (dpkg-buildflags), and control-flow protection: CET on
 # x86-64, BTI and PAC on arm64. FORTIFY_SOURCE needs optimisation.
@@ -50,7 +59,7 @@ endif()
 # The header-only parts of Boost, compiled once, and the precompiled header.
 add_library(house STATIC ${PROJECT_SOURCE_DIR}/cmake/boost_sources.cpp)
 target_link_libraries(house PUBLIC house_flags)
-target_precompile_headers(house PRIVATE ${PROJECT_SOURCE_DIR}/cmake/house_pch.hpp)
+precompile(house ${PROJECT_SOURCE_DIR}/cmake/house_pch.hpp)
 
 # in_units(OUTPUT FOLDERS PATTERN SIZE): finds the sources in FOLDERS, without their subfolders. SIZE of them are
 # compiled together, because their common headers take longer to compile than the sources. So names in
@@ -74,8 +83,9 @@ else()
   set(room_unit 48)
 endif()
 
-function(compile_in_units target)
-  target_precompile_headers(${target} REUSE_FROM house)
+# compile_in_units(TARGET OWNER): OWNER is the target whose precompiled header it uses.
+function(compile_in_units target owner)
+  target_precompile_headers(${target} REUSE_FROM ${owner})
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
   # In a unit, GCC treats the sources as headers and warns about types in their anonymous namespaces.
   target_compile_options(${target} PRIVATE
@@ -104,7 +114,7 @@ function(room name)
   endif()
   add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC house ${arg_USES})
-  compile_in_units(${name})
+  compile_in_units(${name} house)
   if(arg_OPTIMISE)
     target_compile_options(${name} PRIVATE $<$<NOT:$<CONFIG:Debug>>:${arg_OPTIMISE}>)
   endif()
@@ -129,7 +139,7 @@ function(room_test name)
   endif()
   add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE ${arg_USES} house tests_support GTest::gmock GTest::gtest_main)
-  compile_in_units(${name})
+  compile_in_units(${name} tests_support)
   set_target_properties(${name} PROPERTIES  # A local name may exist at file scope in another test of the unit.
     UNITY_BUILD_CODE_BEFORE_INCLUDE "#pragma GCC diagnostic ignored \"-Wshadow\"")
   gtest_discover_tests(${name} PROPERTIES LABELS quick DISCOVERY_TIMEOUT 60)

@@ -6,6 +6,7 @@
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>

@@ -11,6 +11,7 @@
 #include "agent/sinks/desired_set.hpp"
 #include "coord/base/async.hpp"
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/thread_pool.hpp>
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 #pragma once
-// Keeps the children of one znode in memory, each parsed once, by name.
+// Keeps the children of one znode, or their children too, in memory, each parsed once, by name.
 //
 // Fed by:  a TreeCache, through callbacks().
 // Read by: its owner; subscribers, which get every step.
@@ -19,6 +19,7 @@
 #include <limits>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -46,6 +47,8 @@ public:
         SkippedZnodes& malformed;
         std::size_t entries_max = std::numeric_limits<std::size_t>::max();
         SkippedZnodes& over_limit = malformed;
+        // For several levels: an entry's name is its path below this znode, such as "web/history".
+        std::string root = {};
     };
 
     explicit Mirror(Rules rules) : rules_(std::move(rules)) {}
@@ -60,7 +63,7 @@ public:
         unconfirmed_.insert(name);
     }
 
-    // For a TreeCache of depth 1, which the mirror must outlive.
+    // For a TreeCache, which the mirror must outlive. Its depth is 1, unless the rules have a root.
     TreeCacheCallbacks callbacks() {
         return {.put = [this](const CachedZnode& znode) { put(znode); },
                 .removed = [this](std::string_view path, Zxid) { removed(path); },
@@ -68,7 +71,7 @@ public:
     }
 
     void put(const CachedZnode& znode) {
-        const auto name = read_component(node_name(znode.path));
+        const auto name = name_of(znode.path);
         auto read =
             name ? rules_.read(*name, znode) : Parsed<T>{{}, "its name is not escaped correctly"};
         const bool has_room = entries_.size() < rules_.entries_max || (name && find(*name));
@@ -84,7 +87,7 @@ public:
     }
     void removed(std::string_view path) {
         forget_skipped(path);
-        if (const auto name = read_component(node_name(path))) set(*name, nullptr);
+        if (const auto name = name_of(path)) set(*name, nullptr);
     }
     void publish(Zxid zxid) {
         const auto step =
@@ -115,6 +118,10 @@ public:
     [[nodiscard]] bool is_published() const { return is_published_ && changed_.empty(); }
 
 private:
+    [[nodiscard]] std::optional<std::string> name_of(std::string_view path) const {
+        if (rules_.root.empty()) return read_component(node_name(path));
+        return std::string(path.substr(rules_.root.size() + 1));
+    }
     // `now` null: there is no such entry.
     void set(const std::string& name, std::shared_ptr<const T> now) {
         unconfirmed_.erase(name);

@@ -6,6 +6,7 @@
 #include "coord/server/backup_folder.hpp"
 #include "coord/server/stored_state.hpp"
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <fmt/format.h>

@@ -3,6 +3,7 @@
 #include "tests/support/patience.hpp"
 #include "tests/support/running_core.hpp"
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_future.hpp>
 #include <gtest/gtest.h>
 

@@ -2,6 +2,7 @@
 #include "tests/support/running_core.hpp"
 #include "tests/support/temporary_directory.hpp"
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_future.hpp>
 #include <gtest/gtest.h>
 
