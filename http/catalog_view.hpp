@@ -72,9 +72,7 @@ public:
     // operators can remove a lost server by name.
     [[nodiscard]] const ServerNodes& server_nodes() const { return server_nodes_; }
     // The names of all services, if this view has only some of them; otherwise null.
-    [[nodiscard]] const agent::catalog::ServiceDirectory* directory() const {
-        return directory_.get();
-    }
+    [[nodiscard]] const agent::catalog::NameList* directory() const { return directory_.get(); }
     // The services with an instance that has this address of its own, and the nodes that have it.
     // The first call builds an index, which is then kept up to date.
     [[nodiscard]] const AddressIndex& addresses();
@@ -93,7 +91,7 @@ private:
     Services services_;
     Nodes nodes_;
     ServerNodes server_nodes_;
-    std::shared_ptr<const agent::catalog::ServiceDirectory> directory_;
+    std::shared_ptr<const agent::catalog::NameList> directory_;
     std::shared_ptr<AddressIndex> addresses_;
     std::uint64_t index_ = 1;
     bool synced_ = false;

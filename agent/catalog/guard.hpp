@@ -43,6 +43,8 @@ public:
 
     // Releases all instances on this host, because it was drained.
     void release(std::string_view node);
+    // The catalog no longer follows this service.
+    void forget(const std::string& service);
 
     // A TCP connection to try now. Report the result of each.
     struct Probe {

@@ -28,9 +28,14 @@ struct SavedCatalog {
     std::vector<std::pair<std::string, std::string>> dynamic_names;
     std::string acl;  // tokens, policies and roles: see AclTable
     // Only if the agent follows what its host asks for:
-    std::shared_ptr<const ServiceDirectory> directory = {};
+    std::shared_ptr<const NameList> directory = {};
     std::vector<std::pair<std::string, std::int64_t>> asked = {};  // and for how many more ms
 };
+
+// Returns these services and nodes, and the nodes of their instances. Held instances look as if they
+// were registered: whoever misses them later lets its own guard decide.
+SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
+                     const std::vector<std::shared_ptr<const NodeView>>& nodes);
 
 std::string encode(const SavedCatalog& catalog);
 Parsed<SavedCatalog> decode_catalog(std::string_view octets);

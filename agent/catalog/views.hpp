@@ -80,7 +80,7 @@ struct ServiceView {
 };
 
 using coord::Change;
-class ServiceDirectory;
+class NameList;
 
 // One consistent step of the catalog.
 struct Publication {
@@ -98,7 +98,7 @@ struct Publication {
     std::vector<Change<ServiceView>> services;  // by name
     std::vector<Change<NodeView>> nodes;        // by name
     // The names of all services, if the catalog has only some of them; otherwise null.
-    std::shared_ptr<const ServiceDirectory> directory = {};
+    std::shared_ptr<const NameList> directory = {};
 };
 
 using CatalogSubscriber = std::function<void(const std::shared_ptr<const Publication>&)>;
