@@ -53,6 +53,9 @@ class Following;
 namespace agent::orders {
 class Orders;
 }
+namespace agent::overview {
+class HostWatch;
+}
 
 namespace http {
 
@@ -87,6 +90,7 @@ struct Backend {
     agent::orders::Orders* orders = nullptr;           // null: no jobs
     agent::files::Library* files = nullptr;            // null: no sets of files
     agent::following::Following* following = nullptr;  // null: the catalog has everything
+    agent::overview::HostWatch* this_host = nullptr;   // null: the overview is as last published
 };
 
 // Limits on clients. Each has a counter for how often it was reached.

@@ -9,6 +9,7 @@
 //          woken only when its own filtered result changes.
 // Fails:   the constructor throws std::runtime_error with one line, such as "port in use".
 
+#include "agent/overview/overview.hpp"
 #include "coord/base/established_tls.hpp"
 #include "http/options.hpp"
 
@@ -32,6 +33,7 @@ public:
     void publish(const std::shared_ptr<const agent::catalog::Publication>& publication);
     void publish(const std::shared_ptr<const agent::catalog::KvPublication>& publication);
     void publish(const std::shared_ptr<const agent::overview::Bulletins>& bulletins);
+    void publish(const std::shared_ptr<const agent::overview::OwnState>& own);
     void publish(const std::shared_ptr<const agent::journal::News>& news);
     void publish(const std::shared_ptr<const agent::rights::Permissions>& permissions);
     void publish(const std::shared_ptr<const agent::rights::AclTable>& tokens);

@@ -11,6 +11,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,8 +40,17 @@ struct Line {
 
 struct Core {
     bool is_reachable = false;
+    bool refuses_writes = false;               // of this agent, for lack of disk space
     std::optional<std::size_t> may_fail = {};  // servers, before writes stop; empty: unknown
     std::vector<CoreServer> servers = {};
+};
+
+// What an agent knows by itself. It may be unable to write that into the tree.
+struct OwnState {
+    std::string node = {};                               // empty: it has not looked yet
+    std::map<std::string, std::string> conditions = {};  // see conditions.hpp
+    std::int64_t changed_ms = 0;                         // of the conditions
+    std::optional<std::int64_t> refused_since_ms = {};   // the core has no room for its writes
 };
 
 struct Overview {

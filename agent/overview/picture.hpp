@@ -1,11 +1,12 @@
 #pragma once
 // Tells whether everything is well. If not: what is wrong, since when and why, and what to do.
 //
-// Fed by:  the catalog's publications and the master's bulletins.
+// Fed by:  the catalog's publications, the master's bulletins, and HostWatch.
 // Read by: /v1/roster/overview, for `roster status`, the web page and monitoring.
 // Thread:  the reader's. No clock: all times are absolute.
-// Holds:   every agent has the same picture of the same catalog. A changed service is summed up
-//          only when somebody looks. Lists have at most list_max lines; the rest is counted.
+// Holds:   every agent has the same picture of the same catalog, plus what it knows of its own
+//          host. A changed service is summed up only when somebody looks. Lists have at most
+//          list_max lines; the rest is counted.
 
 #include "agent/overview/bulletins.hpp"
 #include "agent/overview/overview.hpp"
@@ -42,11 +43,13 @@ public:
 
     void apply(const catalog::Publication& publication);
     void apply(Bulletins bulletins) { bulletins_ = std::move(bulletins); }
+    void apply(OwnState own) { own_ = std::move(own); }
 
     [[nodiscard]] Overview look(const Reader& reader = {});
     // One service, also if it is well; nothing if it has no instances.
     [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
     [[nodiscard]] const Bulletins& bulletins() const { return bulletins_; }
+    [[nodiscard]] const OwnState& own() const { return own_; }
 
 private:
     struct Service {
@@ -57,6 +60,7 @@ private:
     void sum_up_changed();
     void add_services(const Reader& reader, Overview& to) const;
     void add_hosts(const Reader& reader, Overview& to) const;
+    void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
     void add_findings(const Reader& reader, Overview& to) const;
 
@@ -66,6 +70,7 @@ private:
     std::set<std::string> changed_;             // services to sum up
     std::set<std::string, std::less<>> noted_;  // services that are not well
     Bulletins bulletins_;
+    OwnState own_;
     bool is_connected_ = false;
 };
 
