@@ -141,9 +141,8 @@ void KvStore::State::watch(const KvPublication& step) {
 
 coord::Task<Result<coord::Zxid>> KvStore::State::commit(std::vector<coord::Op> ops,
                                                         const Note& note) {
-    const auto done = co_await coord::commit(client, std::move(ops), note);
-    if (!done) co_return done.error();
-    if (done->first_error() != Errc::ok) co_return done->first_error();
+    const auto error = co_await coord::commit_all(client, std::move(ops), note);
+    if (error) co_return error;
     co_return client.last_zxid();
 }
 

@@ -2,6 +2,7 @@
 
 #include "agent/config/table_reader.hpp"
 #include "agent/model/pattern.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/net/decimal.hpp"
 
 #include <algorithm>
@@ -47,7 +48,7 @@ void check_params(TableReader& in, const CommandConfig& command) {
         const auto uses = [&mark](const auto& word) {
             return word.find(mark) != std::string::npos;
         };
-        if (!is_command_name(name))
+        if (!is_plain_name(name))
             in.report("the parameter \"" + name +
                           "\" must have a name of letters, digits, hyphens and underscores",
                       "params");
@@ -77,7 +78,7 @@ CommandConfig read_command(TableReader& in) {
     in.take("name",
             command.name,
             text_that("a name of letters, digits, hyphens and underscores, such as \"restart-web\"",
-                      is_command_name));
+                      is_plain_name));
     in.take_list("run", command.run, text_that("a string", has_no_zero));
     in.take_map("params", command.params, text());
     in.take("user", command.user, text_that("a user of this host", [&](const std::string& user) {
@@ -106,15 +107,6 @@ CommandConfig read_command(TableReader& in) {
 }
 
 }  // namespace
-
-bool is_command_name(std::string_view text) {
-    constexpr std::size_t bytes_max = 64;
-    const auto is_plain = [](unsigned char c) {
-        return c < 128 && (std::isalnum(c) != 0 || c == '-' || c == '_');
-    };
-    return !text.empty() && text.size() <= bytes_max && text.front() != '-' &&
-           std::all_of(text.begin(), text.end(), is_plain);
-}
 
 std::string as_a_whole(const std::string& pattern) { return "\\A(?:" + pattern + ")\\z"; }
 

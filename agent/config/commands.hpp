@@ -15,9 +15,6 @@ namespace agent::config {
 class TableReader;
 void read_commands(TableReader& in, std::vector<CommandConfig>& commands);
 
-// Up to 64 letters, digits, hyphens and underscores; the first is not a hyphen.
-bool is_command_name(std::string_view text);
-
 // Returns the pattern that matches only a whole text. `pattern` must be valid by itself.
 std::string as_a_whole(const std::string& pattern);
 

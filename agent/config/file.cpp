@@ -11,6 +11,7 @@
 #include "agent/config/services.hpp"
 #include "agent/config/sinks.hpp"
 #include "agent/config/table_reader.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/net/endpoint.hpp"
 #include "agent/net/url.hpp"
 #include "agent/net/written_host.hpp"
@@ -135,7 +136,7 @@ void read_repair(TableReader& in, Config& config) {
     in.take("share_percent", repair.share_percent, integer<unsigned>(1, 100));
     std::optional<std::string> command;
     in.take("full_disk", command, text_that("the name of a command", [](const auto& name) {
-                return is_repair_action(name) && name != restart_action;
+                return is_plain_name(name) && name != restart_action;
             }));
     if (command) check_repair_command(in, "full_disk", *command, config.commands);
     if (command) config.repairs.push_back({"", "", *command});

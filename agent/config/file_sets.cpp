@@ -2,6 +2,7 @@
 
 #include "agent/config/sinks.hpp"
 #include "agent/files/version.hpp"
+#include "agent/model/plain_name.hpp"
 
 #include <filesystem>
 #include <set>
@@ -43,10 +44,10 @@ void take_place(TableReader& in, const std::string& path, std::vector<std::strin
 
 FilesConfig read_file_set(TableReader& in, std::vector<std::string>& paths) {
     FilesConfig set;
-    in.take("set",
-            set.set,
-            text_that("a name of letters, digits, hyphens and underscores, as \"web\"",
-                      files::is_set_name));
+    in.take(
+        "set",
+        set.set,
+        text_that("a name of letters, digits, hyphens and underscores, as \"web\"", is_plain_name));
     in.take_list("services", set.services, text());
     const auto errors = in.error_count();
     in.take_map("into", set.into, real_path());

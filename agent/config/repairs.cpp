@@ -34,8 +34,6 @@ bool has_restart(const Repairable& repairable) {
 
 }  // namespace
 
-bool is_repair_action(std::string_view text) { return is_command_name(text); }
-
 std::string unit_to_restart(const ServiceDefinition& service) {
     if (!service.unit.empty()) return service.unit;
     std::vector<std::string> units;

@@ -17,9 +17,6 @@ namespace agent::config {
 
 inline constexpr std::string_view restart_action = "restart";
 
-// "restart", or what may be the name of a [[command]].
-bool is_repair_action(std::string_view text);
-
 // An instance, a check of the host, or the host's disks.
 struct Repairable {
     std::string service = {};  // its name; empty: it concerns the host

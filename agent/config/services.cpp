@@ -4,6 +4,7 @@
 #include "agent/model/addresses.hpp"
 #include "agent/model/check_rules.hpp"
 #include "agent/model/fields.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/net/decimal.hpp"
 
 #include <algorithm>
@@ -169,9 +170,8 @@ struct RepairReader {
 
     [[nodiscard]] std::vector<std::string> take(TableReader& in) const {
         std::vector<std::string> actions;
-        in.take_one_or_list("repair",
-                            actions,
-                            text_that(R"("restart" or the name of a command)", is_repair_action));
+        in.take_one_or_list(
+            "repair", actions, text_that(R"("restart" or the name of a command)", is_plain_name));
         for (const auto& action : actions)
             if (commands != nullptr && action != restart_action)
                 check_repair_command(in, "repair", action, *commands);

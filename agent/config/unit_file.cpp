@@ -6,6 +6,7 @@
 #include "agent/model/addresses.hpp"
 #include "agent/model/check_rules.hpp"
 #include "agent/model/fields.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/net/decimal.hpp"
 
 #include <algorithm>
@@ -100,7 +101,7 @@ std::string take_check(const Written& written, std::vector<CheckDefinition>& to)
 
 std::string take_repair(const Written& written, std::vector<std::string>& actions) {
     auto expected = take(written, {}, actions);
-    const bool are_valid = std::all_of(actions.begin(), actions.end(), is_repair_action);
+    const bool are_valid = std::all_of(actions.begin(), actions.end(), is_plain_name);
     return are_valid ? expected : "restart or the name of a command";
 }
 

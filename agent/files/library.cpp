@@ -1,6 +1,7 @@
 #include "agent/files/library.hpp"
 
 #include "agent/files/rollout.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/orders/board.hpp"
 #include "coord/base/log.hpp"
 #include "coord/recipe/mirror.hpp"
@@ -70,7 +71,7 @@ struct Library::State : std::enable_shared_from_this<State> {
         const bool is_decision = coord::parent_path(znode.path) == files_root;
         const std::string set(
             coord::node_name(is_decision ? znode.path : coord::parent_path(znode.path)));
-        if (!is_set_name(set) || (sets.size() >= sets_max && !sets.contains(set)))
+        if (!is_plain_name(set) || (sets.size() >= sets_max && !sets.contains(set)))
             return skipped.add(znode.path, "it is not a set, or there are too many");
         auto& records = sets[set];
         const auto take = [&](auto read, auto& into) {
@@ -370,7 +371,7 @@ std::vector<SetView> Library::view(const std::string& only) const {
     }
     for (const auto& [node, offers] : state.orders.board()->ledger().offers()) {
         for (const auto& offer : offers.offers) {
-            if (offer.kind != order_kind || !is_set_name(offer.name) || !is_wanted(offer.name))
+            if (offer.kind != order_kind || !is_plain_name(offer.name) || !is_wanted(offer.name))
                 continue;
             auto& view = views.try_emplace(offer.name, SetView{offer.name}).first->second;
             view.hosts.push_back(state.view(offer.name, node));

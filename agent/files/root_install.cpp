@@ -4,7 +4,8 @@
 #include "agent/host/writers.hpp"
 #include "agent/model/field_json.hpp"
 #include "agent/model/field_reader.hpp"
-#include "agent/sinks/local_socket.hpp"
+#include "agent/model/plain_name.hpp"
+#include "agent/sinks/root_sink.hpp"
 #include "agent/sinks/sink.hpp"
 #include "coord/base/log.hpp"
 
@@ -52,7 +53,7 @@ private:
     coord::Task<InstallReply> perform(std::string line) {
         std::optional<InstallRequest> request;
         if (line.size() <= request_bytes_max) request = decode_fields<InstallRequest>(line).value;
-        if (!request || !is_set_name(request->set))
+        if (!request || !is_plain_name(request->set))
             co_return InstallReply{"the root helper got a malformed request"};
         auto found =
             co_await sinks::on_disk(disk_, [&] { return find_root_set(config_, request->set); });
@@ -85,13 +86,11 @@ coord::Task<InstallReply> install_as_root(boost::asio::io_context& io,
     const sinks::LocalSocket helper{std::move(socket), 4 * config.timeout + disk_patience};
     auto line = std::string(root_duty_name) + " " +
                 boost::json::serialize(fields_json(request, &Keys::znode, Defaults::written));
-    const auto answer = co_await sinks::exchange_line(io, helper, std::move(line));
-    if (!answer.value)
-        co_return InstallReply{"the root helper does not answer at " + helper.path + ": " +
-                               answer.error + "; run 'systemctl enable --now roster-host.socket'"};
+    const auto answer = co_await sinks::ask_root_helper(io, helper, std::move(line));
+    if (!answer.value) co_return InstallReply{answer.error};
     auto reply = decode_fields<InstallReply>(*answer.value).value;
     if (!reply || (!reply->holding && reply->error.empty()))
-        co_return InstallReply{"the root helper sent no valid reply: see its log"};
+        co_return InstallReply{sinks::invalid_helper_reply};
     co_return std::move(*reply);
 }
 

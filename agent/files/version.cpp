@@ -12,7 +12,6 @@
 namespace agent::files {
 namespace {
 
-constexpr std::size_t set_name_bytes_max = 64;
 constexpr std::size_t bytes_per_file = 48;  // covers the JSON around a file in a request
 
 bool is_control(char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }
@@ -28,12 +27,6 @@ std::string name_the_largest(const Files& files) {
 }
 
 }  // namespace
-
-bool is_set_name(std::string_view name) {
-    const auto is_plain = [](char c) { return coord::is_unreserved(c) && c != '.' && c != '~'; };
-    return !name.empty() && name.size() <= set_name_bytes_max && !name.starts_with('-') &&
-           std::all_of(name.begin(), name.end(), is_plain);
-}
 
 std::string find_name_fault(std::string_view name) {
     if (name.size() > file_name_bytes_max) return "a file's name is longer than 1024 bytes";

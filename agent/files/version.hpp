@@ -45,8 +45,6 @@ constexpr auto fields_of(const Label*) {
     };
 }
 
-// Up to 64 letters, digits, hyphens and underscores.
-bool is_set_name(std::string_view name);
 // These return an error message; empty if there is no fault.
 std::string find_name_fault(std::string_view name);
 std::string find_fault(const Files& files);

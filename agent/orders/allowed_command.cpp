@@ -2,6 +2,7 @@
 
 #include "agent/config/commands.hpp"
 #include "agent/model/pattern.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/orders/progress.hpp"
 #include "coord/base/encoding.hpp"
 
@@ -53,7 +54,7 @@ std::string find_fault(const Params& params) {
     if (params.size() > params_max)
         return "a command can have at most " + std::to_string(params_max) + " parameters";
     for (const auto& [name, value] : params) {
-        if (!config::is_command_name(name))
+        if (!is_plain_name(name))
             return "the name of a parameter must have letters, digits, hyphens and underscores "
                    "only";
         if (value.size() > param_bytes_max)

@@ -111,8 +111,8 @@ struct Dispatcher::State {
     coord::Task<void> commit(std::shared_ptr<Round> round, Transaction ops) {
         const auto done = co_await client.multi(std::move(ops));
         if (!done) is_unsure = true;
-        const auto error = done ? make_error_code(done->first_error()) : done.error();
-        if (done && done->first_error() == coord::Errc::ok)
+        const auto error = coord::error_of(done);
+        if (!error)
             ++round->committed;
         else
             round->error = error;

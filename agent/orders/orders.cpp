@@ -148,15 +148,14 @@ struct Orders::State {
             const bool is_current = co_await catch_up();
             // The order may be there although the reply was lost.
             const auto* const job = board->ledger().find(placed.number);
-            const bool is_committed = done && done->first_error() == coord::Errc::ok;
-            if (is_committed || (job != nullptr && job->order->value.id == placed.order.id))
+            const auto error = coord::error_of(done);
+            if (!error || (job != nullptr && job->order->value.id == placed.order.id))
                 co_return placed;
             if (!is_current)
                 co_return refuse(
                     Refusal::unavailable,
                     "the core has not answered, so the order may or may not run: look at "
                     "'roster jobs' before you repeat it");
-            const auto error = done ? make_error_code(done->first_error()) : done.error();
             if (job == nullptr && error != coord::Errc::connection_loss)
                 co_return refuse(coord::is_conflict(error) ? Refusal::conflict
                                                            : Refusal::unavailable,

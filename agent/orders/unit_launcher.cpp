@@ -5,7 +5,7 @@
 #include "agent/model/field_reader.hpp"
 #include "agent/orders/allowed_command.hpp"
 #include "agent/sinks/command.hpp"
-#include "agent/sinks/local_socket.hpp"
+#include "agent/sinks/root_sink.hpp"
 #include "agent/sinks/sink.hpp"
 #include "coord/base/log.hpp"
 
@@ -161,15 +161,11 @@ coord::Task<RunStatus> UnitLauncher::call(RunRequest request) {
     const sinks::LocalSocket helper{socket_, helper_patience};
     auto line = std::string(command_duty_name) + " " +
                 boost::json::serialize(fields_json(request, &Keys::znode));
-    const auto reply = co_await sinks::exchange_line(io_, helper, std::move(line));
-    if (!reply.value)
-        co_return RunStatus{RunState::unreachable,
-                            "the root helper does not answer at " + socket_ + ": " + reply.error +
-                                "; run 'systemctl enable --now roster-host.socket'"};
+    const auto reply = co_await sinks::ask_root_helper(io_, helper, std::move(line));
+    if (!reply.value) co_return RunStatus{RunState::unreachable, reply.error};
     auto status = decode_fields<RunStatus>(*reply.value);
     co_return std::move(status.value)
-        .value_or(
-            RunStatus{RunState::unreachable, "the root helper sent no valid reply: see its log"});
+        .value_or(RunStatus{RunState::unreachable, sinks::invalid_helper_reply});
 }
 
 }  // namespace agent::orders

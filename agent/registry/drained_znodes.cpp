@@ -76,9 +76,7 @@ coord::Task<coord::Error> write(coord::Client& client, std::vector<Op> ops, bool
         const auto made = co_await client.ensure_path(std::string(drained_root));
         if (!made) co_return made.error();
     }
-    const auto done = co_await client.multi(std::move(ops));
-    if (!done) co_return done.error();
-    co_return done->first_error();
+    co_return co_await coord::commit_all(client, std::move(ops));
 }
 
 // Another agent may have added the first of the newest changes meanwhile.

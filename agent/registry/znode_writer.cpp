@@ -7,6 +7,7 @@
 #include "coord/base/owner.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/container.hpp"
+#include "coord/recipe/update_znode.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -390,9 +391,7 @@ coord::Task<coord::Error> Reconciler::State::replace(const std::string& path,
     std::vector<coord::Op> ops;
     ops.emplace_back(coord::RemoveOp{path, version});
     ops.emplace_back(coord::CreateOp{path, content, coord::CreateMode::ephemeral});
-    const auto replaced = co_await client.multi(std::move(ops));
-    if (!replaced) co_return replaced.error();
-    if (replaced->first_error() != Errc::ok) co_return replaced->first_error();
+    if (const auto error = co_await coord::commit_all(client, std::move(ops))) co_return error;
     writes.add();
     co_return coord::Error{};
 }

@@ -93,9 +93,8 @@ void AclStore::State::publish(const coord::MirrorStep<AclItem>& step) {
 coord::Task<Result<void>> AclStore::State::commit(std::vector<coord::Op> ops, coord::Note note) {
     const auto root = co_await client.ensure_path(std::string(acl_root));
     if (!root) co_return root.error();
-    const auto done = co_await coord::commit(client, std::move(ops), std::move(note));
-    if (!done) co_return done.error();
-    if (done->first_error() != coord::Errc::ok) co_return done->first_error();
+    const auto error = co_await coord::commit_all(client, std::move(ops), std::move(note));
+    if (error) co_return error;
     co_return co_await cache.reached(client.last_zxid(), acl_patience);
 }
 

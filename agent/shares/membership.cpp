@@ -2,6 +2,7 @@
 
 #include "agent/shares/share_store.hpp"
 #include "coord/proto/path.hpp"
+#include "coord/recipe/update_znode.hpp"
 
 #include <fmt/format.h>
 
@@ -184,7 +185,7 @@ coord::Task<coord::Result<std::size_t>> Membership::take(std::size_t wanted, Pla
 coord::Task<coord::Error> Membership::change(Parts held, std::vector<coord::Op> ops) {
     WorkerRecord next{record_.process, std::move(held)};
     ops.insert(ops.begin(), coord::SetDataOp{path_, encode(next), version_});
-    const auto refused = co_await commit_all(client_, std::move(ops));
+    const auto refused = co_await coord::commit_all(client_, std::move(ops));
     if (refused) {
         is_unsure_ = refused != Errc::node_exists;
         co_return refused;

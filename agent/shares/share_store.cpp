@@ -1,5 +1,7 @@
 #include "agent/shares/share_store.hpp"
 
+#include "coord/recipe/update_znode.hpp"
+
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -27,7 +29,7 @@ create_share(coord::Client& client, const SharePaths& paths, std::uint32_t parts
                                coord::CreateOp{paths.workers, {}},
                                coord::CreateOp{paths.parts, {}},
                                coord::CreateOp{paths.done, {}}};
-    co_return co_await commit_all(client, std::move(ops));
+    co_return co_await coord::commit_all(client, std::move(ops));
 }
 
 // Replaces the list of workers by a mark, and returns the mark's path. Each removal checks the
@@ -41,18 +43,12 @@ coord::Task<coord::Result<std::string>> close_share(coord::Client& client,
     const auto mark = paths.root + "/" + std::string(closing_prefix) +
                       std::to_string(static_cast<std::int64_t>(children->stat.czxid));
     std::vector<coord::Op> ops{coord::RemoveOp{paths.workers}, coord::CreateOp{mark, {}}};
-    const auto refused = co_await commit_all(client, std::move(ops));
+    const auto refused = co_await coord::commit_all(client, std::move(ops));
     if (refused) co_return refused;
     co_return mark;
 }
 
 }  // namespace
-
-coord::Task<coord::Error> commit_all(coord::Client& client, std::vector<coord::Op> ops) {
-    const auto done = co_await client.multi(std::move(ops));
-    if (!done) co_return done.error();
-    co_return done->first_error() == Errc::ok ? coord::Error() : coord::Error(done->first_error());
-}
 
 coord::Task<coord::Result<ListedShare>> read_share(coord::Client& client, std::string name) {
     const SharePaths paths(name);
@@ -132,7 +128,7 @@ coord::Task<coord::Error> forget_share(coord::Client& client, std::string name) 
         std::vector<coord::Op> ops{coord::CheckOp{*mark}};
         for (const auto& part : left.first(count))
             ops.emplace_back(coord::RemoveOp{paths.parts + "/" + part});
-        const auto refused = co_await commit_all(client, std::move(ops));
+        const auto refused = co_await coord::commit_all(client, std::move(ops));
         if (refused) co_return refused;
         left = left.subspan(count);
     }
@@ -140,7 +136,7 @@ coord::Task<coord::Error> forget_share(coord::Client& client, std::string name) 
                                coord::RemoveOp{paths.parts},
                                coord::RemoveOp{paths.done},
                                coord::RemoveOp{paths.root}};
-    co_return co_await commit_all(client, std::move(ops));
+    co_return co_await coord::commit_all(client, std::move(ops));
 }
 
 }  // namespace agent::shares

@@ -44,7 +44,4 @@ open_share(coord::Client& client, std::string name, std::uint32_t parts, bool an
 // Removes the share and what is done of it. Fails: not_empty while it has workers; no_node.
 coord::Task<coord::Error> forget_share(coord::Client& client, std::string name);
 
-// Runs a multi, and returns the error of the request or of its first failed operation.
-coord::Task<coord::Error> commit_all(coord::Client& client, std::vector<coord::Op> ops);
-
 }  // namespace agent::shares

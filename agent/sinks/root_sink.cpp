@@ -14,16 +14,22 @@ LocalSocket helper_at(std::string path, const config::SinkConfig& config) {
 }
 
 coord::Task<Outcome> ask(boost::asio::io_context& io, LocalSocket helper, std::string line) {
-    const auto reply = co_await exchange_line(io, helper, std::move(line));
-    if (!reply.value)
-        co_return Outcome{"the root helper does not answer at " + helper.path + ": " + reply.error +
-                          "; run 'systemctl enable --now roster-host.socket'"};
+    const auto reply = co_await ask_root_helper(io, std::move(helper), std::move(line));
+    if (!reply.value) co_return Outcome{reply.error};
     auto outcome = parse_outcome(*reply.value);
-    co_return outcome ? std::move(*outcome)
-                      : Outcome{"the root helper sent no valid reply: see its log"};
+    co_return outcome ? std::move(*outcome) : Outcome{invalid_helper_reply};
 }
 
 }  // namespace
+
+coord::Task<Parsed<std::string>>
+ask_root_helper(boost::asio::io_context& io, LocalSocket helper, std::string line) {
+    auto reply = co_await exchange_line(io, helper, std::move(line));
+    if (!reply.value)
+        reply.error = "the root helper does not answer at " + helper.path + ": " + reply.error +
+                      "; run 'systemctl enable --now roster-host.socket'";
+    co_return reply;
+}
 
 RootSink::RootSink(boost::asio::io_context& io,
                    const config::SinkConfig& config,

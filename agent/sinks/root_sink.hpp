@@ -17,6 +17,12 @@
 namespace agent::sinks {
 
 inline constexpr const char* root_helper_socket = "/run/roster-host.sock";
+inline constexpr const char* invalid_helper_reply =
+    "the root helper sent no valid reply: see its log";
+
+// Returns the root helper's reply, or an error message that says what to do.
+coord::Task<Parsed<std::string>>
+ask_root_helper(boost::asio::io_context& io, LocalSocket helper, std::string line);
 
 class RootSink : public Sink {
 public:

@@ -25,8 +25,7 @@ Task<Error> write(Client& client,
             ops.emplace_back(CreateOp{path, std::move(*content)});
         else
             ops.emplace_back(RemoveOp{path, version.value_or(-1)});
-        const auto done = co_await commit(client, std::move(ops), note);
-        co_return done ? make_error_code(done->first_error()) : done.error();
+        co_return co_await commit_all(client, std::move(ops), note);
     }
     if (!version) {
         const auto made = co_await client.create(path, *content, CreateMode::persistent);
@@ -44,6 +43,16 @@ Task<Error> write(Client& client,
 
 bool is_conflict(const Error& error) {
     return error == Errc::bad_version || error == Errc::no_node || error == Errc::node_exists;
+}
+
+Error error_of(const Result<MultiResult>& done) {
+    if (!done) return done.error();
+    return done->first_error() == Errc::ok ? Error() : make_error_code(done->first_error());
+}
+
+Task<Error> commit_all(Client& client, std::vector<Op> ops, Note note) {
+    const auto done = co_await commit(client, std::move(ops), std::move(note));
+    co_return error_of(done);
 }
 
 Task<Error>

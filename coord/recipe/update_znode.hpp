@@ -14,11 +14,17 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace coord {
 
 // Whether a write failed because another client came first: read again, and decide again.
 bool is_conflict(const Error& error);
+
+// The error of a multi, or else that of the operation that failed; empty: it is committed.
+Error error_of(const Result<MultiResult>& done);
+// Commits all of `ops` or none, for a caller that needs only the error.
+Task<Error> commit_all(Client& client, std::vector<Op> ops, Note note = {});
 
 // Changes `content` in place: reset it to remove the znode, leave it alone to write nothing. It is
 // empty, and `stat` too, if there is no such znode. May be called several times.

@@ -1,6 +1,7 @@
 #include "http/api/files.hpp"
 
 #include "agent/model/field_json.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/net/decimal.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/api/api.hpp"
@@ -185,7 +186,7 @@ coord::Task<Response> get_file_sets(Api& api, const Request& request) {
 
 coord::Task<Response> get_file_set(Api& api, const Request& request) {
     const auto& name = request.parameter;
-    if (!files::is_set_name(name)) co_return refuse_set_name();
+    if (!agent::is_plain_name(name)) co_return refuse_set_name();
     if (request.has("version")) co_return co_await get_files_of_version(api, request);
     auto views = co_await view_sets(api, request, name);
     if (auto* response = std::get_if<Response>(&views)) co_return std::move(*response);
@@ -197,7 +198,7 @@ coord::Task<Response> get_file_set(Api& api, const Request& request) {
 }
 
 coord::Task<Response> put_file_set(Api& api, const Request& request) {
-    if (!files::is_set_name(request.parameter)) co_return refuse_set_name();
+    if (!agent::is_plain_name(request.parameter)) co_return refuse_set_name();
     auto body = decode_push(request.parameter, request.body);
     if (!body.value) co_return plain(400, "Invalid push: " + body.error);
     const auto who = co_await api.gate.complete(request.principal);

@@ -4,6 +4,7 @@
 #include "agent/config/spelling.hpp"
 #include "agent/model/field_json.hpp"
 #include "agent/model/field_reader.hpp"
+#include "agent/model/plain_name.hpp"
 #include "agent/orders/allowed_command.hpp"
 #include "agent/orders/board.hpp"
 #include "agent/orders/orders.hpp"
@@ -253,7 +254,7 @@ coord::Task<Response> get_commands(Api& api, const Request& request) {
 }
 
 coord::Task<Response> put_command(Api& api, const Request& request) {
-    if (!agent::config::is_command_name(request.parameter))
+    if (!agent::is_plain_name(request.parameter))
         co_return plain(400,
                         "The name of a command has letters, digits, hyphens and underscores only");
     auto read = read_command_order(request);

@@ -72,10 +72,5 @@ TEST(FilesVersion, a_folder_replaces_all_below_it_and_a_file_only_itself) {
               (Files{{"a/1", {"new"}}, {"a/2", {"old"}}, {"b/2", {}}, {"c/1", {}}, {"d/", {}}}));
 }
 
-TEST(FilesVersion, a_set_has_a_plain_name) {
-    EXPECT_TRUE(is_set_name("web_2-a"));
-    for (const auto* name : {"", "..", "a/b", "-a", "a b"}) EXPECT_FALSE(is_set_name(name)) << name;
-}
-
 }  // namespace
 }  // namespace agent::files

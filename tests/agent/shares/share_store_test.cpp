@@ -1,5 +1,6 @@
 #include "agent/shares/share_store.hpp"
 
+#include "coord/recipe/update_znode.hpp"
 #include "tests/agent/shares/with_core.hpp"
 
 namespace agent::shares {
@@ -59,7 +60,7 @@ TEST_F(ShareStore, there_is_a_limit_to_shares) {
     std::vector<coord::Op> others;
     for (std::size_t i = 1; i < shares_max; ++i)
         others.emplace_back(coord::CreateOp{SharePaths(std::to_string(i)).root, {}});
-    ASSERT_FALSE(run(commit_all(client, others)));
+    ASSERT_FALSE(run(coord::commit_all(client, others)));
 
     EXPECT_EQ(run(open_share(client, "new", 2, false)), coord::Errc::quota_exceeded);
     EXPECT_FALSE(run(open_share(client, "index", 2, false)));
