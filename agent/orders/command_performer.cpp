@@ -234,7 +234,7 @@ coord::Task<void> CommandPerformer::resume(std::shared_ptr<Duty> duty) {
 std::vector<Offer> CommandPerformer::offers() const {
     std::vector<Offer> offers;
     for (const auto& command : options_.commands)
-        offers.push_back({command_kind, command.name, command.params});
+        offers.push_back({command_kind, command.name, command.params, command.reboots});
     return offers;
 }
 

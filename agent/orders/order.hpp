@@ -136,6 +136,7 @@ struct Offer {
     std::string kind = {};
     std::string name = {};
     Params params = {};  // their patterns
+    bool reboots = false;
 
     bool operator==(const Offer&) const = default;
 };
@@ -199,6 +200,7 @@ constexpr auto fields_of(const Offer*) {
         Field{&Offer::kind, {.znode = "kind"}},
         Field{&Offer::name, {.consul = "Name", .znode = "name"}},
         Field{&Offer::params, {.consul = "Params", .znode = "params"}},
+        Field{&Offer::reboots, {.znode = "reboots"}},
     };
 }
 constexpr auto fields_of(const Offers*) {
