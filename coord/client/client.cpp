@@ -336,16 +336,11 @@ Task<Result<std::optional<MissedChanges>>> Client::resume_watch(std::string path
     auto full = session->full_path(path);
     auto body = body_of(WatchRequest{full, static_cast<std::int32_t>(mode), seen});
     using Missed = std::optional<MissedChanges>;
-    auto decode = [session, full](const ReplyView& reply) -> Result<Missed> {
+    auto decode = [session](const ReplyView& reply) -> Result<Missed> {
         if (reply.error) return reply.error;
-        session->watches().add(full, mode);
         Decoder in(reply.body);
         in.int32();  // ErrorResponse
-        if (in.rest().empty()) return Missed();
-        auto missed = MissedChanges::decode(in);
-        if (in.failed()) return Errc::marshalling_error;
-        for (auto& change : missed.changes) change.path = session->client_path(change.path);
-        return Missed(std::move(missed));
+        return session->decode_missed(in.rest());
     };
     co_return co_await session->request<Missed>(
         OpCode::add_watch, std::move(body), std::move(decode));

@@ -43,6 +43,14 @@ ConnectString parsed(const std::string& connect) {
 
 std::string hex(SessionId id) { return fmt::format("0x{:x}", static_cast<std::uint64_t>(id)); }
 
+// Returns the event that a recursive watch would have sent.
+std::optional<EventType> event_type_of(const FeedChange& change) {
+    if (change.kind == FeedChange::Kind::removed) return EventType::node_deleted;
+    if (change.kind != FeedChange::Kind::put) return std::nullopt;
+    const bool is_new = change.stat.czxid == change.stat.mzxid;
+    return is_new ? EventType::node_created : EventType::node_data_changed;
+}
+
 }  // namespace
 
 struct ClientSession::Link {
@@ -114,11 +122,15 @@ std::string ClientSession::full_path(std::string_view path) const {
 }
 
 std::string ClientSession::client_path(std::string_view full_path) const {
-    if (chroot_.empty() || !full_path.starts_with(chroot_)) return std::string(full_path);
+    return std::string(without_chroot(full_path));
+}
+
+std::string_view ClientSession::without_chroot(std::string_view full_path) const {
+    if (chroot_.empty() || !full_path.starts_with(chroot_)) return full_path;
     const auto below = full_path.substr(chroot_.size());
     if (below.empty()) return "/";
     // "/application" is not below "/app".
-    return std::string(below.front() == '/' ? below : full_path);
+    return below.front() == '/' ? below : full_path;
 }
 
 // ---- connecting
@@ -218,6 +230,7 @@ Task<bool> ClientSession::handshake(std::shared_ptr<Link> link) {
     request.session = asked.id;
     request.password = std::string_view(asked.password.data(), asked.password.size());
     request.read_only = false;
+    request.asks_for_feeds = options_.asks_for_feeds;
     std::string frame;
     Encoder out(frame);
     const auto begun = begin_frame(frame);
@@ -262,6 +275,7 @@ void ClientSession::joined(const ConnectResponse& response) {
     const bool fresh = identity_.id == SessionId{};
     identity_ = {response.session, response.password};
     attached_ = true;
+    has_feeds_ = options_.asks_for_feeds && response.has_feeds;
     timeout_ = std::chrono::milliseconds(response.timeout_ms);
     joined_at_ = heard_ = sent_ = Clock::now();
     refused_since_ = {};
@@ -424,10 +438,19 @@ void ClientSession::enqueue(OpCode op, std::string body, Completion done) {
     if (waiting_.size() == 1) time_out_waiting();
 }
 
+void ClientSession::tell(OpCode op, std::string body) {
+    if (state_ == SessionState::connected) enqueue(op, std::move(body), [](const ReplyView&) {});
+}
+
 void ClientSession::send_waiting() {
     while (!waiting_.empty() && in_flight_.size() < options_.outstanding_max) {
         auto request = std::move(waiting_.front());
         waiting_.pop_front();
+        // It was made for an earlier connection: this server does not know the operation.
+        if (request.op == OpCode::follow && !has_feeds_) {
+            fail(std::move(request.done), Errc::connection_loss);
+            continue;
+        }
         const auto xid = next_xid_;
         next_xid_ = xid == std::numeric_limits<std::int32_t>::max() ? 1 : xid + 1;
         send(request.op, request.body, xid);
@@ -483,6 +506,7 @@ bool ClientSession::take(std::string_view frame) {
     }
     switch (header.xid) {
         case notification_xid: take_event(in.rest()); return true;
+        case changes_xid: return take_changes(header.zxid, in.rest());
         case ping_xid: return true;
         case auth_xid: return true;
         case set_watches_xid:
@@ -527,7 +551,53 @@ void ClientSession::take_event(std::string_view body) {
     events_.add();
     watches_.fired(event);
     event.path = client_path(event.path);
-    for (std::size_t i = 0; i < event_callbacks_.size() && !muted_; ++i) event_callbacks_[i](event);
+    report(event);
+}
+
+// ---- feeds
+
+FeedId ClientSession::add_feed(ReceiveChanges receive) {
+    const FeedId feed{++feeds_added_};
+    feeds_.emplace(feed, std::move(receive));
+    return feed;
+}
+
+bool ClientSession::take_changes(Zxid through, std::string_view body) {
+    Decoder in(body);
+    auto records = decode_feed_records(in);
+    if (in.failed() || !has_feeds_) {
+        bad_frames_.add();
+        return false;
+    }
+    changes_.add(records.size());
+    std::map<FeedId, std::vector<FeedChange>> of_feeds;
+    for (auto& [feed, change] : records) {
+        change.path = without_chroot(change.path);
+        of_feeds[feed].push_back(change);
+    }
+    for (auto& [feed, changes] : of_feeds) {
+        const auto receiver = feeds_.find(feed);
+        if (receiver != feeds_.end() && !muted_) receiver->second(std::move(changes));
+    }
+    for (const auto& [feed, change] : records) {
+        if (const auto type = event_type_of(change))
+            report({*type, KeeperState::sync_connected, std::string(change.path)});
+    }
+    last_zxid_ = std::max(last_zxid_, through);
+    return true;
+}
+
+Result<std::optional<MissedChanges>> ClientSession::decode_missed(std::string_view body) const {
+    if (body.empty()) return std::optional<MissedChanges>();
+    Decoder in(body);
+    auto missed = MissedChanges::decode(in);
+    if (in.failed()) return Errc::marshalling_error;
+    for (auto& change : missed.changes) change.path = client_path(change.path);
+    return std::optional(std::move(missed));
+}
+
+void ClientSession::report_events(const std::vector<WatcherEvent>& events) {
+    for (const auto& event : events) report(event);
 }
 
 // ---- time
@@ -609,6 +679,10 @@ void ClientSession::time_out_waiting() {
 
 void ClientSession::report(SessionState state) {
     for (std::size_t i = 0; i < state_callbacks_.size() && !muted_; ++i) state_callbacks_[i](state);
+}
+
+void ClientSession::report(const WatcherEvent& event) {
+    for (std::size_t i = 0; i < event_callbacks_.size() && !muted_; ++i) event_callbacks_[i](event);
 }
 
 // Posts the call, so that the caller is already waiting, and a destroyed one is not called.

@@ -2,7 +2,7 @@
 // One session with the ensemble: its current connection, and the requests on it.
 //
 // Fed by:  operations of Client; bytes from the server.
-// Read by: Client.
+// Read by: Client, Subscription.
 // Thread:  the one that runs `io`. metrics() may be called from any thread.
 // Holds:   requests are sent in the order of the calls, and each completes exactly once. A response
 //          is handled before the next frame is read. At most `outstanding_max` requests are in
@@ -20,6 +20,7 @@
 #include "coord/client/reply_buffer.hpp"
 #include "coord/client/watch_register.hpp"
 #include "coord/proto/error.hpp"
+#include "coord/proto/feed.hpp"
 #include "coord/proto/requests.hpp"
 
 #include <boost/asio/associated_executor.hpp>
@@ -30,6 +31,7 @@
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +48,9 @@ struct ReplyView {
 
 class ClientSession : public std::enable_shared_from_this<ClientSession> {
 public:
+    using Completion = std::function<void(const ReplyView&)>;
+    using ReceiveChanges = std::function<void(std::vector<FeedChange> changes)>;
+
     ClientSession(boost::asio::io_context& io, ClientOptions options, std::uint64_t seed);
 
     void start();
@@ -66,6 +71,18 @@ public:
     // Sends `body` and completes with decode(ReplyView), which is always called.
     template <class T, class Decode>
     Task<Result<T>> request(OpCode op, std::string body, Decode decode);
+    void enqueue(OpCode op, std::string body, Completion done);
+    // Sends a request that concerns only the present connection, if there is one. Ignores the
+    // response.
+    void tell(OpCode op, std::string body);
+
+    // True while connected to a server that has agreed on feeds.
+    [[nodiscard]] bool has_feeds() const { return has_feeds_ && state_ == SessionState::connected; }
+    FeedId add_feed(ReceiveChanges receive);
+    void remove_feed(FeedId feed) { feeds_.erase(feed); }  // not from a feed's callback
+    // An empty body means that the server does not know the changes.
+    [[nodiscard]] Result<std::optional<MissedChanges>> decode_missed(std::string_view body) const;
+    void report_events(const std::vector<WatcherEvent>& events);
 
     void on_state(std::function<void(SessionState)> callback) {
         state_callbacks_.push_back(std::move(callback));
@@ -91,7 +108,6 @@ public:
 
 private:
     using Clock = std::chrono::steady_clock;
-    using Completion = std::function<void(const ReplyView&)>;
 
     struct Link;  // one TCP connection
     struct Request {
@@ -104,6 +120,8 @@ private:
         std::int32_t xid = 0;
         Completion done;
     };
+
+    [[nodiscard]] std::string_view without_chroot(std::string_view full_path) const;
 
     // Connecting.
     Task<void> run();
@@ -123,7 +141,7 @@ private:
     void check_server_version(const ReplyHeader& header);
     bool take_reply(const ReplyHeader& header, std::string_view body);
     void take_event(std::string_view body);
-    void enqueue(OpCode op, std::string body, Completion done);
+    bool take_changes(Zxid through, std::string_view body);
     void send(OpCode op, std::string_view body, std::int32_t xid);
     void send_waiting();
     void set_watches(Zxid seen);
@@ -135,6 +153,7 @@ private:
     void time_out_waiting();
 
     void report(SessionState state);
+    void report(const WatcherEvent& event);
     void fail(Completion done, Errc error);
     void fail_waiting(Errc error);
 
@@ -163,6 +182,9 @@ private:
     Zxid last_zxid_{};
     bool logged_old_server_ = false;  // it was logged that the ensemble is too old
     WatchRegister watches_;
+    bool has_feeds_ = false;  // of the last connection
+    std::map<FeedId, ReceiveChanges> feeds_;
+    std::int32_t feeds_added_ = 0;
 
     std::shared_ptr<Link> link_;
     std::int32_t next_xid_ = 1;
@@ -196,6 +218,8 @@ private:
     Counter requests_{metrics_, "roster_client_requests_total", "Requests sent."};
     Counter replies_{metrics_, "roster_client_replies_total", "Responses received."};
     Counter events_{metrics_, "roster_client_events_total", "Watch events received."};
+    Counter changes_{
+        metrics_, "roster_client_changes_total", "Changes received with their values."};
     Counter refusals_{
         metrics_, "roster_client_refused_total", "Requests refused because too many were waiting."};
     Counter bad_frames_{

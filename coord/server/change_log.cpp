@@ -38,7 +38,7 @@ void ChangeLog::drop_oldest() {
 }
 
 std::optional<MissedChanges> ChangeLog::after(Zxid seen,
-                                              std::string_view path,
+                                              const Selection& selection,
                                               const std::vector<Id>& ids,
                                               std::size_t bytes_max) const {
     if (seen < since_) return std::nullopt;
@@ -53,7 +53,9 @@ std::optional<MissedChanges> ChangeLog::after(Zxid seen,
         if (!missed.is_all) return missed;
         missed.through = change->zxid;
         const auto& event = change->event;
-        if (!is_within(event.path, path) || !StateMachine::may_receive(event, ids)) continue;
+        if (!is_within(event.path, selection.path)) continue;
+        if (selection.covers && !selection.covers(event)) continue;
+        if (!StateMachine::may_receive(event, ids)) continue;
         bytes += event.path.size();
         missed.changes.push_back({event.type, KeeperState::sync_connected, event.path});
     }

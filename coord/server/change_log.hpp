@@ -2,7 +2,7 @@
 // The recent changes of znodes, for clients that reconnect after a lost connection.
 //
 // Fed by:  RequestProcessor, with the events of every applied command.
-// Read by: RequestProcessor, for an addWatch with the last zxid that the client has seen.
+// Read by: RequestProcessor, for an addWatch or a feed, with the last zxid that the client has seen.
 // Thread:  coord.
 // Holds:   it contains every change after `since()`. The oldest transactions are dropped first.
 //          Loading a snapshot clears it.
@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -26,11 +27,15 @@ public:
     void clear(Zxid zxid);
     void add(const Event& event, Zxid zxid);
 
-    // Returns the changes of `path` and its descendants after `seen` that a client with these ids
-    // may read. Stops after the transaction that exceeds `bytes_max`. Returns nullopt if the log
-    // does not go back that far.
+    // A path and its descendants; with `covers`, only some of their changes.
+    struct Selection {
+        std::string_view path;
+        std::function<bool(const Event& event)> covers = {};
+    };
+    // Returns the selected changes after `seen` that a client with these ids may read. Stops after
+    // the transaction that exceeds `bytes_max`. Returns nullopt if the log does not go back that far.
     [[nodiscard]] std::optional<MissedChanges> after(Zxid seen,
-                                                     std::string_view path,
+                                                     const Selection& selection,
                                                      const std::vector<Id>& ids,
                                                      std::size_t bytes_max) const;
     [[nodiscard]] Zxid since() const { return since_; }

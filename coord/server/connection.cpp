@@ -301,10 +301,14 @@ void Connection::end_turn() {
     dirty = false;
     if (phase == Phase::gone) return;
     if (is_cut) return close();
-    if (!writing_) send();
+    if (is_follower()) {
+        finish_if_written();
+    } else if (!writing_) {
+        send();
+    }
     if (phase == Phase::gone) return;
     host_.processor.count_output(*this);
-    if (phase != Phase::ending && out.size() - sent_ > host_.options.output_bytes_max) {
+    if (phase != Phase::ending && unsent_bytes() - sent_ > host_.options.output_bytes_max) {
         drop(host_.counters.dropped_output);
         return;
     }
@@ -338,6 +342,18 @@ void Connection::send() {
     if (phase == Phase::ending) finish();
 }
 
+std::shared_ptr<Outlet> Connection::lend_outlet() {
+    out.erase(0, std::exchange(sent_, 0));
+    outlet_ = std::make_shared<SocketOutlet>(socket_.native_handle(), tls_);
+    return outlet_;
+}
+
+void Connection::finish_if_written() {
+    if (phase != Phase::ending) return;
+    if (passed.receipts == 0) return finish();
+    set_deadline();
+}
+
 // Closing a socket with unread input sends a reset, and the client may then lose output that is
 // still in flight. So read the input first.
 void Connection::finish() {
@@ -355,6 +371,11 @@ void Connection::close() {
     if (tls_ && !tls_->is_established()) host_.counters.tls_outstanding.add(-1);
     host_.processor.forget(*this);
     Error error;
+    if (outlet_) {
+        // Its number must not be reused while the fan-out thread may write to it.
+        socket_.release(error);
+        std::exchange(outlet_, nullptr)->own_socket();
+    }
     socket_.close(error);
     host_.closed(*this);
 }

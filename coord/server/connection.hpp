@@ -5,12 +5,14 @@
 // Read by: RequestProcessor, one frame at a time; Server, which owns it until it is closed.
 // Thread:  coord. Create it as a shared_ptr: Asio's callbacks keep it alive.
 // Holds:   all replies of a turn are sent together. All connections share one receive buffer, so an
-//          idle connection costs little more than its socket.
+//          idle connection costs little more than its socket. A follower's socket is read here, and
+//          written by a fan-out thread.
 // Fails:   a frame that is too long, too much unread output or a failed TLS handshake closes the
 //          connection and is counted.
 
 #include "coord/base/established_tls.hpp"
 #include "coord/server/conversation.hpp"
+#include "coord/server/fan_out_thread.hpp"
 #include "coord/server/request_processor.hpp"
 #include "coord/server/tls_channel.hpp"
 
@@ -81,6 +83,7 @@ public:
     [[nodiscard]] bool is_asking_word() const { return asking_word_; }
     // Closes the connection if its host is no longer admitted.
     void check_admission();
+    [[nodiscard]] std::shared_ptr<Outlet> lend_outlet() override;
 
 private:
     [[nodiscard]] std::shared_ptr<Connection> self();
@@ -103,16 +106,18 @@ private:
     void drop(Counter& reason);
     void set_deadline();
     void send();
+    void finish_if_written();
     void finish();
 
     Host& host_;
     boost::asio::ip::tcp::socket socket_;
-    std::unique_ptr<TlsChannel> tls_;
-    std::string input_;      // an incomplete frame, or frames that must wait
-    std::size_t sent_ = 0;   // of `out`
-    bool reading_ = false;   // waiting until the socket is readable
-    bool writing_ = false;   // waiting until the socket is writable
-    bool yielding_ = false;  // waiting in Host::readers
+    std::shared_ptr<TlsChannel> tls_;
+    std::shared_ptr<SocketOutlet> outlet_;  // of a follower
+    std::string input_;                     // an incomplete frame, or frames that must wait
+    std::size_t sent_ = 0;                  // of `out`
+    bool reading_ = false;                  // waiting until the socket is readable
+    bool writing_ = false;                  // waiting until the socket is writable
+    bool yielding_ = false;                 // waiting in Host::readers
     bool has_turn_ = false;
     bool asking_word_ = false;
     bool asks_to_join_ = false;

@@ -10,6 +10,7 @@
 #include "coord/base/client_rights.hpp"
 #include "coord/proto/records.hpp"
 #include "coord/proto/requests.hpp"
+#include "coord/server/fan_out_orders.hpp"
 #include "coord/tree/state_machine.hpp"
 
 #include <chrono>
@@ -78,6 +79,13 @@ struct ConversationFigures {
     std::uint64_t replies = 0;
 };
 
+// A follower's output that its fan-out thread may not have written yet.
+struct PassedOutput {
+    std::size_t receipts = 0;         // that have been asked for, and not returned
+    std::size_t bytes = 0;            // that they are for
+    std::size_t uncounted_bytes = 0;  // passed since the last one was asked for
+};
+
 enum class Phase : std::uint8_t {
     greeting,  // waiting for the ConnectRequest
     joining,   // the session is being created, or this server is not serving yet
@@ -93,7 +101,7 @@ struct Conversation : std::enable_shared_from_this<Conversation> {
     std::string address;           // "127.0.0.1:39190"
     std::string account;           // the host or user whose connection limit it counts towards
     std::string out;               // frames to send at the end of the turn
-    std::size_t unread_bytes = 0;  // the size of `out` when RequestProcessor last counted it
+    std::size_t unread_bytes = 0;  // unsent_bytes() when RequestProcessor last counted it
     bool is_cut = false;           // closed without sending the rest of its output
     RequestQueue requests;
     // Reused for each write. `session` and `ids` are always the client's.
@@ -106,6 +114,14 @@ struct Conversation : std::enable_shared_from_this<Conversation> {
     std::chrono::milliseconds timeout{};
     Password password{};  // of its session
     ConversationFigures figures;
+    bool has_feeds = false;  // agreed on in the handshake
+    FollowerId follower{};   // from its first feed on; then a fan-out thread sends `out`
+    PassedOutput passed;
+
+    [[nodiscard]] bool is_follower() const { return follower != FollowerId{}; }
+    [[nodiscard]] std::size_t unsent_bytes() const { return out.size() + passed.bytes; }
+    // Called once, when it becomes a follower. Leaves in `out` only what has not been sent.
+    [[nodiscard]] virtual std::shared_ptr<Outlet> lend_outlet() { return nullptr; }
 
     Conversation() = default;
     Conversation(const Conversation&) = delete;

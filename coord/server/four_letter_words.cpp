@@ -69,6 +69,7 @@ std::string_view code_of(OpCode op) {
         case OpCode::get_ephemerals: return "GETE";
         case OpCode::get_all_children_number: return "GETACN";
         case OpCode::who_am_i: return "HOMI";
+        case OpCode::follow: return "FOLL";
         case OpCode::create_session: return "SESS";
         case OpCode::close_session: return "CLOS";
         default: return "NA";

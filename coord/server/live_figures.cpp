@@ -97,7 +97,7 @@ ServerFigures LiveFigures::server_figures() const {
     figures.ephemerals = state.ephemeral_count();
     figures.data_bytes = state.data_bytes();
     figures.sessions = of_.processor.tracker().size();
-    figures.watches = of_.processor.watches().watch_count();
+    figures.watches = of_.processor.watch_count();
     const auto& sizes = of_.processor.response_sizes();
     figures.response_bytes_last = sizes.last;
     figures.response_bytes_min = sizes.min;

@@ -52,6 +52,7 @@ RequestKind kind_of(OpCode op) {
         case OpCode::set_watches:
         case OpCode::set_watches2:
         case OpCode::add_watch:
+        case OpCode::follow:
         case OpCode::who_am_i: return RequestKind::local;
         // Our own opcodes, and those that are valid only inside a multi. Clients must not send
         // them.
@@ -61,7 +62,6 @@ RequestKind kind_of(OpCode op) {
         case OpCode::expire_session:
         case OpCode::publish_members:
         case OpCode::reset_sessions:
-        case OpCode::follow:
         case OpCode::check:
         case OpCode::notification:
         case OpCode::error: return RequestKind::unsupported;
@@ -88,6 +88,7 @@ RequestProcessor::RequestProcessor(const ServerOptions& options,
     : options_(options),
       counters_(counters),
       surroundings_(std::move(surroundings)),
+      feeds_(surroundings_.lanes),
       tracker_(options.tick),
       writes_(surroundings_.send),
       format_(options.formats.oldest) {
@@ -129,10 +130,10 @@ bool RequestProcessor::listens_to(const Conversation& conversation) const {
     if (conversation.phase == Phase::greeting) return true;
     if (conversation.phase != Phase::open || conversation.input_closed) return false;
     const auto waiting = conversation.requests.size();
-    if (conversation.out.size() >= options_.output_pause_bytes) return false;
+    if (conversation.unsent_bytes() >= options_.output_pause_bytes) return false;
     // If many clients have large responses, slow them down instead of closing connections.
     const bool is_full = unread_bytes_ >= options_.output_bytes_total_max / 2;
-    if (is_full && !conversation.out.empty()) return false;
+    if (is_full && conversation.unsent_bytes() > 0) return false;
     if (waiting == 0) return true;
     return waiting < options_.outstanding_per_connection_max && !is_overloaded();
 }
@@ -165,7 +166,8 @@ void RequestProcessor::take(Conversation& from, std::string_view frame) {
         take_local(from, {xid, op, false, Errc::no_auth, {}, now_}, {});
         return;
     }
-    switch (kind_of(op)) {
+    const bool is_known = op != OpCode::follow || from.has_feeds;
+    switch (is_known ? kind_of(op) : RequestKind::unsupported) {
         case RequestKind::write: propose(from, xid, op, in.rest(), ruling); break;
         case RequestKind::close:
             from.input_closed = true;  // Requests after it must not be executed.
@@ -279,6 +281,7 @@ void RequestProcessor::take_auth(Conversation& from, std::int32_t xid, std::stri
     for (const auto& id : *proven) {
         if (std::find(ids.begin(), ids.end(), id) == ids.end()) ids.push_back(id);
     }
+    if (from.is_follower()) feeds_.identify(from);
     take_local(from, {xid, OpCode::auth, false, {}, {}, now_}, {});
 }
 
@@ -292,12 +295,16 @@ void RequestProcessor::forget(Conversation& gone) {
     gone.phase = Phase::gone;
     gone.out = {};
     count_output(gone);
+    if (!gone.is_follower()) return;
+    feeds_.dismiss(gone);
+    wake_once();
 }
 
 void RequestProcessor::end(Conversation& conversation) {
     if (conversation.phase == Phase::gone) return;
     leave(conversation);
     conversation.phase = Phase::ending;
+    if (conversation.is_follower()) feeds_.pass_output(conversation);
     mark_dirty(conversation);
 }
 
@@ -310,8 +317,9 @@ void RequestProcessor::cut(Conversation& conversation, Counter& reason) {
 }
 
 void RequestProcessor::count_output(Conversation& of) {
-    unread_bytes_ += of.out.size();
-    unread_bytes_ -= std::exchange(of.unread_bytes, of.out.size());
+    const auto unsent = of.is_cut || of.phase == Phase::gone ? 0 : of.unsent_bytes();
+    unread_bytes_ += unsent;
+    unread_bytes_ -= std::exchange(of.unread_bytes, unsent);
     if (of.unread_bytes >= unread_bytes_min) {
         unread_.insert(&of);
     } else if (!unread_.empty()) {
@@ -328,6 +336,7 @@ void RequestProcessor::count_output(Conversation& of) {
 
 void RequestProcessor::leave(Conversation& conversation) {
     watches_.forget(&conversation);
+    feeds_.close_all(conversation);
     const auto at = attached_.find(conversation.command.session);
     if (at != attached_.end() && at->second == &conversation) attached_.erase(at);
     outstanding_ -= conversation.requests.size();
@@ -394,6 +403,7 @@ void RequestProcessor::apply_commands(const std::vector<Command>& commands,
             changes_.add(event, outcome.zxid);
             fire(event);
         }
+        feeds_.publish(outcome, state_);
         const auto* claim = ticket == tickets.end() ? nullptr : &*ticket;
         settle_sessions(command, outcome, claim);
         if (claim != nullptr && claim->from) {
@@ -461,7 +471,7 @@ void RequestProcessor::answer_waiting(Conversation& to) {
     while (!to.requests.empty() && !to.requests.front().proposed) {
         // Small requests can have large replies. Do not buffer all of them for a client that does
         // not read.
-        if (to.out.size() > options_.output_bytes_max) return cut(to, counters_.dropped_output);
+        if (to.unsent_bytes() > options_.output_bytes_max) return cut(to, counters_.dropped_output);
         auto request = std::move(to.requests.front());
         to.requests.pop();
         --outstanding_;
@@ -557,7 +567,9 @@ void RequestProcessor::notify(Conversation& to, std::string_view frame) {
 
 std::string& RequestProcessor::out_of(Conversation& to) {
     mark_dirty(to);
-    if (to.out.empty() && to.out.capacity() < 64 && !spare_buffers_.empty()) {
+    if (to.is_follower()) {
+        if (to.out.empty()) feeds_.expect_output(to);
+    } else if (to.out.empty() && to.out.capacity() < 64 && !spare_buffers_.empty()) {
         to.out = std::move(spare_buffers_.back());
         spare_buffers_.pop_back();
     }
@@ -586,6 +598,7 @@ void RequestProcessor::wake_once() {
 std::vector<std::shared_ptr<Conversation>> RequestProcessor::end_turn() {
     woken_ = false;
     writes_.pump();
+    feeds_.end_turn();
     log_free_memory();
     counters_.serving.set(is_serving());
     counters_.read_only.set(is_read_only());
@@ -594,7 +607,8 @@ std::vector<std::shared_ptr<Conversation>> RequestProcessor::end_turn() {
     counters_.znodes.set(state_.znode_count());
     counters_.ephemerals.set(state_.ephemeral_count());
     counters_.data_bytes.set(state_.data_bytes());
-    counters_.watches.set(watches_.watch_count());
+    counters_.watches.set(watch_count());
+    counters_.followers.set(feeds_.follower_count());
     counters_.last_zxid.set(state_.last_zxid());
     return std::exchange(dirty_, {});
 }

@@ -15,6 +15,7 @@
 #include "coord/raft/node.hpp"
 #include "coord/server/change_log.hpp"
 #include "coord/server/conversation.hpp"
+#include "coord/server/feed_table.hpp"
 #include "coord/server/four_letter_words.hpp"
 #include "coord/server/server_counters.hpp"
 #include "coord/server/server_message.hpp"
@@ -46,6 +47,7 @@ public:
         std::function<bool(const Touches& touches)> touch;  // sends a report to the leader
         // Requests a call to end_turn() soon; at most once per turn.
         std::function<void()> wake;
+        fan_out::Lanes lanes = {};
     };
 
     RequestProcessor(const ServerOptions& options,
@@ -103,6 +105,8 @@ public:
     // Updates the count of unread output after some was added or sent. If the total exceeds the
     // limit, closes the connections with the most of it.
     void count_output(Conversation& of);
+    // Call this when a fan-out thread returns a receipt; see fan_out::Output.
+    void written(FollowerId id, std::size_t receipt);
     // Takes back an emptied output buffer for another conversation to reuse.
     void give_back(std::string buffer);
 
@@ -113,6 +117,9 @@ public:
     [[nodiscard]] bool is_leading() const { return standing_.role == Role::leader; }
     [[nodiscard]] const StateMachine& state() const { return state_; }
     [[nodiscard]] const WatchTable& watches() const { return watches_; }
+    [[nodiscard]] std::size_t watch_count() const {
+        return watches_.watch_count() + feeds_.watch_count();
+    }
     [[nodiscard]] const SessionTracker& tracker() const { return tracker_; }
     [[nodiscard]] std::size_t outstanding() const { return outstanding_; }
     [[nodiscard]] Latency latency() const;
@@ -167,8 +174,15 @@ private:
     void answer_read(Conversation& to, const Request& request, std::string_view body);
     void answer_set_watches(Conversation& to, const Request& request, std::string_view body);
     void answer_add_watch(Conversation& to, const Request& request, std::string_view body);
-    void
-    append_missed(const Conversation& to, std::string_view path, Zxid seen, std::string& response);
+    void append_missed(const Conversation& to,
+                       const ChangeLog::Selection& selection,
+                       Zxid seen,
+                       std::string& response);
+    void answer_ping(Conversation& to, const Request& request);
+    void answer_follow(Conversation& to, const Request& request, std::string_view body);
+    Errc follow(Conversation& who, const FollowRequest& request, std::string& response);
+    [[nodiscard]] bool may_have_feeds(const Conversation& who) const;
+    void end_unentitled_followers();
     void answer_watch_query(Conversation& to, const Request& request, std::string_view body);
     void answer_who_am_i(Conversation& to, const Request& request);
     void answer_waiting(Conversation& to);
@@ -223,6 +237,7 @@ private:
     const Surroundings surroundings_;
     StateMachine state_;
     WatchTable watches_;
+    FeedTable feeds_;
     ChangeLog changes_{changes_bytes_max};
     SessionTracker tracker_;
     WriteQueue writes_;

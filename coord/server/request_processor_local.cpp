@@ -38,9 +38,7 @@ WatchTable::Load load_of(const CatchUp& found) {
 void RequestProcessor::answer(Conversation& to, const Request& request, std::string_view body) {
     const auto zxid = state_.last_zxid();
     switch (request.op) {
-        case OpCode::ping:
-            reply(to, {ping_xid, request.op, {}, {}, {}, request.since}, zxid, {});
-            break;
+        case OpCode::ping: answer_ping(to, request); break;
         case OpCode::sync: {
             Decoder in(body);
             in.nullable_ustring();
@@ -65,6 +63,8 @@ void RequestProcessor::answer(Conversation& to, const Request& request, std::str
                 reply(to, request, Zxid{-1}, request.verdict);
             } else if (request.verdict != Errc::ok) {
                 reply(to, request, zxid, request.verdict);
+            } else if (request.op == OpCode::follow) {
+                answer_follow(to, request, body);
             } else {
                 answer_read(to, request, body);
             }
@@ -92,12 +92,14 @@ void RequestProcessor::answer_read(Conversation& to,
 // The request is then refused with ThrottledOp, the code for a temporary refusal. ZooKeeper has no
 // such limits.
 bool RequestProcessor::may_watch_more(Conversation& conversation, WatchTable::Load more) {
-    const auto has = watches_.load_of(&conversation);
+    const auto watched = watches_.load_of(&conversation);
+    const auto followed = feeds_.load_of(conversation);
+    const WatchTable::Load has{watched.paths + followed.paths, watched.bytes + followed.bytes};
     if (has.paths + more.paths > options_.watches_per_connection_max) {
         counters_.watches_refused_connection.add();
     } else if (has.bytes + more.bytes > options_.watch_bytes_per_connection_max) {
         counters_.watches_refused_bytes.add();
-    } else if (watches_.watch_count() + more.paths > options_.watches_max) {
+    } else if (watch_count() + more.paths > options_.watches_max) {
         counters_.watches_refused_total.add();
     } else {
         return true;
@@ -157,17 +159,17 @@ void RequestProcessor::answer_add_watch(Conversation& to,
     }
     watches_.watch(&to, path, static_cast<WatchMode>(mode));
     std::string response(4, '\0');  // ErrorResponse{0}.
-    if (seen) append_missed(to, path, *seen, response);
+    if (seen) append_missed(to, {path}, *seen, response);
     reply(to, request, zxid, Errc::ok, response);
 }
 
 void RequestProcessor::append_missed(const Conversation& to,
-                                     std::string_view path,
+                                     const ChangeLog::Selection& selection,
                                      Zxid seen,
                                      std::string& response) {
     auto missed = seen > state_.last_zxid()
                       ? std::nullopt
-                      : changes_.after(seen, path, to.command.ids, missed_page_bytes);
+                      : changes_.after(seen, selection, to.command.ids, missed_page_bytes);
     (missed ? counters_.resumed : counters_.resumed_late).add();
     if (!missed) return;
     std::erase_if(missed->changes,

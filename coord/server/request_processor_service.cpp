@@ -122,6 +122,7 @@ void RequestProcessor::tick(Time now) {
         serve_less(options_.read_only_mode ? Service::read_only : Service::none);
     }
     if (!may_join()) greet_waiting();
+    end_unentitled_followers();
     if (writes_.entries_in_flight() == 0) {
         applied_own_ = now;
     } else if (!is_alone() && now - applied_own_ >= resend_after) {

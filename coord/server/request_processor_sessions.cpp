@@ -38,6 +38,7 @@ void RequestProcessor::greet(Conversation& from, std::string_view frame) {
         return;
     }
     from.read_only = request.value().read_only;
+    from.has_feeds = request.value().asks_for_feeds && may_have_feeds(from);
     report_returning_client(request.value());
     if (service_ != Service::full) {
         greet_read_only(from, request.value());
@@ -215,7 +216,8 @@ void RequestProcessor::welcome(Conversation& to) {
     ConnectResponse{static_cast<std::int32_t>(to.timeout.count()),
                     to.command.session,
                     to.password,
-                    to.read_only ? std::optional(is_read_only()) : std::nullopt}
+                    to.read_only ? std::optional(is_read_only()) : std::nullopt,
+                    to.has_feeds}
         .encode(out);
     end_frame(bytes, frame);
     ++to.figures.sent;

@@ -5,6 +5,7 @@
 #include "coord/server/admitted_hosts.hpp"
 #include "coord/server/client_port.hpp"
 #include "coord/server/connection.hpp"
+#include "coord/server/fan_out_thread.hpp"
 #include "coord/server/format_file.hpp"
 #include "coord/server/live_figures.hpp"
 #include "coord/server/member_orders.hpp"
@@ -18,6 +19,7 @@
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <array>
 #include <cassert>
 #include <deque>
@@ -25,6 +27,7 @@
 #include <mutex>
 #include <optional>
 #include <sys/socket.h>
+#include <thread>
 #include <time.h>
 #include <unistd.h>
 #include <unordered_map>
@@ -62,6 +65,8 @@ std::int64_t machine_clock_ms() {
 
 ServerOptions complete(ServerOptions options) {
     if (!options.wall_clock_ms) options.wall_clock_ms = machine_clock_ms;
+    if (options.fan_out_threads == 0)
+        options.fan_out_threads = std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
     return options;
 }
 
@@ -135,6 +140,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
 
     Application application();
     ServerCore::Surroundings core_surroundings();
+    std::vector<std::unique_ptr<FanOutThread>> start_fan_out();
     MemberOrders::Surroundings order_surroundings();
     MemberUpkeep::Surroundings upkeep_surroundings();
     void publish_status();
@@ -165,6 +171,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     const bool is_new = !std::filesystem::exists(options.data_dir / "raft");
     std::string secret = options.hosts ? options.hosts->secret : "";  // see HostAdmission
     ServerCounters counters;
+    const std::vector<std::unique_ptr<FanOutThread>> fan_out = start_fan_out();
     ServerCore core;
     RequestProcessor& processor = core.processor();
     AdmittedHosts hosts{options.hosts, processor.state()};
@@ -230,6 +237,12 @@ void Server::reload_tls() {
 
 std::vector<Metric> Server::metrics() const {
     auto metrics = parts_->counters.metrics.read();
+    for (auto& metric : metrics) {
+        if (metric.name != "roster_coord_sent_bytes_total") continue;
+        for (const auto& thread : parts_->fan_out)
+            metric.value += static_cast<double>(thread->counters().bytes.value());
+    }
+    append(metrics, FanOutThread::metrics(parts_->fan_out));
     append(metrics, parts_->counters.quotas.metrics());
     append(metrics, parts_->node.metrics());
     if (parts_->tls) append(metrics, parts_->tls->metrics("roster_coord_tls"));
@@ -331,7 +344,25 @@ ServerCore::Surroundings Server::Parts::core_surroundings() {
                 return node.send_app_message(to, std::move(message));
             },
             [this] { wake(); },
-            steady_now};
+            steady_now,
+            {fan_out.size(), [this](std::size_t lane, fan_out::Orders orders) {
+                 fan_out.at(lane)->pass(std::move(orders));
+             }}};
+}
+
+std::vector<std::unique_ptr<FanOutThread>> Server::Parts::start_fan_out() {
+    const FanOut::Limits limits{options.follower_bytes_max,
+                                options.output_bytes_total_max / options.fan_out_threads};
+    const auto written = [this](FollowerId follower, std::size_t receipt) {
+        asio::post(io, [weak = weak_from_this(), follower, receipt] {
+            const auto self = weak.lock();
+            if (self && self->running) self->processor.written(follower, receipt);
+        });
+    };
+    std::vector<std::unique_ptr<FanOutThread>> threads;
+    while (options.has_feeds && threads.size() < options.fan_out_threads)
+        threads.push_back(std::make_unique<FanOutThread>(limits, written));
+    return threads;
 }
 
 Application Server::Parts::application() {
@@ -490,6 +521,8 @@ void Server::Parts::stop() {
     do end_turn();
     while (!backlog.empty());
     while (!connections.empty()) connections.begin()->second->close();
+    end_turn();
+    for (const auto& thread : fan_out) thread->stop();
     if (knows_format) format_file.close(format_now());
     if (links) links->stop();
     node.stop();

@@ -37,6 +37,7 @@ public:
         std::function<bool(MemberId to, std::string message)> send_app_message;
         std::function<void()> wake;  // requests one call to end_turn() soon
         std::function<Time()> now;
+        fan_out::Lanes lanes = {};
     };
 
     ServerCore(const ServerOptions& options, ServerCounters& counters, Surroundings surroundings);

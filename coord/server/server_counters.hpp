@@ -176,6 +176,8 @@ struct ServerCounters {
     Gauge data_bytes{
         metrics, "roster_coord_data_bytes", "Approximate size of all paths and data, in bytes."};
     Gauge watches{metrics, "roster_coord_watches", "Watches set by clients of this server."};
+    Gauge followers{
+        metrics, "roster_coord_followers", "Clients that get changes with their values."};
     Gauge format{metrics,
                  "roster_coord_format_version",
                  "Version of log entries and snapshots in use: the newest that all servers read."};

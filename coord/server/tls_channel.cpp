@@ -129,6 +129,7 @@ Error TlsChannel::error_of(int result) {
 
 std::size_t TlsChannel::read_some(std::span<char> into, Error& error) {
     assert(established_ && into.size() >= record_bytes_max);
+    const std::lock_guard lock(mutex_);
     std::size_t size = 0;
     error = {};
     // Each call returns one record at most. Read only if there is space for a whole one, so that
@@ -152,6 +153,7 @@ std::size_t TlsChannel::read_some(std::span<char> into, Error& error) {
 
 std::size_t TlsChannel::write_some(std::string_view bytes, Error& error) {
     assert(established_);
+    const std::lock_guard lock(mutex_);
     error = {};
     if (broken_) error = asio::error::connection_reset;
     if (broken_ || bytes.empty()) return 0;
@@ -164,6 +166,7 @@ std::size_t TlsChannel::write_some(std::string_view bytes, Error& error) {
 }
 
 void TlsChannel::close_notify() {
+    const std::lock_guard lock(mutex_);
     if (!established_ || broken_) return;
     ::ERR_clear_error();
     ::SSL_shutdown(session_);

@@ -2,7 +2,8 @@
 // TLS on a client's non-blocking socket: the handshake in steps, then reading and writing.
 //
 // Fed by:  Connection, whenever its socket is ready.
-// Thread:  coord.
+// Thread:  coord. For a follower, a fan-out thread calls write_some(). OpenSSL has one object for
+//          both directions, so a mutex guards it after the handshake.
 // Holds:   it never blocks and never raises SIGPIPE. It does not own the socket, which must outlive
 //          it.
 // Fails:   after a failed handshake the client has been sent an alert, if the socket accepted it.
@@ -12,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <mutex>
 #include <openssl/types.h>
 #include <optional>
 #include <span>
@@ -70,6 +72,7 @@ public:
 private:
     Error error_of(int result);
 
+    std::mutex mutex_;
     SSL* session_;
     bool established_ = false;
     bool broken_ = false;  // after a fatal error nothing may be sent

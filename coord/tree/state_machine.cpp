@@ -172,6 +172,13 @@ std::string_view StateMachine::members() const {
     return znodes[znodes.find(members_path)].data().value_or("");
 }
 
+std::optional<ZnodeView> StateMachine::find_znode(std::string_view path) const {
+    const auto& tree = state_->tree;
+    const auto id = tree.znodes().find(path);
+    if (id == NodeId::none) return std::nullopt;
+    return ZnodeView{tree.znodes()[id].data().value_or(""), tree.stat(id)};
+}
+
 std::optional<SessionView> StateMachine::find_session(SessionId id) const {
     const auto* session = state_->sessions.find(id);
     if (session == nullptr) return std::nullopt;

@@ -32,6 +32,11 @@ struct SessionView {
     std::uint64_t owner = 0;  // the server that its client is connected to
 };
 
+struct ZnodeView {
+    std::string_view data;  // valid until the next command
+    Stat stat;
+};
+
 class StateMachine {
 public:
     StateMachine();
@@ -61,6 +66,7 @@ public:
     [[nodiscard]] std::uint64_t last_run_of(std::uint64_t member) const;  // see OriginTable
     [[nodiscard]] Zxid last_zxid() const;
     [[nodiscard]] std::string_view members() const;  // as last written by publish_members
+    [[nodiscard]] std::optional<ZnodeView> find_znode(std::string_view path) const;  // ignores ACLs
     [[nodiscard]] std::optional<SessionView> find_session(SessionId id) const;
     [[nodiscard]] std::vector<SessionView> sessions() const;  // ordered by id
     // Container and TTL znodes due for removal at `now_ms`, up to `limit`.

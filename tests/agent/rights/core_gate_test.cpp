@@ -33,6 +33,19 @@ TEST(CoreGate, a_certificate_with_a_role_makes_an_agent) {
     EXPECT_FALSE(gate.meet(closed, nullptr)(writes_key).is_allowed);
 }
 
+TEST(CoreGate, agents_may_read_everything_and_others_only_without_access_control) {
+    CoreGate gate(permissions(config::AccessControl::off));
+    const auto agent = certificate("host1", "agent");
+    const coord::ZnodeUse reads_all{Kind::read_all, "/"};
+    const auto stranger = gate.meet(closed, nullptr);
+    EXPECT_TRUE(stranger(reads_all).is_allowed);
+
+    gate.replace(permissions(config::AccessControl::on));
+
+    EXPECT_FALSE(stranger(reads_all).is_allowed);
+    EXPECT_TRUE(gate.meet(closed, &agent)(reads_all).is_allowed);
+}
+
 TEST(CoreGate, a_changed_configuration_holds_for_open_connections) {
     CoreGate gate(permissions(config::AccessControl::off));
     const auto agent = certificate("host1", "agent");

@@ -16,7 +16,7 @@ struct ChangeLogTest : testing::Test {
     }
     // Returns the changed paths, or "unknown".
     std::vector<std::string> after(std::int64_t seen, std::string_view top = "/") {
-        const auto missed = changes.after(Zxid{seen}, top, {}, plenty);
+        const auto missed = changes.after(Zxid{seen}, {top}, {}, plenty);
         if (!missed) return {"unknown"};
         std::vector<std::string> paths;
         for (const auto& change : missed->changes) paths.push_back(change.path);
@@ -37,7 +37,7 @@ TEST_F(ChangeLogTest, lists_changes_of_a_subtree_after_a_zxid) {
     EXPECT_EQ(after(1, "/a"), (Paths{"/a", "/a/y"}));
     EXPECT_EQ(after(4, "/a"), Paths{});
     EXPECT_EQ(after(1), (Paths{"/ab", "/a", "/a/y"}));
-    EXPECT_EQ(changes.after(Zxid{3}, "/a", {}, plenty)->changes.front().type,
+    EXPECT_EQ(changes.after(Zxid{3}, {"/a"}, {}, plenty)->changes.front().type,
               EventType::node_deleted);
 }
 
@@ -84,7 +84,7 @@ TEST_F(ChangeLogTest, returns_pages_that_end_with_a_transaction) {
     std::size_t found = 0;
     MissedChanges page{Zxid{0}, false};
     for (; !page.is_all; ++pages, found += page.changes.size()) {
-        page = changes.after(page.through, "/", {}, 7).value();
+        page = changes.after(page.through, {"/"}, {}, 7).value();
         EXPECT_EQ(page.changes.size() % 3, 0U);
     }
 
@@ -103,7 +103,7 @@ TEST_F(ChangeLogTest, omits_znodes_that_the_client_may_not_read) {
                 Zxid{1});
 
     EXPECT_EQ(after(0), Paths{});
-    EXPECT_EQ(changes.after(Zxid{0}, "/", {{"digest", "bob:x"}}, plenty)->changes.size(), 1U);
+    EXPECT_EQ(changes.after(Zxid{0}, {"/"}, {{"digest", "bob:x"}}, plenty)->changes.size(), 1U);
 }
 
 }  // namespace

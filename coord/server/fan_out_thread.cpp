@@ -1,0 +1,184 @@
+#include "coord/server/fan_out_thread.hpp"
+
+#include <boost/asio/error.hpp>
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <cerrno>
+#include <pthread.h>
+#include <sys/socket.h>
+#include <unistd.h>
+#include <utility>
+
+namespace coord {
+namespace {
+
+constexpr std::chrono::microseconds round_slice{250};
+constexpr std::chrono::milliseconds rest_min{
+    1};  // after shorter rounds, the next one begins at once
+constexpr std::chrono::milliseconds rest_max{100};
+constexpr std::size_t queued_changes_bytes_max = std::size_t{64} << 20U;
+
+}  // namespace
+
+SocketOutlet::~SocketOutlet() {
+    if (owns_socket_) ::close(socket_);
+}
+
+// After an error, the coord thread finds the connection closed when it reads.
+std::size_t SocketOutlet::write(std::string_view bytes) {
+    if (tls_) {
+        Error error;
+        const auto size = tls_->write_some(bytes, error);
+        if (!error || error == boost::asio::error::would_block) return size;
+    } else {
+        const auto size = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+        if (size >= 0) return static_cast<std::size_t>(size);
+        if (errno == EAGAIN || errno == EINTR) return 0;
+    }
+    ::shutdown(socket_, SHUT_RDWR);
+    return bytes.size();
+}
+
+FanOutThread::FanOutThread(FanOut::Limits limits, Written written)
+    : fan_out_(limits,
+               counters_,
+               {[this](FollowerId follower, Outlet& outlet) {
+                    await_writable(follower, dynamic_cast<SocketOutlet&>(outlet).socket());
+                },
+                std::move(written)}),
+      thread_([this] {
+          ::pthread_setname_np(::pthread_self(), "fan-out");
+          io_.run();
+      }) {}
+
+void FanOutThread::pass(fan_out::Orders orders) {
+    const bool is_behind = queued_bytes_ > queued_changes_bytes_max;
+    std::size_t bytes = 0;
+    for (auto& order : orders) {
+        auto* const publish = std::get_if<fan_out::Publish>(&order);
+        if (publish == nullptr) continue;
+        if (is_behind) publish->change = EncodedChange::gap();
+        bytes += publish->change->bytes.size();
+    }
+    queued_bytes_ += bytes;
+    boost::asio::post(io_, [this, bytes, orders = std::move(orders)]() mutable {
+        queued_bytes_ -= bytes;
+        take(std::move(orders));
+    });
+}
+
+void FanOutThread::stop() {
+    if (!thread_.joinable()) return;
+    boost::asio::post(io_, [this] {
+        while (!blocked_.empty()) stop_waiting(blocked_.begin()->first);
+        io_.stop();
+    });
+    thread_.join();
+}
+
+void FanOutThread::take(fan_out::Orders orders) {
+    const auto begun = Clock::now();
+    // While their sockets are still open: the numbers may be reused at once.
+    for (const auto& order : orders) {
+        if (const auto* const dismiss = std::get_if<fan_out::Dismiss>(&order))
+            stop_waiting(dismiss->follower);
+    }
+    fan_out_.take(std::move(orders));
+    busy_ns_.add(static_cast<std::uint64_t>((Clock::now() - begun).count()));
+    if (!is_in_round_) begin_round();
+}
+
+void FanOutThread::await_writable(FollowerId follower, int socket) {
+    auto& waiter = blocked_.try_emplace(follower, io_).first->second;
+    Error failed;
+    waiter.assign(socket, failed);
+    if (failed) {
+        blocked_.erase(follower);
+        ::shutdown(socket, SHUT_RDWR);  // The coord thread then closes the connection.
+        return;
+    }
+    waiter.async_wait(boost::asio::posix::descriptor_base::wait_write,
+                      [this, follower](const Error& error) {
+                          if (error == boost::asio::error::operation_aborted) return;
+                          stop_waiting(follower);
+                          fan_out_.writable(follower);
+                      });
+}
+
+void FanOutThread::stop_waiting(FollowerId follower) {
+    const auto waiter = blocked_.find(follower);
+    if (waiter == blocked_.end()) return;
+    waiter->second.release();
+    blocked_.erase(waiter);
+}
+
+void FanOutThread::begin_round() {
+    is_in_round_ = fan_out_.has_changes();
+    if (!is_in_round_) return;
+    worked_ = {};
+    fan_out_.begin_round();
+    continue_round();
+}
+
+void FanOutThread::continue_round() {
+    const auto begun = Clock::now();
+    auto now = begun;
+    bool has_more = true;
+    while (has_more && now < begun + round_slice) {
+        has_more = fan_out_.serve_next();
+        now = Clock::now();
+    }
+    worked_ += now - begun;
+    busy_ns_.add(static_cast<std::uint64_t>((now - begun).count()));
+    if (has_more) return boost::asio::post(io_, [this] { continue_round(); });
+    if (worked_ < rest_min) return begin_round();
+    rest_.expires_after(std::min<Clock::duration>(worked_, rest_max));
+    rest_.async_wait([this](const Error& cancelled) {
+        if (!cancelled) begin_round();
+    });
+}
+
+std::vector<Metric>
+FanOutThread::metrics(const std::vector<std::unique_ptr<FanOutThread>>& threads) {
+    const auto sum = [&](auto member) {
+        double all = 0;
+        for (const auto& thread : threads)
+            all += static_cast<double>((thread->counters_.*member).value());
+        return all;
+    };
+    double busy_seconds = 0;
+    for (const auto& thread : threads)
+        busy_seconds += static_cast<double>(thread->busy_ns_.value()) / 1e9;
+    constexpr auto counter = MetricKind::counter;
+    return {{counter,
+             "roster_coord_feed_changes_total",
+             "Changes sent with their values, once for each follower.",
+             sum(&FanOutCounters::changes)},
+            {counter,
+             "roster_coord_feed_frames_total",
+             "Frames in which changes were sent.",
+             sum(&FanOutCounters::frames)},
+            {counter,
+             "roster_coord_feed_merged_total",
+             "Changes replaced by a newer state before they were sent.",
+             sum(&FanOutCounters::merged)},
+            {counter,
+             "roster_coord_feed_gaps_total",
+             "Times a follower was told to read what has changed, because too much was waiting.",
+             sum(&FanOutCounters::gaps)},
+            {counter,
+             "roster_coord_feed_withheld_total",
+             "Changes not sent because the follower may not read the znode.",
+             sum(&FanOutCounters::withheld)},
+            {MetricKind::gauge,
+             "roster_coord_feed_waiting_bytes",
+             "Changes and responses that wait for slow followers.",
+             sum(&FanOutCounters::waiting_bytes)},
+            {counter,
+             "roster_coord_fan_out_busy_seconds_total",
+             "Time that the fan-out threads have worked. They rest for at least half of theirs.",
+             busy_seconds}};
+}
+
+}  // namespace coord
