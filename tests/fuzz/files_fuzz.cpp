@@ -20,7 +20,6 @@ void expect_inside(const agent::files::Files& files) {
 
 }  // namespace
 
-// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls this name.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
     namespace files = agent::files;
     const std::string text(fuzz::Input(bytes, size).rest());

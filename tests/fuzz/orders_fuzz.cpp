@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <string>
 
-// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls this name.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
     namespace orders = agent::orders;
     const std::string text(fuzz::Input(bytes, size).rest());

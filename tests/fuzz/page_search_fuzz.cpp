@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <string_view>
 
-// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls this name.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
     const std::string_view text(reinterpret_cast<const char*>(bytes), size);
     const http::page::Search search(text);

@@ -10,7 +10,6 @@
 #include <numeric>
 #include <sstream>
 
-// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer's name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
     namespace shares = agent::shares;
     using fuzz::expect;
