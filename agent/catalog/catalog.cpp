@@ -1,6 +1,7 @@
 #include "agent/catalog/catalog.hpp"
 
 #include "agent/catalog/catalog_tree.hpp"
+#include "agent/catalog/chosen_part.hpp"
 #include "agent/net/connect.hpp"
 #include "agent/net/within.hpp"
 #include "coord/base/cpu_budget.hpp"
@@ -10,6 +11,7 @@
 #include "coord/recipe/tree_cache.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
@@ -45,6 +47,7 @@ coord::Task<std::string> connect_with(std::shared_ptr<tcp::socket> socket, net::
 
 struct Catalog::State : std::enable_shared_from_this<State> {
     using Clock = std::chrono::steady_clock;
+    using Following = coord::Following;
 
     State(coord::Client& of_agent, CatalogOptions options)
         : client(of_agent),
@@ -59,7 +62,11 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                             tree.removed_below_services(path, zxid);
                             removed_at = std::max(removed_at, zxid);
                         },
-                    .settled = [this](auto zxid) { settled(services_at = zxid); }}),
+                    .settled = [this](auto zxid) { settled(services_at = zxid); },
+                    .listed = [this](const auto& children) { chosen->listed(children); },
+                    .named = [this](auto child, bool exists) { chosen->named(child, exists); },
+                    .has_read = [this](auto child) { chosen->service_read(child); }},
+                   options.follows_all ? Following::everything : Following::chosen_and_names),
           nodes(client,
                 std::string(nodes_root),
                 1,
@@ -69,7 +76,9 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                          tree.removed_node(path, zxid);
                          removed_at = std::max(removed_at, zxid);
                      },
-                 .settled = [this](auto zxid) { settled(nodes_at = zxid); }}),
+                 .settled = [this](auto zxid) { settled(nodes_at = zxid); },
+                 .has_read = [this](auto child) { chosen->node_read(child); }},
+                options.follows_all ? Following::everything : Following::chosen),
           drained(client,
                   std::string(registry::drained_root),
                   1,
@@ -77,10 +86,34 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                    .removed = [this](auto path, auto zxid) { tree.removed_drained(path, zxid); },
                    .settled = [this](auto zxid) { settled(zxid); }}),
           held_back(io),
-          next_watch(io) {}
+          next_watch(io) {
+        if (options.follows_all) return;
+        const auto switch_in = [](coord::TreeCache& cache) {
+            return [&cache](const std::string& child, bool is_followed) {
+                return is_followed ? cache.follow(child) : cache.unfollow(child);
+            };
+        };
+        chosen.emplace(
+            tree,
+            ChosenPartActions{switch_in(services), switch_in(nodes), [this] { settle_soon(); }},
+            options.services_max);
+        tree.subscribe([this](const auto& publication) { chosen->published(*publication); });
+    }
 
+    void settle_soon() {
+        if (std::exchange(is_settling_soon, true)) return;
+        boost::asio::post(io, [weak = weak_from_this()] {
+            const auto self = weak.lock();
+            if (!self || self->is_stopped) return;
+            self->is_settling_soon = false;
+            self->settled(self->told);
+        });
+    }
     void settled(coord::Zxid zxid) {
+        if (chosen) chosen->settle();
         if (!services.synced() || !nodes.synced() || !drained.synced()) return;
+        has_read_all = has_read_all || !chosen || chosen->is_complete();
+        if (!has_read_all) return;
         told = std::max(told, zxid);
         const auto at = std::max(budget.next(), other_half_until());
         if (at <= Clock::now()) return publish();
@@ -93,10 +126,11 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     }
     // When a session ends, its node and its instances disappear together, but two caches report
     // them. Returns until when to wait for the other half, so that both are published together. The
-    // wait is limited, because sessions may end all the time. The past: nothing is missing.
+    // same holds for a new instance whose node is not followed yet. The wait is limited, because sessions may end all the time. The past: nothing is missing.
     Clock::time_point other_half_until() {
         const bool is_whole = (services.idle() || services_at >= removed_at) &&
-                              (nodes.idle() || nodes_at >= removed_at);
+                              (nodes.idle() || nodes_at >= removed_at) &&
+                              !(chosen && chosen->awaits_nodes());
         if (is_whole)
             half_until.reset();
         else if (!half_until)
@@ -154,7 +188,10 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         const auto deadline = Clock::now() + patience;
         zxid = std::max(zxid, removed_at);  // see other_half_until()
         coord::Result<void> reached;
-        for (auto* cache : {&services, &nodes, &drained}) {
+        // The first step of a chosen part may only tell that a wanted service exists.
+        std::vector caches{&services, &nodes, &drained};
+        if (chosen) caches.insert(caches.begin(), &services);
+        for (auto* cache : caches) {
             const auto left =
                 std::chrono::duration_cast<std::chrono::milliseconds>(deadline - Clock::now());
             reached = co_await cache->reached(zxid, left);
@@ -171,6 +208,9 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     coord::TreeCache services;
     coord::TreeCache nodes;
     coord::TreeCache drained;
+    std::optional<ChosenPart> chosen;
+    bool has_read_all = false;  // once
+    bool is_settling_soon = false;
     // The zxids up to which the caches have reported, and that of the newest removal.
     coord::Zxid services_at{};
     coord::Zxid nodes_at{};
@@ -200,6 +240,7 @@ void Catalog::subscribe(CatalogSubscriber subscriber) {
 
 std::shared_ptr<const Publication> Catalog::restore(const SavedCatalog& saved,
                                                     std::int64_t now_ms) {
+    if (state_->chosen) state_->chosen->restore(saved);
     return state_->tree.restore(saved, now_ms);
 }
 
@@ -226,6 +267,8 @@ void Catalog::set_connected(bool connected) {
     assert(state_->owner.here());
     if (!state_->is_stopped) state_->tree.set_connected(connected);
 }
+
+ChosenPart* Catalog::chosen() const { return state_->chosen ? &*state_->chosen : nullptr; }
 
 bool Catalog::synced() const { return state_->tree.synced(); }
 

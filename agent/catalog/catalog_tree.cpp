@@ -31,22 +31,6 @@ PackedRecord server_record(const NodeRecord& node, std::string_view znode) {
     return {server, znode};
 }
 
-// Returns the service with its held instances as if they were registered, and adds their nodes to
-// `nodes`. The next start finds them missing again, and the guard decides anew.
-std::shared_ptr<const ServiceView>
-without_holds(const std::shared_ptr<const ServiceView>& service,
-              std::map<std::string_view, std::shared_ptr<const NodeView>>& nodes) {
-    const auto& instances = service->instances;
-    if (instances.empty() || instances.back().hold == Hold::none) return service;
-    auto copy = std::make_shared<ServiceView>(*service);
-    for (auto& instance : copy->instances) {
-        if (std::exchange(instance.hold, Hold::none) != Hold::none)
-            nodes.emplace(instance.node->record.name, instance.node);
-    }
-    std::sort(copy->instances.begin(), copy->instances.end(), in_order);
-    return copy;
-}
-
 bool has_agent(const NodeView* node) { return node != nullptr && !node->record.external; }
 
 auto state_of(const InstanceView& instance) {
@@ -100,6 +84,7 @@ void CatalogTree::put_instance(const std::string& service, const coord::CachedZn
         return skipped_.add(znode.path, read.error);
     }
     skipped_.forget(znode.path);
+    if (node_named_) node_named_(read.value->node);
     read.value->service.name = service;  // The path counts, not the name in the data.
     change = InstanceView{.record = PackedRecord(*read.value, name),
                           .create_index = to_index(znode.stat.czxid),
@@ -135,6 +120,41 @@ void CatalogTree::forget_service(const std::string& name, coord::Zxid zxid) {
     if (!gone.view) return;
     for (const auto& instance : gone.view->instances)
         gone.changes.try_emplace(std::string(instance.record.znode()));
+}
+
+void CatalogTree::assume(std::shared_ptr<const ServiceView> view) {
+    for (const auto& instance : view->instances) node_named_(std::string(instance.record.node()));
+    auto& service = touch(view->name, {});
+    if (!service.view) service.assumed = std::move(view);
+}
+
+std::vector<InstanceView> CatalogTree::take_lost_of_assumed(Service& service) {
+    std::vector<InstanceView> lost;
+    const auto assumed = std::exchange(service.assumed, nullptr);
+    if (!assumed) return lost;
+    for (const auto& instance : assumed->instances) {
+        const auto change = service.changes.find(instance.record.znode());
+        if ((change == service.changes.end() || !change->second) && is_lost(instance))
+            lost.push_back(instance);
+    }
+    return lost;
+}
+
+void CatalogTree::drop_service(const std::string& name) {
+    withheld_.erase(name);
+    guard_.forget(name);
+    forget_service(name, {});
+    if (const auto found = services_.find(name); found != services_.end())
+        found->second.is_dropped = true;
+}
+
+void CatalogTree::set_directory(std::shared_ptr<const NameList> directory) {
+    directory_ = std::move(directory);
+    is_directory_new_ = true;
+}
+
+void CatalogTree::on_node_named(std::function<void(const std::string& node)> told) {
+    node_named_ = std::move(told);
 }
 
 void CatalogTree::removed_node(std::string_view path, coord::Zxid zxid) {
@@ -238,6 +258,7 @@ std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& save
     index_ = publication->index = saved.index;
     published_index_.set(index_);
     synced_ = restored_ = publication->synced = true;
+    publication->directory = directory_;
     publication->age =
         std::chrono::milliseconds(std::max(now_ms - saved.saved_ms, std::int64_t{0}));
     is_outdated_ = publication->age > options_.guard.hold_max;
@@ -245,18 +266,16 @@ std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& save
 }
 
 void CatalogTree::save(SavedCatalog& to) const {
-    to.index = CatalogIndex{static_cast<std::uint64_t>(published_index_.value())};
-    for (const auto& [name, node] : nodes_.entries()) to.nodes.push_back(node);
-    std::map<std::string_view, std::shared_ptr<const NodeView>> lost;
+    std::vector<std::shared_ptr<const ServiceView>> services;
     for (const auto& [name, service] : services_)
-        if (service.view) to.services.push_back(without_holds(service.view, lost));
-    if (lost.empty()) return;
-    for (const auto& [name, node] : lost)
-        if (!nodes_.find(name)) to.nodes.push_back(node);
-    const auto name_of = [](const auto& node) -> const auto& { return node->record.name; };
-    std::sort(to.nodes.begin(), to.nodes.end(), [&](const auto& a, const auto& b) {
-        return name_of(a) < name_of(b);
-    });
+        if (service.view) services.push_back(service.view);
+    std::vector<std::shared_ptr<const NodeView>> nodes;
+    for (const auto& [name, node] : nodes_.entries()) nodes.push_back(node);
+    auto all = collect(std::move(services), nodes);
+    to.services = std::move(all.services);
+    to.nodes = std::move(all.nodes);
+    to.index = CatalogIndex{static_cast<std::uint64_t>(published_index_.value())};
+    to.directory = directory_;
 }
 
 // The first full read has reported everything that exists: the rest is gone.
@@ -290,7 +309,8 @@ void CatalogTree::settled(coord::Zxid zxid,
     auto nodes = take_nodes(zxid);
     if (std::exchange(restored_, false)) forget_unconfirmed(zxid);
     for (const auto& service : guard_.take_changed()) touch(service, {});
-    const bool changed = !changed_services_.empty() || !changed_nodes_.empty();
+    const bool changed = std::exchange(is_directory_new_, false) || !changed_services_.empty() ||
+                         !changed_nodes_.empty();
     changed_at_ = to_index(changed_at);
     exact_ = exact;
     // A pending change may turn out to change nothing. Then the state has become exact: publish
@@ -307,7 +327,11 @@ void CatalogTree::settled(coord::Zxid zxid,
 }
 
 void CatalogTree::take_changes(Publication& publication, Guard::TimePoint now) {
-    for (auto& [name, before] : changed_services_) {
+    for (auto& [name, before] : std::exchange(changed_services_, {})) {
+        if (withheld_.contains(name)) {
+            changed_services_.emplace(name, std::move(before));
+            continue;
+        }
         const auto service = services_.find(name);
         auto after = rebuild(service->first, service->second, now);
         if (!service->second.is_registered && after->instances.empty()) {
@@ -316,7 +340,6 @@ void CatalogTree::take_changes(Publication& publication, Guard::TimePoint now) {
         }
         if (before || after) publication.services.push_back({std::move(before), std::move(after)});
     }
-    changed_services_.clear();
     changed_nodes_.clear();
     changed_drains_.clear();
     service_count_.set(services_.size());
@@ -329,6 +352,7 @@ void CatalogTree::publish(std::shared_ptr<Publication> publication) {
     publication->connected = connected_ && !restored_;
     publication->exact = exact_;
     publication->changed_at = changed_at_;
+    publication->directory = directory_;
     publications_.add();
     for (const auto& subscriber : subscribers_) subscriber(publication);
 }
@@ -337,7 +361,7 @@ void CatalogTree::publish(std::shared_ptr<Publication> publication) {
 std::shared_ptr<const ServiceView>
 CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint now) {
     std::vector<InstanceView> stays;
-    std::vector<InstanceView> lost;
+    auto lost = take_lost_of_assumed(service);
     if (service.view) {
         stays.reserve(service.view->instances.size());
         for (const auto& instance : service.view->instances) {
@@ -384,6 +408,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
                std::back_inserter(view->instances),
                in_order);
     add_listed(name, service.view.get(), *view);
+    if (std::exchange(service.is_dropped, false)) lost.clear();
     guard_.apply(name, view->instances, std::move(lost), now);
     return service.view = std::move(view);
 }

@@ -53,6 +53,23 @@ public:
     Guard& guard() { return guard_; }
     void set_connected(bool connected);
 
+    // For a catalog that follows only a part: see ChosenPart.
+    void set_directory(std::shared_ptr<const NameList> directory);
+    void on_node_named(std::function<void(const std::string& node)> told);  // by an instance
+    // Changes of the service are not published between these two.
+    void withhold(const std::string& service) { withheld_.insert(service); }
+    void release(const std::string& service) { withheld_.erase(service); }
+    // What a server has of a withheld service. The guard gets those of its instances that turn out
+    // to be lost.
+    void assume(std::shared_ptr<const ServiceView> view);
+    // They still exist, but are no longer followed.
+    void drop_service(const std::string& name);
+    void drop_node(std::string_view name) { nodes_.removed(node_path(name)); }
+    [[nodiscard]] bool has_instances_on(std::string_view node) const {
+        return services_of_node_.contains(node);
+    }
+    [[nodiscard]] bool is_published() const { return changed_services_.empty(); }
+
     // Answers from a saved catalog until the first settled(). Call it before everything else.
     // Subscribers do not get the returned publication.
     std::shared_ptr<const Publication> restore(const SavedCatalog& saved, std::int64_t now_ms);
@@ -75,7 +92,9 @@ private:
     // would keep a map entry for each besides, and the views would still have to be built.
     struct Service {
         std::shared_ptr<const ServiceView> view;  // as last published; null: never
+        std::shared_ptr<const ServiceView> assumed;
         bool is_registered = false;  // if not, it disappears with its last held instance
+        bool is_dropped = false;     // its instances go, but are not lost
         // Differences from the view, by znode name; null for a removed instance.
         Names<std::optional<InstanceView>> changes;
         CatalogIndex index{};
@@ -100,6 +119,7 @@ private:
     void publish(std::shared_ptr<Publication> publication);
     std::shared_ptr<const ServiceView>
     rebuild(const std::string& name, Service& service, Guard::TimePoint now);
+    std::vector<InstanceView> take_lost_of_assumed(Service& service);
     [[nodiscard]] bool is_lost(const InstanceView& instance);
     void add_listed(const std::string& name, const ServiceView* before, ServiceView& view);
     [[nodiscard]] InstanceView renewed(InstanceView instance);
@@ -127,6 +147,11 @@ private:
     Names<std::shared_ptr<const ServiceView>> changed_services_;
     std::set<std::string, std::less<>> changed_nodes_;   // only during a publication
     std::set<std::string, std::less<>> changed_drains_;  // nodes without an agent
+
+    std::shared_ptr<const NameList> directory_;  // null: it follows everything
+    bool is_directory_new_ = false;
+    std::function<void(const std::string& node)> node_named_;
+    std::set<std::string> withheld_;
 
     Guard guard_;
 

@@ -118,6 +118,14 @@ void Guard::release(std::string_view node) {
     }
 }
 
+void Guard::forget(const std::string& service) {
+    const auto losses = services_.extract(service);
+    changed_.erase(service);
+    if (losses.empty()) return;
+    for (const auto& [znode, loss] : losses.mapped())
+        if (loss.is_held) held_.add(-1);
+}
+
 std::vector<Guard::Probe> Guard::take_due(TimePoint now) {
     std::vector<Probe> due;
     for (auto& [service, losses] : services_) {

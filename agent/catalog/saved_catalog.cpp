@@ -1,11 +1,14 @@
 #include "agent/catalog/saved_catalog.hpp"
 
+#include "agent/catalog/name_list.hpp"
 #include "coord/proto/jute.hpp"
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <openssl/sha.h>
 #include <tuple>
+#include <unordered_set>
 
 // The file: a line with the format, the SHA-256 of the rest, and the rest in Jute. Instances are
 // stored as in memory (PackedRecord): parsing JSON would take longer than the rest of the start.
@@ -74,6 +77,16 @@ std::shared_ptr<const ServiceView> read_service(coord::Decoder& in, const Nodes&
     return service;
 }
 
+void read_part(coord::Decoder& in, SavedCatalog& catalog) {
+    std::vector<std::string_view> names;
+    for (auto left = count(in); left > 0 && !in.failed(); --left) names.push_back(in.ustring());
+    catalog.directory = std::make_shared<const NameList>(std::move(names));
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        std::string subject(in.ustring());
+        catalog.asked.emplace_back(std::move(subject), in.int64());
+    }
+}
+
 void read(coord::Decoder& in, SavedCatalog& catalog) {
     catalog.ensemble = in.ustring();
     catalog.saved_ms = in.int64();
@@ -96,9 +109,41 @@ void read(coord::Decoder& in, SavedCatalog& catalog) {
         catalog.dynamic_names.emplace_back(std::move(name), in.ustring());
     }
     if (!in.failed() && !in.rest().empty()) catalog.acl = in.ustring();  // Older files end here.
+    if (!in.failed() && !in.rest().empty()) read_part(in, catalog);
+}
+
+// Returns the service with its held instances as if they were registered.
+std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceView> service) {
+    const auto& instances = service->instances;
+    if (instances.empty() || instances.back().hold == Hold::none) return service;
+    auto copy = std::make_shared<ServiceView>(*service);
+    for (auto& instance : copy->instances) instance.hold = Hold::none;
+    std::sort(copy->instances.begin(), copy->instances.end(), in_order);
+    return copy;
 }
 
 }  // namespace
+
+SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
+                     const std::vector<std::shared_ptr<const NodeView>>& nodes) {
+    Nodes by_name;
+    std::unordered_set<const NodeView*> seen;  // a million instances share few nodes
+    const auto add = [&](const std::shared_ptr<const NodeView>& node) {
+        if (node && seen.insert(node.get()).second) by_name.emplace(node->record.name, node);
+    };
+    std::for_each(nodes.begin(), nodes.end(), add);
+    for (auto& service : services) {
+        for (const auto& instance : service->instances) add(instance.node);
+        service = without_holds(std::move(service));
+    }
+    std::sort(services.begin(), services.end(), [](const auto& a, const auto& b) {
+        return a->name < b->name;
+    });
+    SavedCatalog catalog;
+    catalog.services = std::move(services);
+    for (const auto& [name, node] : by_name) catalog.nodes.push_back(node);
+    return catalog;
+}
 
 std::string encode(const SavedCatalog& catalog) {
     auto octets = first_line() + std::string(digest_bytes, '\0');
@@ -135,6 +180,15 @@ std::string encode(const SavedCatalog& catalog) {
         out.ustring(content);
     }
     out.ustring(catalog.acl);
+    if (const auto& names = catalog.directory) {
+        put_count(*names);
+        for (std::size_t i = 0; i < names->size(); ++i) out.ustring(names->at(i));
+        put_count(catalog.asked);
+        for (const auto& [subject, left_ms] : catalog.asked) {
+            out.ustring(subject);
+            out.int64(left_ms);
+        }
+    }
     octets.replace(
         begin - digest_bytes, digest_bytes, digest_of(std::string_view(octets).substr(begin)));
     return octets;
