@@ -34,7 +34,7 @@ room_test(coord_server_test coord/server USES coord_server)
 room_test(coord_client_test coord/client USES coord_client coord_server)
 room_test(coord_recipe_test coord/recipe USES coord_recipe coord_server)
 room_test(agent_test agent/model agent/net agent/host agent/config agent/sources agent/registry
-  agent/dns_updates agent/catalog agent/journal agent/consul agent/checks agent/sinks agent/rights agent/authority
+  agent/dns_updates agent/catalog agent/following agent/journal agent/consul agent/checks agent/sinks agent/rights agent/authority
   agent/coordination agent/overview agent/shares agent/orders agent/repair agent/files USES agent coord_server)
 target_compile_definitions(agent_test PRIVATE TEMPLATES="${PROJECT_SOURCE_DIR}/packaging/templates/")
 room_test(agent_cli_test agent/cli BELOW agent/cli/services agent/cli/programs agent/cli/fleet agent/cli/cluster

@@ -41,6 +41,13 @@ ServerLink::send(HttpRequest request, std::vector<std::string> present, IsUseles
     HttpFailure failure{"this agent knows no server"};
     const auto target = request.url;
     if (tls_) request.tls = tls_->current();
+    const auto has_begun = std::make_shared<bool>(false);
+    if (request.take_body) {
+        request.take_body = [has_begun, take = request.take_body](std::string_view piece) {
+            *has_begun = true;
+            return take(piece);
+        };
+    }
     for (const auto& url : list_urls(present)) {
         request.url = url + target;
         auto answer = co_await fetch(io_, request);
@@ -55,7 +62,7 @@ ServerLink::send(HttpRequest request, std::vector<std::string> present, IsUseles
         else
             failure = {std::to_string(reply->status) + " " + reply->body.substr(0, quoted_max)};
         failure.message = url.substr(url.find("//") + 2) + ": " + failure.message;
-        if (request.method != "GET" && !failure.unreachable) break;
+        if (*has_begun || (request.method != "GET" && !failure.unreachable)) break;
     }
     co_return failure;
 }

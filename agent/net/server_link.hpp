@@ -4,7 +4,7 @@
 // Fed by:  orders, questions to hosts, and whatever needs more of the catalog than the agent follows.
 // Thread:  the one that runs `io`.
 // Holds:   it stays with the server that answered last. A request that may change something is
-//          never sent twice.
+//          never sent twice, nor one whose body has been taken in part.
 // Fails:   HttpFailure of the last server that was tried.
 
 #include "agent/net/http_client.hpp"

@@ -271,7 +271,10 @@ void Registrar::start() {
         coord::logger("agent.registrar").error("registration not restored why=\"{}\"", fault);
     // Before the first comparison: after a restart the znodes of the session may still exist.
     auto changes = state.registrations.take_changes();
-    for (const auto& path : changes.paths) state.reconciler.restored(path);
+    for (const auto& path : changes.paths) {
+        if (state.writes) state.writes(path);
+        state.reconciler.restored(path);
+    }
     if (auto change = state.earlier.take_over(lines)) {
         state.registrations.set_drained(change->after);
         state.drains.amend(std::move(*change));
