@@ -5,8 +5,10 @@
 #include "dns/answering/counters.hpp"
 #include "dns/answering/responder.hpp"
 #include "dns/forward/forwarder.hpp"
+#include "dns/gap_filler.hpp"
 #include "dns/names/answer_compiler.hpp"
 #include "dns/names/answer_table.hpp"
+#include "dns/names/gaps.hpp"
 #include "dns/names/grammar.hpp"
 #include "dns/names/zone_draft.hpp"
 #include "dns/names/zone_serial.hpp"
@@ -41,6 +43,7 @@ namespace {
 
 constexpr int port_tries_max = 16;
 constexpr std::size_t template_matches_max = 256;  // waiting to be matched with templates
+constexpr std::size_t gap_slots = 256;             // in each queue
 
 std::uint64_t random_seed() {
     std::random_device device;
@@ -78,11 +81,10 @@ struct Server::Parts {
                     .awaits_dynamic_names = options.updates.has_value(),
                     .exact_at = options.exact_at,
                     .draft = transferred()}),
-          responder(table,
-                    grammar,
-                    responder_settings(options.config, options.node, options.version, keys)) {
+          responder(table, grammar, responder_options()) {
         const auto& config = options.config;
         if (config.forward.enabled) inbox.emplace();
+        if (gaps) gap_inbox.emplace(gap_slots);
         NameWriter writer(table, transferred());
         for (auto& name : statics) writer.put(Space::forward, name.key, std::move(name.answers));
         if (transferred() != nullptr) {
@@ -96,7 +98,9 @@ struct Server::Parts {
                     [this] { return table.names(); });
     }
 
+    ResponderOptions responder_options();
     void build_forwarder();
+    void build_gap_filler();
     template <class Bind>
     void listen(const std::string& text, Bind bind);
     void bind(const boost::asio::ip::tcp::endpoint& endpoint, Addresses addresses);
@@ -123,7 +127,10 @@ struct Server::Parts {
     ZoneDraft draft;
     TsigKeyring keys;
     AnswerCompiler compiler;
+    std::optional<Gaps> gaps;
     Responder responder;
+    std::optional<ForwardInbox> gap_inbox;
+    ForwardQueue* tcp_gaps = nullptr;
     std::optional<ForwardInbox> inbox;
     ForwardQueue* tcp_queue = nullptr;
     std::optional<Updater> updater;
@@ -135,6 +142,7 @@ struct Server::Parts {
     std::vector<std::unique_ptr<UdpWorker>> workers;
     std::vector<boost::asio::ip::tcp::endpoint> listening;
     std::optional<Forwarder> forwarder;
+    std::optional<GapFiller> gap_filler;
     std::atomic<bool> answers{false};  // true from start() on
     std::vector<std::thread> threads;
     std::thread forward_thread;  // ends before the threads whose sockets it uses
@@ -146,6 +154,12 @@ struct Server::Parts {
                                     "roster_dns_compile_seconds_total",
                                     "Time spent compiling publications into answers, in seconds."};
 };
+
+ResponderOptions Server::Parts::responder_options() {
+    auto with = responder_settings(options.config, options.node, options.version, keys);
+    if (options.following) with.gaps = &gaps.emplace(options.following->following.coverage());
+    return with;
+}
 
 template <class Bind>
 void Server::Parts::listen(const std::string& text, Bind bind) {
@@ -228,6 +242,7 @@ TcpOptions Server::Parts::tcp_options(const boost::asio::ip::tcp::endpoint& endp
     tcp.sockets = options.sockets;
     tcp.unix_seconds = options.unix_seconds;
     tcp.forward = tcp_queue;
+    tcp.gaps = tcp_gaps;
     tcp.take_update = take_update();
     tcp.match_template = match_template();
     tcp.transfers = transfers ? &*transfers : nullptr;
@@ -253,18 +268,20 @@ void Server::Parts::bind(const boost::asio::ip::tcp::endpoint& endpoint, Address
     const RateLimit limit{(config.rate_limit + count - 1) / count, config.rate_limit_slip};
     std::vector<std::unique_ptr<UdpWorker>> bound;
     for (std::size_t i = 0; i < config.workers; ++i) {
-        bound.push_back(std::make_unique<UdpWorker>(UdpOptions{endpoint.address(),
-                                                               listener->port(),
-                                                               udp_bytes_max(endpoint.address()),
-                                                               random_seed(),
-                                                               limit,
-                                                               options.unix_seconds,
-                                                               inbox ? &inbox->attach() : nullptr,
-                                                               take_update(),
-                                                               options.sockets,
-                                                               &answers,
-                                                               addresses},
-                                                    responder));
+        bound.push_back(
+            std::make_unique<UdpWorker>(UdpOptions{endpoint.address(),
+                                                   listener->port(),
+                                                   udp_bytes_max(endpoint.address()),
+                                                   random_seed(),
+                                                   limit,
+                                                   options.unix_seconds,
+                                                   inbox ? &inbox->attach() : nullptr,
+                                                   take_update(),
+                                                   options.sockets,
+                                                   &answers,
+                                                   addresses,
+                                                   gap_inbox ? &gap_inbox->attach() : nullptr},
+                                        responder));
     }
     listening.emplace_back(endpoint.address(), listener->port());
     listeners.push_back(std::move(listener));
@@ -290,12 +307,26 @@ void Server::Parts::build_forwarder() {
     with.pending.tries = config.tries;
     with.pending.ttl_max = config.ttl_max;
     with.pending.negative_ttl_max = config.negative_ttl_max;
+    if (gap_inbox) with.gaps = &gap_inbox->attach();
     forwarder.emplace(std::move(with), *inbox, responder);
+}
+
+void Server::Parts::build_gap_filler() {
+    auto& following = options.following->following;
+    GapFillerOptions with{[&following](auto subject) {
+                              return following.know(std::move(subject),
+                                                    agent::following::Keep::cached);
+                          },
+                          [this](const auto& key) { return compiler.service_of_query(key); },
+                          inbox ? &inbox->attach() : nullptr,
+                          random_seed()};
+    gap_filler.emplace(options.following->io, *gap_inbox, responder, std::move(with));
 }
 
 Server::Server(ServerOptions options) : parts_(std::make_unique<Parts>(std::move(options))) {
     auto& parts = *parts_;
     if (parts.inbox) parts.tcp_queue = &parts.inbox->attach();
+    if (parts.gap_inbox) parts.tcp_gaps = &parts.gap_inbox->attach();
     const auto bind = [&](const std::vector<std::string>& listen, Addresses addresses) {
         for (const auto& text : listen)
             parts.listen(text, [&](const auto& endpoint) { parts.bind(endpoint, addresses); });
@@ -305,6 +336,7 @@ Server::Server(ServerOptions options) : parts_(std::make_unique<Parts>(std::move
     for (const auto& text : parts.options.config.tls_listen) {
         parts.listen(text, [&](const auto& endpoint) { parts.bind_tls(endpoint); });
     }
+    if (parts.gap_inbox) parts.build_gap_filler();
     if (parts.inbox) parts.build_forwarder();
 }
 
@@ -326,6 +358,7 @@ void Server::restore(const std::shared_ptr<const agent::catalog::Publication>& c
 void Server::start() {
     parts_->answers = true;
     if (parts_->threads.empty()) receive();
+    if (parts_->gap_filler) parts_->gap_filler->start();
     for (auto& listener : parts_->listeners) listener->start();
     for (auto& listener : parts_->tls_listeners) listener->start();
     parts_->threads.emplace_back([&io = parts_->io] { io.run(); });
@@ -336,6 +369,7 @@ void Server::start() {
 
 void Server::stop() {
     if (parts_->updater) parts_->updater->stop();
+    if (parts_->gap_filler) parts_->gap_filler->stop();
     if (parts_->threads.empty()) return;
     if (parts_->forward_thread.joinable()) {
         parts_->forwarder->request_stop();
@@ -412,6 +446,7 @@ std::vector<coord::Metric> Server::metrics() const {
         }
     }
     if (parts.forwarder) append(metrics, parts.forwarder->metrics());
+    if (parts.gap_filler) append(metrics, parts.gap_filler->metrics());
     if (parts.updater) append(metrics, parts.updater->metrics());
     if (parts.tls) append(metrics, parts.tls->metrics("roster_dns_tls"));
     if (parts.transfers) {

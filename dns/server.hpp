@@ -26,6 +26,10 @@
 #include <string>
 #include <vector>
 
+namespace agent::following {
+class Following;
+}
+
 namespace dns {
 
 // The agent's side of DNS UPDATE.
@@ -33,6 +37,12 @@ struct UpdateBackend {
     boost::asio::io_context& io;  // the agent's
     agent::dns_updates::DynamicEntries& entries;
     std::function<std::int64_t()> clock_ms;  // milliseconds since 1970
+};
+
+// Where the names come from that the catalog does not follow.
+struct FollowingBackend {
+    boost::asio::io_context& io;  // the agent's
+    agent::following::Following& following;
 };
 
 struct ServerOptions {
@@ -50,6 +60,7 @@ struct ServerOptions {
     std::function<std::optional<agent::catalog::CatalogIndex>()> exact_at = {};
     // Keeps the sockets open during a restart. Null: they are closed.
     agent::net::KeptSockets* sockets = nullptr;
+    std::optional<FollowingBackend> following = {};  // empty: the catalog has everything
 };
 
 class Server {

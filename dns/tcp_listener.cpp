@@ -473,13 +473,18 @@ void TcpListener::State::discount_unread(Connection& connection, std::size_t byt
 }
 
 bool TcpListener::State::hand_over(const std::shared_ptr<Connection>& connection) {
-    ForwardedQuery* const query = options.forward != nullptr ? options.forward->claim() : nullptr;
+    auto* const to = exchange_of_frame.reply.has_gap ? options.gaps : options.forward;
+    ForwardedQuery* const query = to != nullptr ? to->claim() : nullptr;
     if (query == nullptr) return false;
     expect_reply(connection);
     Responder::hand_over(exchange_of_frame, *query);
     query->source = this;
     std::memcpy(query->to.bytes.data(), &connection->number, sizeof connection->number);
-    options.forward->push();
+    to->push();
+    if (exchange_of_frame.reply.has_gap) {
+        to->wake();
+        return true;
+    }
     handed_over = true;
     counters.forwarded.add();
     return true;

@@ -60,6 +60,7 @@ struct TcpOptions {
     std::function<std::shared_ptr<boost::asio::ssl::context>()> tls = {};
     agent::net::KeptSockets* sockets = nullptr;  // used by the constructor only
     Addresses addresses = Addresses::as_configured;
+    ForwardQueue* gaps = nullptr;  // for names that the agent does not follow
 };
 
 struct TcpCounters {

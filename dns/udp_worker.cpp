@@ -410,14 +410,20 @@ UdpReturnAddress UdpWorker::State::return_address(std::size_t i) const {
 }
 
 bool UdpWorker::State::hand_over(const Exchange& exchange, std::size_t i) {
-    ForwardedQuery* const query = options.forward != nullptr ? options.forward->claim() : nullptr;
+    auto* const queue = exchange.reply.has_gap ? options.gaps : options.forward;
+    ForwardedQuery* const query = queue != nullptr ? queue->claim() : nullptr;
     if (query == nullptr) return false;
     Responder::hand_over(exchange, *query);
     query->source = this;
     const auto to = return_address(i);
     std::memcpy(query->to.bytes.data(), &to, sizeof to);
-    options.forward->push();
+    queue->push();
+    if (exchange.reply.has_gap) {
+        queue->wake();
+        return true;
+    }
     handed_over = true;
+    counters.forwarded.add();
     return true;
 }
 
@@ -458,7 +464,7 @@ void UdpWorker::State::conclude(Exchange& exchange, std::size_t i, std::uint32_t
     counters.count_query(reply);
     if (reply.bytes == 0) {
         if (!reply.forward) return;
-        if (hand_over(exchange, i)) return counters.forwarded.add();
+        if (hand_over(exchange, i)) return;
         counters.forward_full.add();
         responder.refuse_forward(exchange, transport_);
     }

@@ -38,6 +38,7 @@ struct UdpOptions {
     agent::net::KeptSockets* sockets = nullptr;        // used by the constructor only
     const std::atomic<bool>* answers = nullptr;        // Queries wait while this is false.
     Addresses addresses = Addresses::as_configured;
+    ForwardQueue* gaps = nullptr;  // for names that the agent does not follow
 };
 
 class UdpWorker {

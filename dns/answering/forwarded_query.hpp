@@ -2,7 +2,7 @@
 // A query for the forwarder, and the queue that takes it from its worker to the forward thread.
 //
 // Fed by:  UdpWorker and TcpListener. Each thread has its own queue.
-// Read by: Forwarder.
+// Read by: Forwarder. GapFiller has queues of the same kind, which the agent thread reads.
 // Thread:  one thread writes, the forward thread reads. The queue has no lock, and neither waits.
 // Holds:   the number of slots is fixed. A pushed slot belongs to the reader until pop().
 // Fails:   claim() returns null when the queue is full.
@@ -56,6 +56,8 @@ struct ForwardedQuery {
     std::array<std::uint8_t, name_bytes_max> target;
     std::uint8_t target_bytes = 0;
     std::uint8_t hops = 0;       // our CNAMEs followed so far, and returns to our zones
+    std::uint8_t filled = 0;     // the table has the names before this many hops: see Gaps
+    bool has_gap = false;        // it is for GapFiller: `target` is the name after `hops`
     bool authoritative = false;  // the question is in our zones
     std::uint16_t type = 0;
     Edns edns;
@@ -82,6 +84,8 @@ public:
     // `wake` is an eventfd.
     ForwardQueue(std::size_t slots, int wake) : slots_(slots), wake_(wake) {}
 
+    [[nodiscard]] std::size_t slots() const { return slots_.size(); }
+
     // For the writer: returns the next free slot, or null. push() then passes it to the reader.
     ForwardedQuery* claim() {
         const auto written = written_.load(std::memory_order_relaxed);
@@ -94,6 +98,16 @@ public:
     void wake() const {  // Call this once after a batch.
         const std::uint64_t one = 1;
         [[maybe_unused]] const auto written = ::write(wake_, &one, sizeof one);
+    }
+
+    // All three for a single query. Returns false if the queue is full.
+    bool add(const ForwardedQuery& query) {
+        auto* const slot = claim();
+        if (slot == nullptr) return false;
+        *slot = query;
+        push();
+        wake();
+        return true;
     }
 
     // For the reader: returns the oldest query, valid until pop().

@@ -33,6 +33,7 @@ struct Reply {
     bool has_cookie = false;     // the client sent a cookie
     bool verified = true;        // the client's address is trusted or proven
     bool forward = false;        // pass the query to the forwarder
+    bool has_gap = false;        // with `forward`: pass it to GapFiller instead
     bool unknown_query = false;  // a template may match the name: check, then answer again
     Drop drop = Drop::none;
     std::size_t question_end = 0;

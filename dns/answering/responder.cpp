@@ -1,6 +1,7 @@
 #include "dns/answering/responder.hpp"
 
 #include "dns/names/apex.hpp"
+#include "dns/names/gaps.hpp"
 
 #include <algorithm>
 #include <array>
@@ -112,7 +113,10 @@ void Responder::read(Exchange& exchange) const {
     assert(exchange.query_bytes <= exchange.buffer.size());
     exchange.fault = parse_query(exchange.buffer.first(exchange.query_bytes), exchange.query);
     exchange.place.key = {};
-    if (exchange.fault != QueryFault::none || exchange.query.klass != class_in) return;
+    if (exchange.fault == QueryFault::none && exchange.query.klass == class_in) locate(exchange);
+}
+
+void Responder::locate(Exchange& exchange) const {
     grammar_.locate(exchange.query.name, exchange.place);
     if (exchange.place.key.empty()) return;
     exchange.hash = table_.hash(exchange.place.zone->space, exchange.place.key);
@@ -136,18 +140,22 @@ void Responder::look_up(Exchange& exchange) const {
 
 // Finds the answers for a name that is not in the table: <service>.one, or a wildcard.
 const Answers* Responder::find_missing(const QueryName& name, Place& place) const {
+    const auto* const service = place.zone->space == Space::forward ? find_one(place) : nullptr;
+    return service != nullptr ? service : find_wildcard(name, place);
+}
+
+const Answers* Responder::find_one(Place& place) const {
     constexpr std::string_view wildcard{"\1*\3one"};
     const auto is_taken = [&] {
         return table_.has_wildcards() && table_.find(Space::forward, octets(wildcard)) != nullptr;
     };
     const auto key = place.key;
-    if (place.zone->space == Space::forward && Grammar::map_one_to_service(place)) {
-        const auto* service = is_taken() ? nullptr : table_.find(Space::forward, place.key);
-        if (service != nullptr) return service;
-        place.key = key;
-        place.one = false;
-    }
-    return find_wildcard(name, place);
+    if (!Grammar::map_one_to_service(place)) return nullptr;
+    const auto* service = is_taken() ? nullptr : table_.find(Space::forward, place.key);
+    if (service != nullptr) return service;
+    place.key = key;
+    place.one = false;
+    return nullptr;
 }
 
 // RFC 4592 §3.3.1: the wildcard below the closest encloser, the longest existing suffix, answers
@@ -166,7 +174,6 @@ const Answers* Responder::find_wildcard(const QueryName& name, const Place& plac
 }
 
 void Responder::write(Exchange& exchange, const Transport& transport, Random& random) const {
-    const auto& query = exchange.query;
     const auto finish = [&](const Reply& reply) { exchange.reply = reply; };
     switch (exchange.fault) {
         case QueryFault::too_short: return finish({.drop = Drop::too_short});
@@ -182,14 +189,23 @@ void Responder::write(Exchange& exchange, const Transport& transport, Random& ra
         default: break;
     }
     exchange.verified = is_verified(exchange, transport);
-    exchange.forward = exchange.unknown_query = false;
-    exchange.alias_bytes = exchange.alias_count = exchange.target_bytes = 0;
+    exchange.signature = check_signature(exchange);
+    write_checked(exchange, transport, random);
+}
+
+// Once the client and its signature have been checked.
+void Responder::write_checked(Exchange& exchange,
+                              const Transport& transport,
+                              Random& random) const {
+    const auto& query = exchange.query;
+    const auto finish = [&](const Reply& reply) { exchange.reply = reply; };
+    exchange.forward = exchange.has_gap = exchange.unknown_query = false;
+    exchange.alias_bytes = exchange.alias_count = exchange.target_bytes = exchange.hops = 0;
     OptContent opt;
     if (query.edns.present) opt.payload = static_cast<std::uint16_t>(transport.udp_bytes_max);
     if (query.edns.present && exchange.fault == QueryFault::none) {
         describe(exchange.query.edns, exchange.has_good_cookie, exchange.client, transport, opt);
     }
-    exchange.signature = check_signature(exchange);
     const auto& signature = exchange.signature;
     if (signature && signature->rcode() == Rcode::format_error) {
         return finish(reply_with_header(exchange.buffer, Rcode::format_error));
@@ -207,7 +223,10 @@ void Responder::write(Exchange& exchange, const Transport& transport, Random& ra
         answer(exchange, transport, draft, random);
     }
     if (exchange.forward) {
-        return finish({.type = query.type, .has_cookie = query.edns.has_cookie, .forward = true});
+        return finish({.type = query.type,
+                       .has_cookie = query.edns.has_cookie,
+                       .forward = true,
+                       .has_gap = exchange.has_gap});
     }
     finish(draft.finish());
     if (signature) signature->sign(exchange.buffer, exchange.reply, exchange.client.now);
@@ -370,8 +389,10 @@ void Responder::answer_zones(Exchange& exchange,
     if (exchange.unknown_query) return draft.set_truncated();
     QueryName target;
     Trail trail{exchange.query.type, addresses, target, exchange.place, exchange.answers};
+    trail.filled = exchange.filled;
     trail.note(exchange.query.name.whole());
     if (follow(trail, draft, random) && recursive) forward_target(exchange, draft, trail);
+    if (trail.has_gap) hold(exchange, draft, trail);
 }
 
 // Until the catalog is known, answers SERVFAIL: clients would cache NXDOMAIN.
@@ -410,6 +431,7 @@ bool Responder::Trail::note(Octets octets) {
 bool Responder::follow(Trail& trail, ReplyDraft& draft, Random& random) const {
     for (; trail.hops <= cname_hops_max; ++trail.hops) {
         if (trail.place.kind == Place::Kind::outside) return true;
+        if (is_gap(trail)) return false;
         draft.anchors.apex = draft.anchors.owner + trail.place.apex_at;
         const std::size_t cname_at = draft.at();
         if (trail.place.one) trail.addresses = Addresses::one;
@@ -446,7 +468,8 @@ bool Responder::answer_place(const Trail& trail, ReplyDraft& draft, Random& rand
         draft.fail(Rcode::server_failure);
         return false;
     }
-    if (is_missing) draft.fail(Rcode::name_error);
+    if (is_missing && (options_.gaps == nullptr || !Gaps::may_be_parent(place)))
+        draft.fail(Rcode::name_error);
     if (answers != nullptr) {
         // Some resolvers query A first (RFC 9156 §3). If they got a CNAME, they would never see the
         // SRV records (RFC 1034 §3.6.2). Names with an underscore are never hostnames, so hide it.

@@ -42,6 +42,8 @@ enum class Addresses : std::uint8_t {
     all,
 };
 
+class Gaps;
+
 struct ResponderOptions {
     std::uint16_t addresses = 0;           // per answer, unless a service sets it; 0: all
     std::chrono::seconds ttl{1};           // of <hex address>.addr
@@ -58,6 +60,7 @@ struct ResponderOptions {
     Cookies cookies{{}, {}};
     bool forwards = false;                 // there is a forwarder
     std::vector<IpPrefix> recursion = {};  // clients that may use it, besides this host
+    const Gaps* gaps = nullptr;            // null: the table has every name
 };
 
 // The properties of a socket.
@@ -86,6 +89,9 @@ private:
     bool has_good_cookie = false;
     bool verified = false;
     bool forward = false;
+    bool has_gap = false;
+    std::uint8_t hops = 0;
+    std::uint8_t filled = 0;
     bool unknown_query = false;
     // The name outside our zones that our CNAMEs lead to. The CNAMEs are already in the buffer.
     std::array<std::uint8_t, name_bytes_max> target;
@@ -127,6 +133,15 @@ public:
     // Writes the reply to a query that could not be passed to the forwarder.
     void refuse_forward(Exchange& exchange, const Transport& transport) const;
 
+    // Answers a query that had a gap. Reply::forward may be set again, as by relay().
+    [[nodiscard]] Reply resume(const ForwardedQuery& held,
+                               bool is_filled,
+                               std::span<std::uint8_t> buffer,
+                               Random& random,
+                               std::optional<ForwardedQuery>& next) const;
+    // Writes SERVFAIL.
+    [[nodiscard]] Reply give_up(const ForwardedQuery& query, std::span<std::uint8_t> buffer) const;
+
     // Whether the client's address is genuine: it uses TCP or is in a trusted network.
     [[nodiscard]] bool is_trusted(const Client& client, const Transport& transport) const;
     [[nodiscard]] const Grammar& grammar() const { return grammar_; }
@@ -142,6 +157,8 @@ private:
         Place& place;
         const Answers* answers = nullptr;
         std::size_t hops = 0;
+        std::size_t filled = 0;  // see ForwardedQuery
+        bool has_gap = false;
         std::array<std::uint64_t, cname_hops_max + 3> seen = {};
         std::size_t seen_count = 0;
 
@@ -149,10 +166,16 @@ private:
     };
 
     void read(Exchange& exchange) const;
+    void locate(Exchange& exchange) const;
     void look_up(Exchange& exchange) const;
+    const Answers* find_one(Place& place) const;
     const Answers* find_missing(const QueryName& name, Place& place) const;
     [[nodiscard]] const Answers* find_wildcard(const QueryName& name, const Place& place) const;
     void write(Exchange& exchange, const Transport& transport, Random& random) const;
+    void write_checked(Exchange& exchange, const Transport& transport, Random& random) const;
+    bool is_gap(Trail& trail) const;
+    static void hold(Exchange& exchange, ReplyDraft& draft, const Trail& trail);
+    [[nodiscard]] bool has_pointer(Octets whole) const;
     void describe(Edns& edns,
                   bool has_good_cookie,
                   const Client& client,

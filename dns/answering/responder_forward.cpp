@@ -35,7 +35,7 @@ void Responder::forward_target(Exchange& exchange, const ReplyDraft& draft, cons
     if (!asks || !exchange.verified || bytes > alias_bytes_max) return;
     exchange.forward = true;
     exchange.alias_bytes = static_cast<std::uint16_t>(bytes);
-    exchange.alias_count = static_cast<std::uint16_t>(trail.hops);
+    exchange.alias_count = exchange.hops = static_cast<std::uint8_t>(trail.hops);
     exchange.target_bytes = trail.name.bytes;
     std::copy_n(trail.name.folded.begin(), trail.name.bytes, exchange.target.begin());
 }
@@ -50,7 +50,9 @@ void Responder::hand_over(const Exchange& exchange, ForwardedQuery& query) {
                 query.aliases.begin());
     query.target_bytes = exchange.target_bytes;
     std::copy_n(exchange.target.begin(), query.target_bytes, query.target.begin());
-    query.hops = static_cast<std::uint8_t>(exchange.alias_count);
+    query.hops = exchange.hops;
+    query.filled = exchange.filled;
+    query.has_gap = exchange.has_gap;
     query.authoritative = exchange.alias_count > 0;
     query.type = exchange.query.type;
     query.edns = exchange.query.edns;
@@ -121,7 +123,7 @@ Responder::add_relayed(const ForwardedQuery& query, const Relayed& relayed, Repl
 }
 
 // If an upstream's CNAMEs lead to our zones, appends our current records. Returns true if those
-// lead outside again. Then `next` has all records so far as its aliases.
+// lead outside again, or into a gap. Then `next` has all records so far as its aliases.
 bool Responder::complete(const ForwardedQuery& query,
                          std::size_t local_target_at,
                          ReplyDraft& draft,
@@ -134,7 +136,7 @@ bool Responder::complete(const ForwardedQuery& query,
     Place place;
     draft.anchors.owner = local_target_at;
     const auto addresses = query.source->transport().addresses;
-    Trail trail{query.type, addresses, name, place, nullptr, query.hops + 1U};
+    Trail trail{query.type, addresses, name, place, nullptr, query.hops + 1U, query.filled};
     const auto come_to = [&](Octets message, std::size_t at) {
         const bool whole = read_name(message, at, name);
         assert(whole);
@@ -144,8 +146,8 @@ bool Responder::complete(const ForwardedQuery& query,
     come_to(query.name(), 0);
     if (!come_to(draft.written(), local_target_at)) return false;
     find(trail);
-    if (!follow(trail, draft, random)) return false;
-    const auto aliases = draft.written().subspan(query.head_bytes);
+    if (!follow(trail, draft, random) && !trail.has_gap) return false;
+    const auto aliases = trail.has_gap ? Octets() : draft.written().subspan(query.head_bytes);
     if (aliases.size() > alias_bytes_max) return false;
     next = query;
     std::copy(aliases.begin(), aliases.end(), next->aliases.begin());
@@ -154,6 +156,7 @@ bool Responder::complete(const ForwardedQuery& query,
     next->target_bytes = name.bytes;
     std::copy_n(name.folded.begin(), name.bytes, next->target.begin());
     next->hops = static_cast<std::uint8_t>(trail.hops);
+    next->has_gap = trail.has_gap;
     return true;
 }
 
@@ -162,7 +165,7 @@ void Responder::refuse_forward(Exchange& exchange, const Transport& transport) c
     OptContent opt;
     opt.payload = static_cast<std::uint16_t>(transport.udp_bytes_max);
     ReplyDraft draft(exchange.buffer, udp_bytes_min, query, opt);
-    draft.set_recursive();
+    if (options_.forwards) draft.set_recursive();
     draft.explain(ExtendedError::network_error);
     draft.fail(Rcode::server_failure);
     exchange.reply = draft.finish();

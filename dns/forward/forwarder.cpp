@@ -421,8 +421,12 @@ private:
         const ReadSection section;
         std::optional<ForwardedQuery> next;
         const auto made = state_.responder.relay(query, relayed, buffer_, random_, next);
-        if (next) follow_ups_.push_back(std::move(*next));
-        return made;
+        if (!next) return made;
+        if (!next->has_gap) {
+            follow_ups_.push_back(std::move(*next));
+            return made;
+        }
+        return state_.options.gaps->add(*next) ? made : state_.responder.give_up(query, buffer_);
     }
 
     State& state_;

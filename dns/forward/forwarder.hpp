@@ -27,6 +27,7 @@ struct ForwarderOptions {
     ForwardRules rules;
     ForwardCacheLimits cache = {};
     PendingLimits pending = {};
+    ForwardQueue* gaps = nullptr;  // for CNAMEs that lead to a name that the agent does not follow
 };
 
 // Returns the DNS servers of the system's configuration.

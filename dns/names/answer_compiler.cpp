@@ -24,7 +24,7 @@ void AnswerCompiler::apply(const agent::catalog::Publication& publication) {
     for (const auto& [before, after] : publication.services)
         changed.insert((after ? after : before)->name);
     queries_.update(changed);
-    services_.publish();
+    services_.publish(publication.directory);
     publish_pointers();
     const auto known = publication.connected ? Freshness::current : Freshness::stale;
     freshness_ = publication.synced ? known : Freshness::unsynced;

@@ -34,6 +34,9 @@ public:
     void apply(const agent::consul::ConsulPublication& publication);
     // Publishes this name if the template of a prepared query matches it.
     void match_template(const Labels& key);
+    [[nodiscard]] std::string service_of_query(const Labels& key) const {
+        return queries_.service_of(key);
+    }
     // The transaction whose state the table shows exactly. None while changes are pending.
     [[nodiscard]] std::optional<agent::catalog::CatalogIndex> exact_at() const { return exact_at_; }
     [[nodiscard]] const CompilerCounters& counters() const { return compilation_.counters; }

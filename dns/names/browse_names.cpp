@@ -1,5 +1,7 @@
 #include "dns/names/browse_names.hpp"
 
+#include "agent/catalog/name_list.hpp"
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -64,19 +66,39 @@ bool BrowseNames::covers(std::string_view service) const {
 
 void BrowseNames::add_type(const Labels& key, std::string_view service) {
     types_[key] = Grammar::type_of(service).value();
-    changed_ = true;
+    // Borrowed services come and go all the time, but the directory has them anyway.
+    changed_ = changed_ || !directory_ || service == agent::servers_service;
 }
 
 void BrowseNames::remove_type(const Labels& key) {
     types_.erase(key);
-    changed_ = true;
+    changed_ = changed_ || !directory_;
 }
 
-void BrowseNames::publish() {
+// No more than an answer can have.
+std::map<Labels, Labels> BrowseNames::types_in(const agent::catalog::NameList& directory) const {
+    const auto max = compilation_.options.records_max;
+    std::map<Labels, Labels> types;
+    const auto add = [&](std::string_view name) {
+        if (covers(name)) types.emplace(*Grammar::service_key(name), *Grammar::type_of(name));
+    };
+    if (types_.contains(*Grammar::service_key(agent::servers_service))) add(agent::servers_service);
+    for (const std::string_view pattern : compilation_.options.browse) {
+        const auto names = pattern.ends_with('*')
+                               ? directory.starting_with(pattern.substr(0, pattern.size() - 1), max)
+                               : directory.spellings(pattern);
+        std::for_each(names.begin(), names.end(), add);
+    }
+    return types;
+}
+
+void BrowseNames::publish(const std::shared_ptr<const agent::catalog::NameList>& directory) {
+    if (std::exchange(directory_, directory) != directory) changed_ = true;
     if (!changed_ || compilation_.options.browse.empty()) return;
     changed_ = false;
     NameRecords records(compilation_, compilation_.options.ttl);
-    for (const auto& [key, type] : types_) records.add_ptr(type);
+    const auto listed = directory ? types_in(*directory) : std::map<Labels, Labels>();
+    for (const auto& [key, type] : directory ? listed : types_) records.add_ptr(type);
     compilation_.table.put(Space::forward, services_key, records.build());
 }
 

@@ -38,7 +38,8 @@ public:
     // Adds or removes a covered service type. publish() then publishes the new list.
     void add_type(const Labels& key, std::string_view service);
     void remove_type(const Labels& key);
-    void publish();
+    // If there is a directory, the list is made of that instead.
+    void publish(const std::shared_ptr<const agent::catalog::NameList>& directory = nullptr);
 
     // The functions below are only for covered services.
     void add_pointers(std::string_view service, const Selection& selection, NameRecords& records);
@@ -51,11 +52,14 @@ public:
                        Labels& published);
 
 private:
+    [[nodiscard]] std::map<Labels, Labels>
+    types_in(const agent::catalog::NameList& directory) const;
     [[nodiscard]] std::optional<Labels> name_of(const agent::catalog::InstanceView& instance,
                                                 std::string_view service) const;
 
     Compilation& compilation_;
     std::map<Labels, Labels> types_;  // by service key
+    std::shared_ptr<const agent::catalog::NameList> directory_;
     bool changed_ = true;
 };
 

@@ -99,6 +99,13 @@ void QueryNames::republish(const Labels& key) {
     if (found != matches_.end()) put(key, found->second);
 }
 
+std::string QueryNames::service_of(const Labels& key) const {
+    if (const auto name = names_.find(key); name != names_.end())
+        return name->second.begin()->second->service.service;
+    const auto found = matches_.find(key);
+    return found == matches_.end() ? std::string() : found->second.service.service;
+}
+
 void QueryNames::remove(const Labels& key) {
     if (!is_taken_(key)) compilation_.table.remove_from_table(Space::forward, key);
 }

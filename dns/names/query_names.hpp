@@ -40,6 +40,8 @@ public:
     void match_template(const Labels& key);
     // Publishes the query at `key` again. Call this when is_taken(key) has become false.
     void republish(const Labels& key);
+    // Empty if no query has this key.
+    [[nodiscard]] std::string service_of(const Labels& key) const;
     [[nodiscard]] bool has_templates() const { return !templates_.empty(); }
 
 private:

@@ -35,7 +35,10 @@ public:
 
     void update(const std::shared_ptr<const agent::catalog::ServiceView>& view);
     void remove(std::string_view name);
-    void publish() { browse_.publish(); }  // Call this after a round of changes.
+    // Call this after a round of changes. `directory`: see Publication.
+    void publish(const std::shared_ptr<const agent::catalog::NameList>& directory) {
+        browse_.publish(directory);
+    }
     // Returns the answers for a prepared query: the instances of its service that it selects.
     AnswerSet answer(const agent::consul::PreparedQuery& query);
     // Returns the name that the reverse names of this service's addresses point to.

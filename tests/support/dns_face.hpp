@@ -45,6 +45,7 @@ struct DnsFaceOptions {
     std::vector<dns::TransferRule> transfers = {};
     const dns::TsigKeyring* keys = nullptr;
     std::uint16_t addresses = 0;
+    const dns::Gaps* gaps = nullptr;
 };
 
 class DnsFace {
@@ -77,7 +78,8 @@ public:
                      .trusted = prefixes({"192.0.2.0/24"}),
                      .transfers = options.transfers,
                      .keys = options.keys,
-                     .unverified_bytes_max = options.unverified_bytes_max}) {}
+                     .unverified_bytes_max = options.unverified_bytes_max,
+                     .gaps = options.gaps}) {}
 
     static std::vector<dns::IpPrefix> prefixes(const std::vector<std::string>& texts) {
         std::vector<dns::IpPrefix> result;

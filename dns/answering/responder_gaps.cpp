@@ -1,0 +1,85 @@
+// The part of Responder for names that the agent does not follow: their queries wait in GapFiller,
+// and are then answered anew.
+
+#include "dns/answering/responder.hpp"
+#include "dns/names/gaps.hpp"
+
+#include <algorithm>
+#include <cassert>
+
+namespace dns {
+
+bool Responder::is_gap(Trail& trail) const {
+    if (options_.gaps == nullptr || trail.hops < trail.filled) return false;
+    trail.has_gap = options_.gaps->has(trail.place);
+    // The agent may have begun to follow the name since it was looked up.
+    if (!trail.has_gap && !trail.place.key.empty() && trail.answers == nullptr) {
+        trail.answers = table_.find(trail.place.zone->space, trail.place.key);
+        if (trail.answers == nullptr && trail.place.zone->space == Space::forward)
+            trail.answers = find_one(trail.place);
+    }
+    return trail.has_gap;
+}
+
+// Unverified clients must retry over TCP, because late answers are not rate-limited.
+void Responder::hold(Exchange& exchange, ReplyDraft& draft, const Trail& trail) {
+    if (!exchange.verified) return draft.set_truncated();
+    exchange.forward = exchange.has_gap = true;
+    const auto& name = trail.hops == 0 ? exchange.query.name : trail.name;
+    exchange.hops = static_cast<std::uint8_t>(trail.hops);
+    exchange.target_bytes = name.bytes;
+    std::copy_n(name.folded.begin(), name.bytes, exchange.target.begin());
+}
+
+Reply Responder::resume(const ForwardedQuery& held,
+                        bool is_filled,
+                        std::span<std::uint8_t> buffer,
+                        Random& random,
+                        std::optional<ForwardedQuery>& next) const {
+    if (!is_filled && !has_pointer(held.name())) return give_up(held, buffer);
+    std::copy_n(held.head.begin(), held.head_bytes, buffer.begin());
+    Exchange exchange;
+    exchange.buffer = buffer;
+    exchange.client = held.client;
+    exchange.filled = static_cast<std::uint8_t>(held.hops + 1);
+    exchange.template_checked = exchange.verified = true;
+    exchange.has_good_cookie = held.has_good_cookie;
+    exchange.signature = held.signature;
+    auto& query = exchange.query;
+    const bool whole = read_name(held.question(), 0, query.name);
+    assert(whole);
+    query.type = held.type;
+    query.klass = class_in;
+    query.question_end = held.head_bytes;
+    query.edns = held.edns;
+    locate(exchange);
+    look_up(exchange);
+    write_checked(exchange, held.source->transport(), random);
+    if (exchange.reply.forward) hand_over(exchange, next.emplace(held));
+    return exchange.reply;
+}
+
+// A reverse name that the table has is true, even if a server might know a better one.
+bool Responder::has_pointer(Octets whole) const {
+    QueryName name;
+    Place place;
+    if (!read_name(whole, 0, name)) return false;
+    grammar_.locate(name, place);
+    return !place.key.empty() && place.zone->space == Space::reverse &&
+           table_.find(Space::reverse, place.key) != nullptr;
+}
+
+Reply Responder::give_up(const ForwardedQuery& query, std::span<std::uint8_t> buffer) const {
+    std::copy_n(query.head.begin(), query.head_bytes, buffer.begin());
+    Exchange exchange;
+    exchange.buffer = buffer;
+    exchange.client = query.client;
+    exchange.signature = query.signature;
+    exchange.query.type = query.type;
+    exchange.query.question_end = query.head_bytes;
+    exchange.query.edns = query.edns;
+    refuse_forward(exchange, query.source->transport());
+    return exchange.reply;
+}
+
+}  // namespace dns
