@@ -1,5 +1,7 @@
 #include "http/catalog_view.hpp"
 
+#include "http/address_index.hpp"
+
 #include <set>
 
 namespace http {
@@ -69,6 +71,7 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::ServiceView
     const bool same_tags = known == services_.end() ? tags.empty() : known->second.tags == tags;
     if (had.empty() != has.empty() || !same_tags) touched.keys.emplace_back(services_key);
     touch_nodes(had, has, touched);
+    if (addresses_) addresses_->apply(change);
     touched.keys.push_back(service_key(name));
     if (after)
         services_.insert_or_assign(name, Service{after, std::move(tags), count_statuses(*after)});
@@ -86,7 +89,10 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     const bool is_first = connected_at_ == TimePoint{};
     if (connected_ || publication.connected || is_first) connected_at_ = now - publication.age;
     connected_ = publication.connected;
-    for (const auto& [before, after] : publication.nodes) {
+    directory_ = publication.directory;
+    for (const auto& change : publication.nodes) {
+        if (addresses_) addresses_->apply(change);
+        const auto& [before, after] = change;
         const auto& name = (after ? after : before)->record.name;
         touched.keys.push_back(node_key(name));
         if (after)
@@ -105,6 +111,16 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     std::sort(touched.keys.begin(), touched.keys.end());
     touched.keys.erase(std::unique(touched.keys.begin(), touched.keys.end()), touched.keys.end());
     return touched;
+}
+
+const AddressIndex& CatalogView::addresses() {
+    if (addresses_) return *addresses_;
+    addresses_ = std::make_shared<AddressIndex>();
+    for (const auto& [name, node] : nodes_)
+        addresses_->apply(agent::catalog::Change<agent::catalog::NodeView>{nullptr, node});
+    for (const auto& [name, one] : services_)
+        addresses_->apply(agent::catalog::Change<agent::catalog::ServiceView>{nullptr, one.view});
+    return *addresses_;
 }
 
 std::chrono::milliseconds CatalogView::last_contact(TimePoint now) const {

@@ -144,6 +144,13 @@ Who Gate::meet(const coord::EstablishedTls& client) const {
     return std::make_shared<const Principal>(std::move(who));
 }
 
+Who Gate::make_anonymous() const {
+    Principal who;
+    who.caller.is_nobody = true;
+    give_rules(who);
+    return std::make_shared<const Principal>(std::move(who));
+}
+
 std::optional<Response> Gate::take_token(Request& request) {
     const auto* token = tokens_->find(token_in(request), clock_ms_ ? clock_ms_() : 0);
     if (token == nullptr) {

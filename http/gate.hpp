@@ -93,6 +93,12 @@ public:
     // For a host of the cluster, identified by its certificate.
     [[nodiscard]] Who meet(const coord::EstablishedTls& client) const;
 
+    // For a request that another agent has passed on for an unknown caller.
+    [[nodiscard]] Who make_anonymous() const;
+    [[nodiscard]] bool is_enforcing() const {
+        return permissions_->access_control() == agent::config::AccessControl::on;
+    }
+
     // Whether the request is allowed right away. Otherwise call check(), which may have to wait.
     [[nodiscard]] bool is_allowed(const Request& request, const Need& need) const;
     coord::Task<std::optional<Response>> check(Request& request, Need need);

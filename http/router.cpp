@@ -2,6 +2,8 @@
 
 #include "http/api/api.hpp"
 #include "http/api/decoded.hpp"
+#include "http/api/excerpt.hpp"
+#include "http/proxy.hpp"
 
 #include <cassert>
 
@@ -38,6 +40,36 @@ Response unknown_path(std::string_view path) {
     return plain(404, std::move(sentence));
 }
 
+// For an agent that follows only a part of the catalog. Returns nothing once the handler has what it
+// needs.
+coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Request& request) {
+    if (sight == Sight::service) {
+        const bool waits = wait_at_server(api, request).count() > 0 || request.has("consistent");
+        co_return co_await learn(api,
+                                 SubjectKind::service,
+                                 request.parameter,
+                                 waits ? Keep::followed : Keep::if_asked_again);
+    }
+    if (sight == Sight::host && agent::catalog::is_same_name(request.parameter, api.options.node))
+        co_return std::nullopt;
+    auto response = co_await api.proxy->pass(request);
+    const bool is_passed = !request.find_header(passed_header).empty();
+    if (sight == Sight::overview && response.status == 503 && !is_passed) co_return std::nullopt;
+    co_return response;
+}
+
+// The caller has just written something through another agent. Without the core, the last known
+// state must do.
+coord::Task<void> catch_up_for_caller(Api& api) {
+    if (!api.catalog.connected()) co_return;
+    std::function<coord::Task<bool>()> work = [&backend = api.backend]() -> coord::Task<bool> {
+        const auto caught_up = co_await catch_up(backend);
+        co_return caught_up.has_value();
+    };
+    constexpr std::chrono::milliseconds patience{400};
+    co_await api.agent.run<bool>(std::move(work), patience);
+}
+
 }  // namespace
 
 Router::Router(Api& api, std::span<const Route> routes)
@@ -69,10 +101,17 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
     request.parameter = request.target.path.substr(route.pattern.size());
     // Free the body: a read may wait for minutes.
     if (method.handler == route.get.handler) std::string().swap(request.body);
+    if (auto refusal = receive_passed(api_, request)) co_return std::move(*refusal);
     if (!api_.gate.is_allowed(request, method.need)) {
         if (auto refusal = co_await api_.gate.check(request, method.need))
             co_return std::move(*refusal);
     }
+    if (api_.proxy != nullptr && method.sight != Sight::own) {
+        if (auto answer = co_await look_beyond(api_, method.sight, request))
+            co_return std::move(*answer);
+    }
+    if (!request.find_header(agent::following::catch_up_header).empty())
+        co_await catch_up_for_caller(api_);
     auto response = co_await method.handler(api_, request);
     if (method.need.changes_common() && response.status < 300 && !request.is_noted)
         co_await tell_journal(api_, request);

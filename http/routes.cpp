@@ -10,6 +10,7 @@
 #include "http/api/envoy.hpp"
 #include "http/api/event.hpp"
 #include "http/api/event_stream.hpp"
+#include "http/api/excerpt.hpp"
 #include "http/api/files.hpp"
 #include "http/api/health.hpp"
 #include "http/api/hosts.hpp"
@@ -138,7 +139,7 @@ constexpr Route table[] = {
     {.pattern = "/v1/agent/health/service/name/", .get = {read_service, get_health_by_name}},
     {.pattern = "/v1/agent/leave", .put = {change_agent, put_leave}},
     {.pattern = "/v1/agent/maintenance", .put = {change_host, put_node_maintenance}},
-    {.pattern = "/v1/agent/members", .get = {list_nodes, get_members}},
+    {.pattern = "/v1/agent/members", .get = {list_nodes, get_members, Sight::everything}},
     {.pattern = "/v1/agent/metrics", .get = {read_agent, get_agent_metrics}},
     {.pattern = "/v1/agent/reload", .put = {change_agent, put_reload}},
     {.pattern = "/v1/agent/self", .get = {read_agent, get_self}},
@@ -153,22 +154,22 @@ constexpr Route table[] = {
     {.pattern = "/v1/catalog/datacenters", .get = {anybody, get_datacenters}},
     {.pattern = "/v1/catalog/deregister", .put = {change_nodes, put_catalog_deregister}},
     {.pattern = "/v1/catalog/gateway-services/", .get = {read_service, get_mesh_services}},
-    {.pattern = "/v1/catalog/node-services/", .get = {read_node, get_node_services}},
-    {.pattern = "/v1/catalog/node/", .get = {read_node, get_node}},
-    {.pattern = "/v1/catalog/nodes", .get = {list_nodes, get_nodes}},
+    {.pattern = "/v1/catalog/node-services/", .get = {read_node, get_node_services, Sight::host}},
+    {.pattern = "/v1/catalog/node/", .get = {read_node, get_node, Sight::host}},
+    {.pattern = "/v1/catalog/nodes", .get = {list_nodes, get_nodes, Sight::everything}},
     {.pattern = "/v1/catalog/register", .put = {change_nodes, put_catalog_register}},
-    {.pattern = "/v1/catalog/service/", .get = {read_service, get_catalog_service}},
-    {.pattern = "/v1/catalog/services", .get = {list_services, get_services}},
+    {.pattern = "/v1/catalog/service/", .get = {read_service, get_catalog_service, Sight::service}},
+    {.pattern = "/v1/catalog/services", .get = {list_services, get_services, Sight::everything}},
 
     {.pattern = "/v1/event/fire/", .put = {fire_event, put_event}},
     {.pattern = "/v1/event/list", .get = {list_events, get_events}},
 
-    {.pattern = "/v1/health/checks/", .get = {read_service, get_health_checks}},
+    {.pattern = "/v1/health/checks/", .get = {read_service, get_health_checks, Sight::service}},
     {.pattern = "/v1/health/connect/", .get = {read_service, get_mesh_services}},
     {.pattern = "/v1/health/ingress/", .get = {read_service, get_mesh_services}},
-    {.pattern = "/v1/health/node/", .get = {read_node, get_health_node}},
-    {.pattern = "/v1/health/service/", .get = {read_service, get_health_service}},
-    {.pattern = "/v1/health/state/", .get = {list_services, get_health_state}},
+    {.pattern = "/v1/health/node/", .get = {read_node, get_health_node, Sight::host}},
+    {.pattern = "/v1/health/service/", .get = {read_service, get_health_service, Sight::service}},
+    {.pattern = "/v1/health/state/", .get = {list_services, get_health_state, Sight::everything}},
 
     {.pattern = "/v1/kv/",
      .get = {read_key, get_kv},
@@ -211,15 +212,16 @@ constexpr Route table[] = {
      .put = {change_service, put_drain},
      .remove = {change_service, delete_drain}},
 
-    {.pattern = "/v1/roster/events", .get = {list_services, get_event_stream}},
+    {.pattern = "/v1/roster/events", .get = {list_services, get_event_stream, Sight::everything}},
+    {.pattern = "/v1/roster/excerpt", .get = {read_services, get_excerpt}},
 
     {.pattern = "/v1/roster/files", .get = {list_sets, get_file_sets}},
     {.pattern = "/v1/roster/files/",
      .get = {read_set, get_file_set},
      .put = {push_set, put_file_set}},
 
-    {.pattern = "/v1/roster/hosts", .get = {list_nodes, get_hosts}},
-    {.pattern = "/v1/roster/hosts/", .get = {read_node, get_hosts}},
+    {.pattern = "/v1/roster/hosts", .get = {list_nodes, get_hosts, Sight::everything}},
+    {.pattern = "/v1/roster/hosts/", .get = {read_node, get_hosts, Sight::host}},
 
     {.pattern = "/v1/roster/ids/", .put = {use_sessions, put_ids}},
 
@@ -228,7 +230,7 @@ constexpr Route table[] = {
      .get = {list_commands, get_job},
      .remove = {list_commands, delete_job}},
 
-    {.pattern = "/v1/roster/journal", .get = {list_services, get_journal}},
+    {.pattern = "/v1/roster/journal", .get = {list_services, get_journal, Sight::everything}},
 
     {.pattern = "/v1/roster/locks", .get = {read_sessions, get_locks}},
     {.pattern = "/v1/roster/locks/",
@@ -237,20 +239,25 @@ constexpr Route table[] = {
 
     {.pattern = "/v1/roster/master", .get = {read_agent, get_master}},
 
-    {.pattern = "/v1/roster/overview", .get = {list_services, get_overview}},
+    {.pattern = "/v1/roster/overview", .get = {list_services, get_overview, Sight::overview}},
 
     {.pattern = "/v1/roster/page/balancers", .get = {list_nodes, page::get_balancers}},
-    {.pattern = "/v1/roster/page/causes", .get = {list_services, page::get_causes}},
-    {.pattern = "/v1/roster/page/changes", .get = {list_services, page::get_changes}},
-    {.pattern = "/v1/roster/page/hosts", .get = {list_nodes, page::get_hosts}},
-    {.pattern = "/v1/roster/page/instances", .get = {list_services, page::get_instances}},
+    {.pattern = "/v1/roster/page/causes",
+     .get = {list_services, page::get_causes, Sight::everything}},
+    {.pattern = "/v1/roster/page/changes",
+     .get = {list_services, page::get_changes, Sight::everything}},
+    {.pattern = "/v1/roster/page/hosts", .get = {list_nodes, page::get_hosts, Sight::everything}},
+    {.pattern = "/v1/roster/page/instances",
+     .get = {list_services, page::get_instances, Sight::everything}},
     {.pattern = "/v1/roster/page/keys", .get = {list_keys, page::get_keys}},
     {.pattern = "/v1/roster/page/pulse", .get = {list_services, page::get_pulse}},
-    {.pattern = "/v1/roster/page/services", .get = {list_services, page::get_services}},
+    {.pattern = "/v1/roster/page/services",
+     .get = {list_services, page::get_services, Sight::everything}},
     {.pattern = "/v1/roster/progress/", .put = {use_sessions, put_progress}},
     {.pattern = "/v1/roster/progress/job/", .put = {anybody, put_job_progress}},
 
-    {.pattern = "/v1/roster/prometheus", .get = {list_services, get_prometheus_targets}},
+    {.pattern = "/v1/roster/prometheus",
+     .get = {list_services, get_prometheus_targets, Sight::everything}},
 
     {.pattern = "/v1/roster/quarantine", .get = {read_agent, get_quarantine}},
     {.pattern = "/v1/roster/quarantine/restore/", .put = {operate, put_quarantine_restore}},
@@ -262,7 +269,7 @@ constexpr Route table[] = {
      .remove = {use_sessions, take_from_queue}},
 
     {.pattern = "/v1/roster/servers/finish-upgrade", .put = {operate, put_finish_upgrade}},
-    {.pattern = "/v1/roster/services", .get = {list_services, get_service_sums}},
+    {.pattern = "/v1/roster/services", .get = {list_services, get_service_sums, Sight::everything}},
 
     {.pattern = "/v1/roster/shares", .get = {read_sessions, get_shares}},
     {.pattern = "/v1/roster/shares/",

@@ -7,6 +7,7 @@
 #include "http/connection.hpp"
 #include "http/cross_origin.hpp"
 #include "http/page/site.hpp"
+#include "http/proxy.hpp"
 #include "http/router.hpp"
 #include "http/routes.hpp"
 #include "http/tls_relay.hpp"
@@ -198,6 +199,7 @@ struct Server::Parts {
     AgentDoor door;
     Gate gate;
     Api api;
+    std::optional<Proxy> proxy;
     Router router;
     CrossOrigin cross_origin;
     ConnectionOptions connection;
@@ -219,6 +221,7 @@ Server::Parts::~Parts() {
     listeners.clear();
     connections.clear();
     tls.reset();
+    proxy.reset();
     gate.stop();
     io.reset();
 }
@@ -357,6 +360,8 @@ Server::Server(ServerOptions options, Backend backend)
     parts.tls_connection.answer = [&parts](Request& request) {
         return parts.answer(request, true);
     };
+    if (parts.backend.following != nullptr)
+        parts.api.proxy = &parts.proxy.emplace(*parts.io, parts.api);
     parts.api.own_metrics = [this] { return own_metrics(); };
     for (const auto& where : parts.options.config.listen) {
         parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
@@ -474,6 +479,7 @@ std::vector<coord::Metric> Server::own_metrics() const {
     append(metrics, parts_->cross_origin.metrics());
     append(metrics, parts_->gate.metrics());
     append(metrics, parts_->queries.metrics());
+    if (parts_->proxy) append(metrics, parts_->proxy->metrics());
     if (parts_->tls) append(metrics, parts_->tls->metrics());
     return metrics;
 }

@@ -59,7 +59,10 @@ Configured<Config> configure(const AgentArguments& arguments,
         config->coord.session_timeout = net::parse_duration(*arguments.session_timeout).value();
     }
     complete(*config);
-    const auto fault = find_peer_fault(config->coord);
+    auto fault = find_peer_fault(config->coord);
+    if (config->catalog.follow == Follow::asked && arguments.coord_connect &&
+        config->catalog.servers.empty())
+        fault = "with --coord-connect, catalog.follow = \"asked\" needs catalog.servers";
     if (!fault.empty())
         return std::vector<ConfigError>{{texts.empty()
                                              ? "the command line"

@@ -6,6 +6,7 @@
 #include "agent/dns_updates/lease_reaper.hpp"
 #include "agent/host/core_session.hpp"
 #include "agent/host/process.hpp"
+#include "agent/net/server_link.hpp"
 #include "agent/orders/allowed_command.hpp"
 #include "agent/orders/child_launcher.hpp"
 #include "agent/orders/unit_launcher.hpp"
@@ -121,10 +122,20 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
 
 // In start order. The parts stop in reverse, and get all publications in this order.
 void Agent::list_parts() {
-    if (dns_) parts_.listen(*dns_);  // It is running already, and stops last.
+    // If the catalog has only a part, DNS and HTTP get more than that, and the servers keep the
+    // journal.
+    const auto of_faces = following_ ? Parts::Catalog::withheld : Parts::Catalog::published;
+    if (following_) {
+        if (dns_) following_->show_to([this](const auto& shown) { dns_->publish(shown); });
+        following_->show_to([this](const auto& shown) { http_.publish(shown); });
+        following_->follow_sinks(config_.sinks);
+        registrar_.on_write([this](auto path) { following_->follow_own(path); });
+        parts_.add(*following_);
+    }
+    if (dns_) parts_.listen(*dns_, of_faces);  // It is running already, and stops last.
 
     // These show what the agent knows, with or without a session.
-    parts_.add(http_);
+    parts_.add(http_, of_faces);
     parts_.add(notes_);
     parts_.add(session_keeper_);
     parts_.add(catalog_);
@@ -157,7 +168,7 @@ void Agent::list_parts() {
     // These write, so they stop before the session ends.
     parts_.add(clock_);
     parts_.add(keeper_);
-    parts_.add(journal_);
+    parts_.add(journal_, of_faces);
     parts_.add(registrar_);
     parts_.add(runner_);
     parts_.add(core_);
@@ -195,6 +206,7 @@ catalog::CatalogKeeperOptions Agent::keeper_options() {
     const auto collect = [this]() -> std::function<catalog::SavedCatalog()> {
         catalog::SavedCatalog catalog;
         catalog_.save(catalog);
+        if (following_) following_->save(catalog);
         return [catalog = std::move(catalog),
                 names = dynamic_names_.all(),
                 acl = acl_.table()]() mutable {
@@ -204,7 +216,13 @@ catalog::CatalogKeeperOptions Agent::keeper_options() {
             return std::move(catalog);
         };
     };
-    return {config_.data_dir / "catalog", core_.ensemble(), wall_clock_ms, collect};
+    // A part must never be taken for the whole, not even by an earlier release.
+    auto file = config_.data_dir / "catalog";
+    auto other = config_.data_dir / "catalog-part";
+    if (following_) std::swap(file, other);
+    std::error_code ignored;
+    std::filesystem::remove(other, ignored);
+    return {file, core_.ensemble(), wall_clock_ms, collect};
 }
 
 // Starts DNS with the saved catalog, and returns that.
@@ -215,6 +233,7 @@ std::shared_ptr<const catalog::Publication> Agent::answer_from_file() {
             dns::UpdateBackend{io_, dynamic_entries_, [this] { return clock_.now_ms(); }});
         options.exact_at = [this] { return exact_at(); };
         options.sockets = sockets_.get();
+        if (following_) options.following.emplace(dns::FollowingBackend{io_, *following_});
         dns_.emplace(std::move(options));
         dns_->receive();
     }
@@ -227,6 +246,7 @@ std::shared_ptr<const catalog::Publication> Agent::answer_from_file() {
         const auto names = dynamic_names_.restore(*saved);
         acl_.restore(saved->acl);
         if (dns_) dns_->restore(restored, names);
+        if (following_) following_->restore(*saved, *restored);
         keeper_.confirm();
     }
     if (dns_) dns_->start();
@@ -236,6 +256,7 @@ std::shared_ptr<const catalog::Publication> Agent::answer_from_file() {
 // Waits for the core. Returns this host, with its place in the embedded core.
 NodeRecord Agent::know_core() {
     core_.wait();
+    node_.follows_asked = !follows_all();
     if (core_.is_embedded()) {
         node_.raft_id = fmt::format("{:016x}", core_.member());
         const auto& peers = config_.coord.peer_address;
@@ -252,9 +273,49 @@ overview::HostKeeperOptions Agent::host_keeper_options() {
 }
 
 // In a cluster of ours, only agents of servers may write what the master tells. On an existing
-// ensemble, all agents are equal.
+// ensemble, all that know everything are equal.
 bool Agent::stands_for_master() const {
-    return core_.is_embedded() || membership_.cluster().empty();
+    return core_.is_embedded() || (membership_.cluster().empty() && follows_all());
+}
+
+// Secondaries copy the whole zone, and an update may depend on any name in it.
+bool Agent::follows_all() const {
+    const auto& dns = config_.dns;
+    const bool needs_zone = dns.enabled && !(dns.transfers.empty() && dns.updates.empty());
+    return config_.catalog.follow == config::Follow::all || core_.is_embedded() || needs_zone;
+}
+
+net::Servers Agent::servers() const {
+    net::Servers servers{.urls = config_.catalog.servers};
+    if (!membership_.cluster().empty() && config_.coord.connect_tls.enabled) {
+        servers.certificate = config_.coord.connect_tls.files;
+        servers.joined = split_servers(config_.coord.connect);
+    }
+    return servers;
+}
+
+std::unique_ptr<following::Following> Agent::make_following() {
+    if (follows_all()) {
+        if (config_.catalog.follow == config::Follow::asked)
+            coord::logger("agent").info("following all services why=\"{}\"",
+                                        core_.is_embedded() ? "this host runs a server of the core"
+                                                            : "dns.transfer or dns.update is set");
+        return nullptr;
+    }
+    const auto own_services = [this] {
+        std::set<std::string> names;
+        for (const auto& [id, service] : registrar_.services())
+            names.insert(service.definition.name);
+        return names;
+    };
+    const auto ask = [link = std::make_shared<net::ServerLink>(io_, servers())](auto request,
+                                                                                auto present) {
+        return link->send(std::move(request), std::move(present), [](const auto& reply) {
+            return reply.status != 200;
+        });
+    };
+    return std::make_unique<following::Following>(
+        io_, catalog_, following::FollowingOptions{config_.catalog, node_.name, own_services, ask});
 }
 
 // No other agent can join this one's core.
@@ -301,10 +362,8 @@ orders::OrdersOptions Agent::orders_options() {
         .is_server = core_.is_embedded(),
         .is_guarded = [this] { return config_.access_control == config::AccessControl::on; },
         .clock_ms = [this] { return clock_.is_known() ? clock_.now_ms() : 0; }};
-    if (!membership_.cluster().empty() && config_.coord.connect_tls.enabled) {
-        options.certificate = config_.coord.connect_tls.files;
-        options.servers = split_servers(config_.coord.connect);
-    }
+    options.certificate = servers().certificate;
+    options.servers = servers().joined;
     return options;
 }
 
@@ -357,6 +416,7 @@ http::ServerOptions Agent::http_options() {
     options.metrics = {host::process_metrics, [this] { return parts_.metrics(); }};
     if (dns_) options.dns_listen = dns_listen();
     options.sockets = sockets_.get();
+    options.servers = servers();
     options.coord_status = [this] { return core_.status(status_.is_connected()); };
     options.core_access = agent::main::client_options(config_);
     options.core_access.connect = core_.address();
@@ -392,7 +452,8 @@ http::Backend Agent::http_backend() {
             &notes_,
             &observation_.questions(),
             &orders_,
-            &library_};
+            &library_,
+            following_.get()};
 }
 
 // How long resolvers may cache an answer with the service.
@@ -507,9 +568,9 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     repairer_.configure(next.repair);
     declared_.configure({next.services, next.node_checks, next.repairs});
     declared_.reload();
-    co_await take_sinks(next.sinks);
+    auto failure = co_await take_sinks(next.sinks);
     if (dns_) dns_->reload();
-    auto failure = co_await declared_.apply();
+    failure += co_await declared_.apply();
     coord::logger("agent").info("services, checks, sinks, rights and log levels reloaded "
                                 "services={}",
                                 next.services.size());
@@ -518,16 +579,21 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     co_return failure;
 }
 
-coord::Task<void> Agent::take_sinks(std::vector<config::SinkConfig> next) {
+coord::Task<std::string> Agent::take_sinks(std::vector<config::SinkConfig> next) {
     const auto is_same = [](const auto& a, const auto& b) { return boost::pfr::eq(a, b); };
     const auto& now = config_.sinks;
     if (std::equal(now.begin(), now.end(), next.begin(), next.end(), is_same)) {
         sinks_.retry();
-        co_return;
+        co_return std::string();
     }
+    // A sink would take a service that has not been read for one without instances.
+    if (following_ && !co_await following_->read_for(now, next))
+        co_return "the sinks stay as they were: the core has not sent the new ones' services\n";
     config_.sinks = next;
     co_await sinks_.replace(std::move(next));
+    if (following_) following_->follow_sinks(config_.sinks);
     sinks_.publish(everything());
+    co_return std::string();
 }
 
 // ---- stopping

@@ -24,6 +24,7 @@
 #include "agent/dns_updates/store.hpp"
 #include "agent/files/keeper.hpp"
 #include "agent/files/library.hpp"
+#include "agent/following/following.hpp"
 #include "agent/host/agent_status.hpp"
 #include "agent/host/data_dir.hpp"
 #include "agent/journal/notes.hpp"
@@ -84,6 +85,9 @@ private:
     [[nodiscard]] overview::HostKeeperOptions host_keeper_options();
     [[nodiscard]] bool stands_for_master() const;
     [[nodiscard]] bool is_alone() const;
+    [[nodiscard]] bool follows_all() const;
+    [[nodiscard]] net::Servers servers() const;
+    [[nodiscard]] std::unique_ptr<following::Following> make_following();
     [[nodiscard]] checks::CheckRunnerOptions runner_options();
     [[nodiscard]] checks::CheckReports check_reports();
     [[nodiscard]] Surroundings surroundings();
@@ -105,7 +109,7 @@ private:
     void became_ready();
     coord::Task<std::string> reload();
     coord::Task<std::string> take(const config::Config& next);
-    coord::Task<void> take_sinks(std::vector<config::SinkConfig> next);
+    coord::Task<std::string> take_sinks(std::vector<config::SinkConfig> next);
 
     void await_signals();
     [[nodiscard]] host::Ending ending() const;
@@ -127,7 +131,8 @@ private:
     const std::string session_of_;  // the node and the ensemble
     coord::Client client_{io_, client_options()};
     coord::EnsembleClock clock_{client_, "/roster/clock", wall_clock_ms, warn_of_clock};
-    catalog::Catalog catalog_{client_, catalog::CatalogOptions{.guard = config_.guard}};
+    catalog::Catalog catalog_{client_, {.guard = config_.guard, .follows_all = follows_all()}};
+    std::unique_ptr<following::Following> following_ = make_following();  // null: follows all
     catalog::KvStore kv_{client_};
     rights::AclStore acl_{client_, config_.datacenter};
     consul::ConsulStore consul_{client_, kv_};

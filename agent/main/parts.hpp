@@ -43,9 +43,12 @@ public:
         while (!owned_.empty()) owned_.pop_back();
     }
 
+    // Whether a part gets the catalog's publications.
+    enum class Catalog { published, withheld };
+
     // The part must outlive this object.
     template <class Part>
-    void add(Part& part) {
+    void add(Part& part, Catalog catalog = Catalog::published) {
         if constexpr (requires { part.start(); }) starts_.emplace_back([&part] { part.start(); });
         if constexpr (requires { part.stop(host::Ending()); })
             stops_.emplace_back([&part](auto ending) {
@@ -55,7 +58,7 @@ public:
             stops_.emplace_back([&part](auto) { return call([&part] { part.stop(); }); });
         if constexpr (requires(coord::SessionState state) { part.on_session_state(state); })
             sessions_.emplace_back([&part](auto state) { part.on_session_state(state); });
-        listen(part);
+        listen(part, catalog);
     }
     // Builds a part that no other part refers to.
     template <class Part, class... Arguments>
@@ -66,10 +69,13 @@ public:
     }
     // For a part that starts first and stops last: connects only its metrics and publications.
     template <class Part>
-    void listen(Part& part) {
+    void listen(Part& part, Catalog catalog = Catalog::published) {
         if constexpr (requires { part.metrics(); })
             metrics_.emplace_back([&part] { return part.metrics(); });
+        auto& of_catalog = std::get<Readers<catalog::Publication>>(readers_).all;
+        const auto others = of_catalog.size();
         std::apply([&part](auto&... readers) { (readers.add(part), ...); }, readers_);
+        if (catalog == Catalog::withheld) of_catalog.resize(others);
         const auto publish = [this](const auto& publication) { this->publish(publication); };
         if constexpr (requires { part.subscribe(publish); }) part.subscribe(publish);
     }

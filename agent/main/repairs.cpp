@@ -34,6 +34,15 @@ coord::Task<overview::Sighting> examine_patient(const sources::DeclaredServices&
     co_return saw;
 }
 
+// An agent that follows only a part of the catalog knows few hosts itself.
+std::size_t count_hosts(const Surroundings& around, const Observation& observation) {
+    const auto seen = observation.ill().hosts().size();
+    const auto& told = around.bulletins.now().hosts;
+    const std::size_t absent = told.absent.size() + told.more;
+    if (!around.node.follows_asked || told.known < absent) return seen;
+    return std::max(seen, told.known - absent);
+}
+
 std::string suspect_common_cause(const overview::IllList& ill, const overview::Bulletins& told) {
     std::set<std::string_view> hosts;
     for (const auto& [patient, illness] : ill.all()) hosts.insert(patient.host);
@@ -68,7 +77,7 @@ repair::Clinic make_clinic(const Surroundings& around,
                 [around, &observation](const Repairable& one) {
                     return examine_patient(around.declared, observation, one);
                 },
-            .count_hosts = [&observation] { return observation.ill().hosts().size(); },
+            .count_hosts = [around, &observation] { return count_hosts(around, observation); },
             .common_cause =
                 [around, &observation] {
                     return suspect_common_cause(observation.ill(), around.bulletins.now());

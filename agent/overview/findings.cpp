@@ -197,7 +197,7 @@ bool Findings::is_ready(const Inquiry& inquiry, const Patient& patient, std::siz
     if (is_new) {
         const bool has_agent = inquiry.ill.hosts().contains(patient.host);
         found->second = {inquiry.now,
-                         choose_witnesses(patient, inquiry.ill.hosts()).size() +
+                         choose_witnesses(patient, inquiry.ill.witnesses()).size() +
                              (has_agent ? 1 : 0)};
     }
     const auto& [begun, witnesses] = found->second;

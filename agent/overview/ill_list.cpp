@@ -46,8 +46,10 @@ void IllList::publish(const catalog::Publication& publication) {
     for (const auto& [before, after] : publication.nodes) {
         const auto& name = (after ? after : before)->record.name;
         ill_.erase({"", "", name});
+        witnesses_.erase(name);
         if (after && !after->record.external) {
             hosts_.insert(name);
+            if (!after->record.follows_asked) witnesses_.insert(name);
             look_at(*after);
         } else {
             hosts_.erase(name);

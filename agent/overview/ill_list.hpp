@@ -52,6 +52,8 @@ public:
     [[nodiscard]] std::vector<net::HostPort> ports_of_lost(std::string_view host) const;
     // The hosts with an agent, in order.
     [[nodiscard]] const std::set<std::string, std::less<>>& hosts() const { return hosts_; }
+    // Of those, the ones that know all patients, and so can be witnesses for others.
+    [[nodiscard]] const std::set<std::string, std::less<>>& witnesses() const { return witnesses_; }
 
 private:
     void look_at(const catalog::ServiceView& service);
@@ -61,6 +63,7 @@ private:
 
     std::map<Patient, Illness> ill_;
     std::set<std::string, std::less<>> hosts_;
+    std::set<std::string, std::less<>> witnesses_;
     std::map<std::string, std::vector<net::HostPort>, std::less<>> gone_;  // by host
 };
 

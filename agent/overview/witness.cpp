@@ -127,7 +127,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
     [[nodiscard]] bool is_mine(const Patient& patient, const std::vector<net::HostPort>& at) const {
         if (patient.host == options.node) return true;
         if (at.empty() || at.front().port == 0) return false;
-        const auto chosen = choose_witnesses(patient, ill.hosts());
+        const auto chosen = choose_witnesses(patient, ill.witnesses());
         return std::find(chosen.begin(), chosen.end(), options.node) != chosen.end();
     }
 

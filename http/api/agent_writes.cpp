@@ -1,6 +1,7 @@
 #include "http/api/agent_writes.hpp"
 
 #include "agent/checks/sandboxed_script.hpp"
+#include "agent/following/following.hpp"
 #include "coord/base/log.hpp"
 #include "http/api/api.hpp"
 #include "http/api/bodies.hpp"
@@ -182,6 +183,7 @@ coord::Task<Response> carry_out(Api& api, Write write, Response done) {
         [&backend = api.backend, write = std::move(write), done]() -> coord::Task<Response> {
         const auto verdict = co_await write();
         if (verdict) co_return reject(*verdict);
+        if (backend.following != nullptr) backend.following->note_write();
         if (backend.last_zxid) {
             const auto zxid = backend.last_zxid();
             const auto seen = co_await backend.catalog.seen(zxid, view_patience);

@@ -20,7 +20,7 @@
 
 namespace http {
 
-class ServerProxy;
+class Proxy;
 
 struct Api {
     const ServerOptions& options;
@@ -34,7 +34,7 @@ struct Api {
     AgentDoor& agent;
     Gate& gate;
     std::function<std::vector<coord::Metric>()> own_metrics;
-    ServerProxy* proxy = nullptr;  // null: the catalog has everything
+    Proxy* proxy = nullptr;  // null: the catalog has everything
 };
 
 // How long a handler waits for the agent thread, including writes to the ensemble.

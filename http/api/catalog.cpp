@@ -4,6 +4,7 @@
 #include "agent/model/check_rules.hpp"
 #include "http/api/agent_writes.hpp"
 #include "http/api/bodies.hpp"
+#include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/selection.hpp"
 #include "http/cross_origin.hpp"
@@ -297,6 +298,10 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
     const int status = wrong.starts_with("No path") ? 500 : 400;
     if (!wrong.empty()) co_return plain(status, std::move(wrong));
     auto& registration = *decoded.value;
+    // Checks may name any service of the node.
+    const auto needed = registration.checks.empty() ? SubjectKind::node : SubjectKind::host;
+    if (auto refusal = co_await learn(api, needed, registration.node.name))
+        co_return std::move(*refusal);
     if (const auto refused = refuse_registration(api, *request.principal, registration))
         co_return reject(*refused);
     auto done = reply(request, json::value(true));

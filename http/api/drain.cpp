@@ -4,6 +4,7 @@
 #include "coord/base/encoding.hpp"
 #include "http/api/agent_writes.hpp"
 #include "http/api/api.hpp"
+#include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/selection.hpp"
 
@@ -77,13 +78,22 @@ std::variant<DrainTarget, Response> find_target(const Api& api, const Request& r
 // Finds a service of this host without searching the whole catalog.
 coord::Task<std::variant<DrainTarget, Response>> search_target(Api& api, const Request& request) {
     const auto& id = request.parameter;
-    if (id.empty() || !request.query("node").empty()) co_return find_target(api, request);
+    if (id.empty() || !request.query("node").empty()) {
+        const auto node = named_target(api, request).node;
+        if (node != api.options.node) {
+            if (auto refusal = co_await learn(api, SubjectKind::host, node))
+                co_return std::move(*refusal);
+        }
+        co_return find_target(api, request);
+    }
     std::function<coord::Task<bool>()> work = [&registrar = api.backend.registrar,
                                                id]() -> coord::Task<bool> {
         co_return registrar.services().contains(id);
     };
     const auto is_here = co_await api.agent.run<bool>(std::move(work), agent_patience);
     if (is_here && *is_here) co_return DrainTarget{api.options.node, id};
+    if (auto refusal = co_await learn(api, SubjectKind::instance, id))
+        co_return std::move(*refusal);
     co_return find_target(api, request);
 }
 

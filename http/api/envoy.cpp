@@ -3,6 +3,7 @@
 #include "agent/config/config.hpp"
 #include "agent/sinks/desired_set.hpp"
 #include "http/api/api.hpp"
+#include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
 
@@ -119,6 +120,8 @@ coord::Task<Response> post_envoy_endpoints(Api& api, const Request& request) {
     if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
     const auto question = parse_discovery(request.body);
     if (!question) co_return plain(400, "Invalid DiscoveryRequest: it must name one cluster");
+    if (auto refusal = co_await learn(api, SubjectKind::service, question->cluster, Keep::followed))
+        co_return std::move(*refusal);
     Request asked;
     asked.target.path = request.target.path;
     asked.target.query = {{"cluster", question->cluster}};

@@ -13,6 +13,7 @@
 #include "http/api/job_json.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
+#include "http/proxy.hpp"
 
 #include <algorithm>
 
@@ -22,55 +23,6 @@ namespace {
 namespace orders = agent::orders;
 
 constexpr const char* author_header = "X-Roster-Author";
-constexpr std::chrono::seconds job_wait_max{60};
-constexpr std::chrono::seconds server_patience{10};  // for a read, beyond its wait
-constexpr std::size_t passed_bytes_max = std::size_t{128} << 20U;
-
-std::chrono::milliseconds wait_of(const Api& api, const Request& request) {
-    const auto parsed = parse_read_options(request, api.options.datacenter);
-    const auto* const options = std::get_if<ReadOptions>(&parsed);
-    if (options == nullptr || options->index == 0) return {};
-    return std::min<std::chrono::milliseconds>(options->wait, job_wait_max);
-}
-
-// ---- passing requests on
-
-agent::net::HttpRequest
-to_pass_on(const Api& api, const Request& request, const std::string& author) {
-    const auto is_plain = [](char c) { return c == '/' || coord::is_unreserved(c); };
-    agent::net::HttpRequest passed;
-    passed.method = request.method == "HEAD" ? "GET" : request.method;
-    passed.url = coord::percent_encode(request.target.path, is_plain);
-    char separator = '?';
-    for (const auto& [key, value] : request.target.query) {
-        if (key == "token") continue;
-        passed.url += std::exchange(separator, '&') + coord::percent_encode(key) + "=" +
-                      coord::percent_encode(value);
-    }
-    if (!request.principal->token.empty())
-        passed.header.emplace_back("X-Consul-Token", token_in(request));
-    passed.header.emplace_back(author_header, coord::percent_encode(author));
-    passed.body = request.body;
-    passed.timeout =
-        passed.method == "GET" ? wait_of(api, request) + server_patience : agent_patience;
-    passed.body_bytes_max = passed_bytes_max;
-    return passed;
-}
-
-Response as_response(agent::net::HttpReply reply) {
-    if (reply.truncated) return plain(502, "The reply of the server's agent is too large");
-    Response response;
-    response.status = reply.status;
-    response.content_type = reply.find("Content-Type");
-    for (const auto* name :
-         {"X-Consul-Index", "X-Consul-KnownLeader", "X-Consul-LastContact", "X-Roster-Warning"})
-        if (const auto value = reply.find(name); !value.empty())
-            response.header.emplace_back(name, value);
-    response.body = std::move(reply.body);
-    if (response.status == 403 && response.body.find("grant = ") != std::string::npos)
-        response.body += ". The servers decide about orders: add it there, or use a token";
-    return response;
-}
 
 // ---- reading
 
@@ -86,7 +38,7 @@ coord::Task<Response> read_board(Api& api, const Request& request, BoardRead rea
     const auto parsed = parse_read_options(request, api.options.datacenter);
     if (const auto* refusal = std::get_if<Response>(&parsed)) co_return *refusal;
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
-    const auto wait = wait_of(api, request);
+    const auto wait = wait_at_server(api, request);
     std::function<coord::Task<Response>()> work =
         [&board = *api.backend.orders->board(),
          read,
@@ -185,7 +137,8 @@ coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& req
     if (engine->board() != nullptr) co_return std::nullopt;
     request.is_noted = true;
     const auto author = co_await find_author(api, request);
-    const auto passed = to_pass_on(api, request, author);
+    auto passed = to_pass_on(api, request);
+    passed.header.emplace_back(author_header, coord::percent_encode(author));
     std::function<coord::Task<Response>()> work = [engine, passed]() -> coord::Task<Response> {
         if (!engine->is_member()) co_return plain(501, engine->why_off());
         auto answer = co_await engine->pass_on(passed);
@@ -195,7 +148,10 @@ coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& req
                         "No server answers: " + std::get<agent::net::HttpFailure>(answer).message);
     };
     auto response = co_await api.agent.run<Response>(std::move(work), 3 * passed.timeout);
-    co_return std::move(response).value_or(refuse_late());
+    if (!response) co_return refuse_late();
+    if (response->status == 403 && response->body.find("grant = ") != std::string::npos)
+        response->body += ". The servers decide about orders: add it there, or use a token";
+    co_return std::move(*response);
 }
 
 coord::Task<std::string> find_author(Api& api, const Request& request) {

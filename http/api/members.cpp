@@ -2,6 +2,7 @@
 
 #include "agent/net/endpoint.hpp"
 #include "http/api/api.hpp"
+#include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
 
@@ -238,6 +239,7 @@ coord::Task<Response> put_force_leave(Api& api, const Request& request) {
     using Forgotten = agent::overview::HostKeeper::Forgotten;
     const auto& node = request.parameter;
     if (api.backend.hosts == nullptr) co_return plain(501, "this agent remembers no hosts");
+    if (auto refusal = co_await learn(api, SubjectKind::node, node)) co_return std::move(*refusal);
     if (api.catalog.find_node(node))
         co_return plain(409, node + " is here: it can be forgotten once its agent has stopped");
     std::function<coord::Task<Forgotten>()> work = [&hosts = *api.backend.hosts, node] {

@@ -91,9 +91,22 @@ overview::Reader reader_of(const Who& who) {
             .sees_core = !who->is_hidden(Resource::operations, "")};
 }
 
+// An agent that follows only a part answers itself only if no server does.
+void admit_partial_sight(const Api& api, overview::Overview& known) {
+    overview::Line line{.subject = overview::Subject::host,
+                        .name = api.options.node,
+                        .host = api.options.node,
+                        .why = "no server's agent answers, so this picture has only what this host "
+                               "follows",
+                        .next = "roster servers"};
+    known.wrong.insert(known.wrong.begin(), std::move(line));
+    known.text = "No server's agent answers. Of what this host follows: " + known.text;
+}
+
 overview::Overview look(Api& api, const Who& who) {
     auto known = api.picture.look(reader_of(who));
     if (!api.catalog.synced()) known.text = "This agent has not read the catalog yet.";
+    if (api.catalog.directory() != nullptr) admit_partial_sight(api, known);
     // Says how old the picture is.
     const auto silence = api.catalog.last_contact(std::chrono::steady_clock::now());
     for (auto& line : known.wrong)

@@ -3,6 +3,7 @@
 #include "agent/model/field_json.hpp"
 #include "http/api/api.hpp"
 #include "http/api/body_reader.hpp"
+#include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
 #include "http/api/selection.hpp"
@@ -108,6 +109,12 @@ refuse_query_change(Api& api, const Request& request, const std::string& id) {
     return refuse_query(api, request, known->second->name, agent::rights::Access::write);
 }
 
+std::string service_of_query(const Api& api, const std::string& name) {
+    if (api.backend.following == nullptr) return {};
+    const auto resolved = agent::consul::resolve(api.consul.queries(), name);
+    return resolved ? resolved->service.service : std::string();
+}
+
 Response not_found() { return plain(404, "Query not found"); }
 
 // Refuses a bad definition, and stores a good one: a new one if it has no id yet.
@@ -194,6 +201,10 @@ coord::Task<Response> get_query(Api& api, const Request& request) {
         const auto refused = refuse_query(api, request, found.name, agent::rights::Access::read);
         return refused ? std::optional(reject(*refused)) : std::nullopt;
     };
+    if (executes) {
+        if (auto refusal = co_await learn(api, SubjectKind::service, service_of_query(api, name)))
+            co_return std::move(*refusal);
+    }
     Query query{
         std::string(queries_key), [&]() -> Answer {
             const auto& queries = api.consul.queries();

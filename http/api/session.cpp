@@ -3,6 +3,7 @@
 #include "agent/consul/session_checks.hpp"
 #include "http/api/api.hpp"
 #include "http/api/body_reader.hpp"
+#include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
 
@@ -161,11 +162,17 @@ coord::Task<Response> put_session_create(Api& api, const Request& request) {
     if (const auto fault = find_fault(*decoded.value)) co_return plain(500, *fault);
     if (auto refusal = refuse_node(api, request, decoded.value->node, agent::rights::Access::own))
         co_return std::move(*refusal);
+    if (const auto node = decoded.value->node; node != api.options.node) {
+        if (auto refusal = co_await learn(api, SubjectKind::host, node, Keep::followed))
+            co_return std::move(*refusal);
+    }
     decoded.value->owner = owner_in_cluster(api, *request.principal);
     std::function<coord::Task<Response>()> work = [&backend = api.backend,
                                                    session = std::move(*decoded.value),
                                                    request]() mutable -> coord::Task<Response> {
         if (session.node == backend.registrar.node().name) co_await await_own_node(backend);
+        if (backend.following != nullptr)
+            co_await backend.catalog.reached(backend.last_zxid(), view_patience);
         if (const auto fault = resolve_checks(session, backend.catalog))
             co_return plain(500, *fault);
         const auto id = co_await backend.consul.create(std::move(session));

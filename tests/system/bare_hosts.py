@@ -74,10 +74,13 @@ class Host(Operator):
         config.write_text(text)
         self.arguments += ["--config", str(config)]
 
-    def start(self):
+    def launch(self):
         with open(self.directory / "log", "a") as log:
             self.process = subprocess.Popen([*self.inside, BINARY, "agent", *self.arguments],
                                             stderr=log, stdin=subprocess.DEVNULL)
+
+    def start(self):
+        self.launch()
         wait_until(f"{self.name} answers", lambda: self.roster("services", fails=None).returncode == 0)
         return self
 

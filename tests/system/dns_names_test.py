@@ -213,7 +213,8 @@ class Names(unittest.TestCase):
                     name = instance.replace("~", f"{DOMAIN}.")
                     found[instance] = self.dig(name, "SRV") + self.dig(name, "TXT")
         registered = sum(map(len, SERVICES.values()))
-        self.assertIn("consul\\@host1._consul._tcp.~", found)  # the server of the core
+        server = self.near.server.node if self.near.server else "host1"  # of the core
+        self.assertIn(f"consul\\@{server}._consul._tcp.~", found)
         self.assertEqual(len(found) - 1, registered - 1, found)  # closed-1 is critical.
         self.assertEqual(found["db-2\\@host1._db._tcp.~"], ["3 1 5432 0a000104.addr.dc1.~", '""'])
         self.assertTrue(all(len(records) == 2 for records in found.values()), found)

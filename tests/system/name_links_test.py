@@ -84,7 +84,7 @@ class NameLinks(unittest.TestCase):
         with socket.create_server(("127.0.0.1", 0)) as alive:
             port = alive.getsockname()[1]
             far.put("/v1/agent/service/register", {"Name": "held", "Address": "127.0.0.1", "Port": port})
-            wait_until("all are there", lambda: len(links()) == 5)
+            wait_until("all are there", lambda: near.healthy_ports("held") and len(links()) == 5)
             self.expect_as_dns(near, services)
             self.assertEqual(links(), {"zones": {"10.0.1.1": 1}, "preferred": {"10.0.2.1": 1}, "held": {"127.0.0.1": 1},
                                        "drained": {"10.0.1.1": 1, "10.0.1.2": 1},

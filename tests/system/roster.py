@@ -22,6 +22,9 @@ BINARY = os.environ.get("ROSTER_BINARY", "build/dev/roster")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # How many times as long a test waits as it needs to on an idle machine: more under a sanitizer. Only a test that fails waits so long.
 PATIENCE = float(os.environ.get("TEST_PATIENCE", "4"))
+# With TEST_FOLLOW=asked, a test's agents follow only what they are asked for: see Agent.follow_asked().
+FOLLOW = os.environ.get("TEST_FOLLOW", "all")
+SERVERS = {}  # that they ask, by ensemble
 # Java's best compiler and its parallel collector cost more than they save in a test.
 QUICK_JAVA = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 
@@ -81,8 +84,34 @@ class Agent:
         self.env = {**os.environ, **(env or {})}
         self.process = None
         self.log_path = None
+        self.config, self.connect, self.server = config, connect, None
 
-    def start(self, wait=True):
+    def follow_asked(self):
+        """Makes this agent one that follows what it is asked for. Another agent, "zz-server", knows everything, and has the core."""
+        text = pathlib.Path(self.config).read_text() if self.config else ""
+        in_file = re.search(r'\bconnect = "(.*?)"', text)
+        connect = self.connect or (in_file and in_file[1])
+        if connect not in SERVERS:
+            self.server = Agent("--node", "zz-server", connect=connect, prefix=self.prefix)
+            (self.server.data_dir / "empty").mkdir()
+            (self.server.data_dir / "empty/roster.toml").touch()
+            self.server.arguments += ["--config", str(self.server.data_dir / "empty/roster.toml")]
+            self.server.start(follow="all")
+            connect = connect or self.server.coord
+            SERVERS[connect] = self.server
+        if not self.connect:
+            self.arguments += ["--coord-connect", connect]
+        if not self.config:
+            self.config = SERVERS[connect].data_dir / "roster.toml"
+            self.config.touch()
+            self.arguments += ["--config", str(self.config)]
+        more = pathlib.Path(self.config).with_name("roster.d")
+        more.mkdir(exist_ok=True)
+        (more / "asked.toml").write_text(f'[catalog]\nfollow = "asked"\nservers = ["http://127.0.0.1:{SERVERS[connect].http_port}"]\n')
+
+    def start(self, wait=True, follow=FOLLOW):
+        if follow == "asked" and self.log_path is None:
+            self.follow_asked()
         handle, name = tempfile.mkstemp(prefix="roster-log-")
         self.log_path = pathlib.Path(name)
         self.started = time.monotonic()
@@ -116,7 +145,10 @@ class Agent:
                 body = json.dumps(body)
             connection.request(method, path, body)
             reply = connection.getresponse()
-            return Reply(reply.status, reply.headers, reply.read())
+            text = reply.read()
+            if SERVERS and path == "/v1/catalog/nodes" and reply.status == 200:  # Tests do not know of that agent.
+                text = json.dumps([node for node in json.loads(text) if node["Node"] != "zz-server"]).encode()
+            return Reply(reply.status, reply.headers, text)
         finally:
             connection.close()
 
@@ -157,6 +189,8 @@ class Agent:
             shutil.rmtree(self.data_dir, ignore_errors=True)
         if self.log_path:
             self.log_path.unlink(missing_ok=True)
+        for connect in [connect for connect, server in SERVERS.items() if server is self.server]:
+            SERVERS.pop(connect).stop()
 
     def __enter__(self):
         try:

@@ -245,6 +245,20 @@ TEST(ConfigFile, the_address_of_the_node_is_one_that_others_reach) {
     EXPECT_EQ(config.address, "10.0.0.5");
 }
 
+TEST(ConfigFile, an_agent_that_follows_a_part_needs_somebody_to_ask) {
+    const std::string asked = "[catalog]\nfollow = 'asked'\n";
+    const auto config = good(asked + "always = ['web-*']\nservers = ['http://[::1]:8500/']");
+    EXPECT_EQ(config.catalog.follow, agent::config::Follow::asked);
+    EXPECT_EQ(config.catalog.servers, Lines{"http://[::1]:8500"});
+    EXPECT_EQ(wrong("coord.connect = 'zk:2181'\n" + asked).size(), 1U);
+    for (const auto* keys : {"follow = 'some'",
+                             "always = ['*-web']",
+                             "keep = '0s'",
+                             "servers = ['10.0.0.1:8500']",
+                             "servers = ['http://10.0.0.1:8500/v1']"})
+        EXPECT_EQ(wrong("[catalog]\n" + std::string(keys)).size(), 1U) << keys;
+}
+
 TEST(ConfigFile, alerts_go_to_a_program_and_never_to_a_shell) {
     const auto config = good("[alerts]\ncommand = [\"/bin/tell\", \"ops\"]\ntimeout = \"3s\"");
     EXPECT_EQ(config.alerts.command, (Lines{"/bin/tell", "ops"}));

@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+"""Hosts that have joined a cluster and follow only what they ask for: they ask its servers, with their certificates."""
+
+import json
+import unittest
+
+import machines
+from bare_hosts import BareHosts
+from roster import wait_until
+
+ASKED = '[catalog]\nfollow = "asked"\n'
+
+
+class JoinedHosts(BareHosts):
+    count = 5
+
+    def curl(self, host, path, *options):
+        return host.run("curl", "-sS", *options, f"http://127.0.0.1:8500{path}").stdout
+
+    def put(self, host, path, body):
+        return json.loads(self.curl(host, path, "-X", "PUT", "-d", json.dumps(body)) or "null")
+
+    def test_they_answer_like_all_others_also_without_a_majority(self):
+        """All hosts have the same file. Servers follow all in spite of it."""
+        for host in self.hosts[:4]:
+            host.configure(ASKED)
+        first, second, third, sparing, full = (host.start() for host in self.hosts)
+        for server in second, third:
+            server.roster("join", first.invite("--server"))
+        for member in sparing, full:
+            member.roster("join", first.invite())
+        wait_until("three vote", lambda: list(first.servers().values()) == ["voter"] * 3)
+        for service in "web", "db", "cache":
+            self.put(full, "/v1/agent/service/register", {"Name": service, "Port": 80})
+        self.put(sparing, "/v1/agent/service/register", {"Name": "own", "Port": 80})
+
+        wait_until("it knows all hosts", lambda: len(sparing.members()) == 5)
+        wait_until("it answers", lambda: sparing.addresses("web") == [full.address])
+        self.assertEqual(full.addresses("own"), [sparing.address])
+        wait_until("all is well", lambda: sparing.roster("status", fails=None).returncode == 0)
+        self.assertEqual(json.loads(sparing.roster("status", "--json").stdout)["Services"]["All"], 4)
+        self.assertIn("cache", sparing.roster("journal").stdout)
+        self.assertIn(full.name, sparing.roster("members", full.name).stdout)
+        self.assertNotIn("roster_following", self.curl(second, "/metrics"))
+        self.assertIn("roster_following_failures_total 0", self.curl(sparing, "/metrics"))
+
+        self.put(first, "/v1/acl/policy", {"Name": "web", "Rules": 'service "web" { policy = "read" }\nnode_prefix "" { policy = "read" }'})
+        secret = self.put(first, "/v1/acl/token", {"Policies": [{"Name": "web"}]})["SecretID"]
+        wait_until("a token sees only its own", lambda: self.curl(sparing, "/v1/catalog/services", "-H", f"X-Consul-Token: {secret}").strip() == '{"web":[]}')
+
+        first.kill()
+        second.kill()
+        self.assertEqual(sparing.addresses("db"), [full.address])
+        wait_until("status says it", lambda: sparing.roster("status", fails=None).returncode == 1)
+        self.assertEqual(json.loads(sparing.roster("status", "--json", fails=True).stdout)["Services"]["All"], 4)
+
+
+if __name__ == "__main__":
+    machines.enter()
+    unittest.main()
