@@ -92,14 +92,21 @@ function(compile_in_units target owner)
     $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage>)
 endfunction()
 
-# room(NAME FOLDERS... [BELOW FOLDERS...] [OPTIMISE -O1] USES rooms and libraries...)
+# room(NAME FOLDERS... [BELOW FOLDERS...] [TOGETHER FOLDERS...] [OPTIMISE -O1] USES rooms and libraries...)
 # BELOW: subfolders of the first folder that are compiled together with it.
+# TOGETHER: further folders, each with a namespace of its own. Except in a debug build they share units, because
+# each unit compiles the same templates of Asio and the standard library again.
 # OPTIMISE: a lower level than -O2 for rooms that do not need it. -O1 takes 80 % of the time to compile, -Og
 # 67 %.
 function(room name)
-  cmake_parse_arguments(arg "" "OPTIMISE" "BELOW;USES" ${ARGN})
+  cmake_parse_arguments(arg "" "OPTIMISE" "BELOW;TOGETHER;USES" ${ARGN})
   set(sources)
   set(bridges)
+  if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+    list(APPEND arg_UNPARSED_ARGUMENTS ${arg_TOGETHER})
+  elseif(arg_TOGETHER)
+    in_units(sources "${arg_TOGETHER}" *.cpp ${room_unit})
+  endif()
   foreach(folder ${arg_UNPARSED_ARGUMENTS})
     set(folders ${folder} ${arg_BELOW})
     in_units(found "${folders}" *.cpp ${room_unit})
