@@ -182,6 +182,7 @@ std::string_view Replica::received(const Message& message) {
     if (result != nullptr && offer != offered_.end() && result->rejected > offer->second) {
         withdraw_offer(message.peer);
     }
+    if (result != nullptr) hand_over_if_full();
     return {};
 }
 
@@ -316,6 +317,7 @@ void Replica::change_role(const RoleChange& change) {
     in_flight_bytes_ = 0;
     backlogs_.clear();
     full_peers_.clear();
+    hand_over_at_.reset();
     offered_.clear();
     announce_ = false;
     if (!change_) return;

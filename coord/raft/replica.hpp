@@ -139,8 +139,9 @@ public:
     Result<Index> propose(Bytes entry);
     bool send_app_message(MemberId to, std::string message);
     void change_members(const MemberChange& change, std::function<void(Result<void>)> done);
-    // Transfers leadership to the connected voter with the longest log. Call this before stopping.
-    // Returns false if this member does not lead, or if there is no such voter.
+    // Transfers leadership to the connected voter with the longest log, preferably one with disk
+    // space. Call this before stopping. Returns false if this member does not lead, or if there is
+    // no such voter.
     bool hand_over();
     // Calls `done` with a snapshot that is on disk and includes everything applied so far.
     using SnapshotDone = std::function<void(Result<SnapshotMetadata>)>;
@@ -229,6 +230,9 @@ private:
     void advance_change();
     void finish_change(Result<void> result);
     void update_peers();
+    [[nodiscard]] DiskSpace reported_space(const MemberStatus& peer) const;
+    [[nodiscard]] bool has_less_space_than_majority() const;
+    void hand_over_if_full();
 
     const ReplicaOptions options_;
     Disk& disk_;
@@ -265,6 +269,7 @@ private:
     std::optional<Install> install_;
     std::uint64_t numbers_ = 0;  // identifies backlogs and installs, to recognise late completions
     std::map<MemberId, DiskSpace> full_peers_;  // those that reported less than plenty
+    std::optional<Time> hand_over_at_;          // for lack of disk space
     std::map<MemberId, Backlog> backlogs_;
     std::map<MemberId, Index> offered_;  // snapshots offered to each member over its current link
     std::optional<Change> change_;

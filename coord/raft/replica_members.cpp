@@ -1,4 +1,4 @@
-// Changes the members of a running cluster, one change at a time.
+// Changes the members of a running cluster, one change at a time, and hands the leadership over.
 #include "coord/base/log.hpp"
 #include "coord/raft/replica.hpp"
 
@@ -122,11 +122,15 @@ void Replica::advance_change() {
 bool Replica::hand_over() {
     if (!driver_ || role_ != Role::leader) return false;
     const auto all = members();
+    const auto too_little = std::max(disk_.disk_space(), DiskSpace::low);
+    const auto rank = [&](const MemberStatus& peer) {
+        return std::pair(reported_space(peer) < too_little, peer.match);
+    };
     const MemberStatus* best = nullptr;
     for (const auto& status : all) {
         const bool may_lead = status.member.role == MemberRole::voter && status.connected &&
                               status.member.id != options_.driver.id;
-        if (may_lead && (best == nullptr || status.match > best->match)) best = &status;
+        if (may_lead && (best == nullptr || rank(status) > rank(*best))) best = &status;
     }
     if (best == nullptr) return false;
     Effects effects;
@@ -135,6 +139,38 @@ bool Replica::hand_over() {
         logger("coord.raft").info("transferring leadership to={:016x}", number(best->member.id));
     execute(effects);
     return begun;
+}
+
+// A peer that is unreachable, or has not answered in this term, counts as full.
+DiskSpace Replica::reported_space(const MemberStatus& peer) const {
+    if (!peer.connected || peer.match == Index{0}) return DiskSpace::none;
+    const auto reported = full_peers_.find(peer.member.id);
+    return reported == full_peers_.end() ? DiskSpace::plenty : reported->second;
+}
+
+// Otherwise another leader could do no better, and perhaps not even commit its first entry.
+bool Replica::has_less_space_than_majority() const {
+    const auto here = disk_.disk_space();
+    if (here == DiskSpace::plenty) return false;
+    const auto all = members();
+    const auto better = std::count_if(all.begin(), all.end(), [&](const MemberStatus& peer) {
+        return peer.member.role == MemberRole::voter && peer.member.id != options_.driver.id &&
+               reported_space(peer) < here;
+    });
+    return static_cast<std::size_t>(better) > count_voters(driver_->members()) / 2;
+}
+
+// Waits first: if the log fills all disks at once, the peers report that a moment later. A transfer
+// that fails holds up writes, so the next attempt comes much later.
+void Replica::hand_over_if_full() {
+    if (role_ != Role::leader || !has_less_space_than_majority()) return hand_over_at_.reset();
+    const auto now = now_();
+    const auto timeout = options_.driver.election_timeout;
+    if (!hand_over_at_) hand_over_at_ = now + 3 * timeout;
+    if (now < *hand_over_at_) return;
+    hand_over_at_ = now + 30 * timeout;
+    logger("coord.raft").warn("disk is full, another server becomes the leader");
+    hand_over();
 }
 
 void Replica::finish_change(Result<void> result) {

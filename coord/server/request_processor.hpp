@@ -80,7 +80,10 @@ public:
     // sessions to the leader, and retransmits entries that have been in flight for long.
     void tick(Time now);
     // Sets how much disk space there is for clients' writes. See write_need.hpp.
-    void set_disk_space(DiskSpace space) { disk_space_ = space; }
+    void set_disk_space(DiskSpace space) {
+        disk_space_ = space;
+        counters_.refuses_writes.set(space != DiskSpace::plenty);
+    }
     // Sets the format version of entries from now on, unless the log has a newer one already.
     void set_format(std::int32_t version);
     // Call this when the log is known to have an entry of this version.

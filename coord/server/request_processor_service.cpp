@@ -123,6 +123,9 @@ void RequestProcessor::tick(Time now) {
     }
     if (!may_join()) greet_waiting();
     end_unentitled_followers();
+    // With a full disk, a server cannot take the first entry of a new leader. Its clients still live.
+    const bool follows = standing_.role == Role::follower && standing_.leader != MemberId{0};
+    if (service_ == Service::bridging && follows) report_touches();
     if (writes_.entries_in_flight() == 0) {
         applied_own_ = now;
     } else if (!is_alone() && now - applied_own_ >= resend_after) {

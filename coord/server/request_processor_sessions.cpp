@@ -44,6 +44,12 @@ void RequestProcessor::greet(Conversation& from, std::string_view frame) {
         greet_read_only(from, request.value());
         return;
     }
+    // The client would wait in vain until its session has expired. Instead it tries another server,
+    // or comes back soon and is reported again.
+    if (disk_space_ == DiskSpace::none && !is_leading() && request.value().session != SessionId{}) {
+        end(from);
+        return;
+    }
     const auto admission = admit(request.value(),
                                  state_,
                                  tracker_,

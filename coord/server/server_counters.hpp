@@ -103,6 +103,10 @@ struct ServerCounters {
     Counter writes_refused{metrics,
                            "roster_coord_writes_refused_total",
                            "Writes refused with SystemError because a disk is almost full."};
+    Gauge refuses_writes{metrics,
+                         "roster_coord_refuses_writes",
+                         "1 while this server refuses writes because its disk, its leader's or "
+                         "those of a majority are almost full."};
     Counter auth_failures{
         metrics, "roster_coord_auth_failures_total", "Authentication packets rejected."};
     Counter events_withheld{metrics,

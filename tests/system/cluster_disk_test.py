@@ -49,25 +49,25 @@ class FullDisks(ThreeMachines):
             self.assertTrue(leader.metric("roster_raft_leader"))
             self.make_room(full)
 
-    def refuse_until_there_is_room(self, full):
-        """Expects all servers to refuse writes with the right error, while reads and sessions still work."""
+    def test_a_leader_with_a_full_disk_hands_over(self):
+        full = self.leader()
+        with self.load(sessions_survive=False) as load:
+            self.fill(full, 8 * MIB)
+            self.leader(but=full)
+            self.wait_for_writes(load, 300, writers=[load.writers[self.servers.index(server)] for server in self.others(full)])
+            self.make_room(full)
+
+    def test_all_disks_are_full(self):
+        """All servers refuse writes with the right error, while reads and sessions still work."""
         with self.load() as load:
-            leader = self.leader()
-            for server in full:
+            for server in (*self.others(self.leader()), self.leader()):
                 self.fill(server, 20 * MIB)
             wait_until("all are refused", lambda: all(isinstance(writer.unknown, SystemZookeeperError) for writer in load.writers))
             acknowledged = load.acknowledged()
-            self.assertTrue(self.client(full[0]).get_children("/"))
+            self.assertTrue(self.client(self.servers[0]).get_children("/"))
             self.assertEqual(load.acknowledged(), acknowledged)
-            self.assertTrue(leader.metric("roster_raft_leader"))
-            for server in full:
+            for server in self.servers:
                 self.make_room(server)
-
-    def test_the_leaders_disk_is_full(self):
-        self.refuse_until_there_is_room([self.leader()])
-
-    def test_all_disks_are_full(self):
-        self.refuse_until_there_is_room(self.servers)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #include "coord/raft/replica.hpp"
 #include "tests/support/list_cluster.hpp"
+#include "tests/support/simulated_cluster.hpp"
 
 #include <gtest/gtest.h>
 
@@ -152,6 +153,74 @@ TEST_F(ReplicaMembersTest, only_a_leader_with_peers_can_hand_over) {
     cluster.kill(cluster.follower());
 
     EXPECT_FALSE(cluster.at(leader).node->hand_over());
+}
+
+// Three simulated voters without entries.
+class FullLeader : public testing::Test {
+protected:
+    struct Idle : SimulatedApplication {
+        Application callbacks() override {
+            Application calls;
+            calls.standing_changed = [](const Standing&) {};
+            return calls;
+        }
+        void started(Replica&) override {}
+    };
+
+    void SetUp() override {
+        cluster.found(3);
+        wait();
+        first = cluster.leader();
+        ASSERT_NE(first, nullptr);
+        term = number(first->replica->standing().term);
+        for (const auto& seat : cluster.seats())
+            if (seat.get() != first) others.push_back(seat.get());
+    }
+    void wait(std::chrono::milliseconds time = std::chrono::seconds(30)) {
+        const auto end = world.clock.now() + time;
+        while (world.clock.now() < end && world.clock.run_next()) {
+        }
+    }
+    std::uint64_t elections() { return number(cluster.leader()->replica->standing().term) - term; }
+
+    SimulatedWorld world{1};
+    RaftRecord record;
+    SimulatedCluster cluster{world, record, {}, [](auto&) { return std::make_unique<Idle>(); }};
+    SimulatedCluster::Seat* first = nullptr;
+    std::vector<SimulatedCluster::Seat*> others;
+    std::uint64_t term = 0;
+};
+
+TEST_F(FullLeader, hands_over_once) {
+    cluster.set_disk_space(*first, DiskSpace::none);
+    wait();
+
+    ASSERT_NE(cluster.leader(), first);
+    EXPECT_EQ(cluster.leader()->replica->disk_space(), DiskSpace::plenty);
+    EXPECT_EQ(elections(), 1U);
+}
+
+TEST_F(FullLeader, stays_until_a_majority_has_more_space) {
+    cluster.set_disk_space(*first, DiskSpace::none);
+    wait(std::chrono::milliseconds(200));
+    cluster.set_disk_space(*others[0], DiskSpace::none);
+    wait();
+    EXPECT_EQ(elections(), 0U);
+
+    cluster.set_disk_space(*others[0], DiskSpace::low);
+    wait();
+    EXPECT_NE(cluster.leader(), first);
+    EXPECT_EQ(elections(), 1U);
+}
+
+TEST_F(FullLeader, stays_if_its_successor_would_have_no_majority) {
+    cluster.kill(*others[0]);
+    wait();
+    cluster.set_disk_space(*first, DiskSpace::none);
+    wait();
+
+    EXPECT_EQ(cluster.leader(), first);
+    EXPECT_EQ(elections(), 0U);
 }
 
 TEST_F(ReplicaMembersTest, invalid_changes_are_refused_with_their_own_error) {
