@@ -166,12 +166,12 @@ std::optional<std::uint32_t> parse_batch(std::string_view text, std::size_t host
     return std::clamp<std::int64_t>(is_share ? all * *number / percent : *number, 1, all);
 }
 
+using Places = std::map<std::string_view, std::uint32_t>;  // in the order's hosts
+using Groups = std::set<std::set<std::uint32_t>>;
+
 // A service on a single host cannot be spared, and one on more hosts than a batch has needs no care.
-void find_groups(Order& order, const catalog::SavedCatalog& catalog) {
-    std::map<std::string_view, std::uint32_t> places;
-    for (const auto& host : order.hosts) places.emplace(host, places.size());
-    std::set<std::set<std::uint32_t>> groups;
-    for (const auto& service : catalog.services) {
+void group_services(const Order& order, const Places& places, const Fleet& fleet, Groups& to) {
+    for (const auto& service : fleet.catalog.services) {
         std::set<std::uint32_t> group;
         const auto is_inside = [&](const auto& instance) {
             if (instance.health == Health::critical) return true;
@@ -181,16 +181,29 @@ void find_groups(Order& order, const catalog::SavedCatalog& catalog) {
         };
         const auto& instances = service->instances;
         if (std::all_of(instances.begin(), instances.end(), is_inside) && group.size() > 1)
-            groups.insert(std::move(group));
+            to.insert(std::move(group));
     }
-    // Servers of the core act one at a time, so that a majority stays.
+}
+
+// Servers of the core act one at a time, so that a majority stays. Without a batch, that holds only
+// for those that reboot.
+void group_servers(const Order& order, const Places& places, const Fleet& fleet, Groups& to) {
     std::vector<std::uint32_t> servers;
-    for (const auto& node : catalog.nodes) {
+    for (const auto& node : fleet.catalog.nodes) {
         const auto place = places.find(node->record.name);
         if (node->record.raft_id.empty() || place == places.end()) continue;
-        for (const auto other : servers) groups.insert({other, place->second});
+        if (order.batch == 0 && !fleet.reboots(node->record.name)) continue;
+        for (const auto other : servers) to.insert({other, place->second});
         servers.push_back(place->second);
     }
+}
+
+void find_groups(Order& order, const Fleet& fleet) {
+    Places places;
+    for (const auto& host : order.hosts) places.emplace(host, places.size());
+    Groups groups;
+    if (order.batch > 0) group_services(order, places, fleet, groups);
+    group_servers(order, places, fleet, groups);
     for (const auto& group : groups) order.groups.emplace_back(group.begin(), group.end());
 }
 
@@ -223,7 +236,7 @@ Parsed<Order> address(Order order, const Targets& targets, const Fleet& fleet) {
                 "the batch must be a number of hosts or a share, such as 3 or 10%, not \"" +
                     targets.batch + "\""};
     order.batch = *batch;
-    if (order.batch > 1) find_groups(order, fleet.catalog);
+    if (order.batch != 1) find_groups(order, fleet);
     order.stops_on_failure = targets.stops_on_failure;
     order.reason = targets.reason;
     return {std::move(order), {}};

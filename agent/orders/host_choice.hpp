@@ -26,6 +26,8 @@ struct Fleet {
     const std::vector<overview::AbsentHost>& absent;
     // If set, only these hosts count, and there may be no terms.
     std::function<bool(const std::string& host)> is_eligible = {};
+    // Whether the order would reboot this host.
+    std::function<bool(const std::string& host)> reboots = [](const auto&) { return false; };
 };
 
 // Returns the order with its hosts, its batch and its groups. An absent host is in `away` if it may

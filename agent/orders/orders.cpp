@@ -104,6 +104,16 @@ struct Orders::State {
                std::none_of(hosts.absent.begin(), hosts.absent.end(), is_it);
     }
 
+    [[nodiscard]] bool reboots(const std::string& host, const Order& order) const {
+        const auto& all = board->ledger().offers();
+        const auto found = all.find(host);
+        const auto is_it = [&](const Offer& offer) {
+            return offer.reboots && offer.kind == order.kind && offer.name == order.name;
+        };
+        return found != all.end() &&
+               std::any_of(found->second.offers.begin(), found->second.offers.end(), is_it);
+    }
+
     [[nodiscard]] Placed choose(const Placement& placement) const {
         catalog::SavedCatalog all;
         catalog.save(all);
@@ -112,6 +122,7 @@ struct Orders::State {
             fleet.is_eligible = [&](const auto& host) {
                 return board->ledger().is_offered(host, placement.order);
             };
+        fleet.reboots = [&](const auto& host) { return reboots(host, placement.order); };
         auto addressed = address(placement.order, placement.targets, fleet);
         if (!addressed.value) return refuse(Refusal::invalid, std::move(addressed.error));
         auto& order = *addressed.value;

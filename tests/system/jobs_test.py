@@ -43,6 +43,7 @@ class Jobs(BareHosts):
             command("gate", f"echo $ROSTER_JOB >>runs; {BINARY} jobs progress 40 waiting; echo at the gate; "
                             "until [ -e open ]; do sleep 0.1; done"),
             command("deaf", "trap '' TERM; echo $$ >pid; echo deaf; while :; do sleep 0.1; done"),
+            command("boot", "echo $ROSTER_JOB >>runs", "reboots = true"),
             command("flood", "yes", "timeout = '1s'"),
             command("only-here", "true") if host.name == "host2" else ""])
 
@@ -92,6 +93,13 @@ class Jobs(BareHosts):
                             (["count", "--on", "all", "--batch", "0"], 1), (["count", "--on", "all", "--dry-run"], 0)):
             self.assertEqual(self.first.roster("jobs", "run", *words, fails=None).returncode, code, words)
         self.assertEqual(len(self.ask("jobs")["Jobs"]), before)
+
+        number = self.order("boot", "--on", "all", "--wait", "0s")["ID"]
+        wait_until("one server and the member wait for their reboot",
+                   lambda: self.states(self.job(number)) == ["recovering", "waiting", "waiting", "recovering"])
+        self.first.roster("jobs", "cancel", str(number))
+        self.ended(number)
+        self.assertEqual(self.runs(number), [1, 0, 0, 1])
 
         (self.hosts[2].directory / "broken").touch()
         job = self.order("count", "--on", "all", "--batch", "1", "--stop-on-failure")

@@ -100,7 +100,7 @@ TEST_F(HostChoice, a_service_that_fits_into_a_batch_is_a_group) {
     EXPECT_EQ(choose({"web*"}, "2").value->groups, Groups{});
 }
 
-TEST_F(HostChoice, no_two_servers_are_in_one_batch) {
+TEST_F(HostChoice, no_two_servers_are_in_one_batch_or_reboot_together) {
     NodeRecord server;
     server.raft_id = "1";
     catalog = {};
@@ -109,6 +109,12 @@ TEST_F(HostChoice, no_two_servers_are_in_one_batch) {
 
     EXPECT_EQ(choose({"all"}, "3").value->groups,
               (std::vector<std::vector<std::uint32_t>>{{0, 1}, {0, 2}, {1, 2}}));
+
+    Fleet fleet{catalog, absent};
+    EXPECT_TRUE(address({}, {{"all"}}, fleet).value->groups.empty()) << "without a batch";
+    fleet.reboots = [](const auto& host) { return host != "b"; };
+    EXPECT_EQ(address({}, {{"all"}}, fleet).value->groups,
+              (std::vector<std::vector<std::uint32_t>>{{0, 2}}));
 }
 
 }  // namespace
