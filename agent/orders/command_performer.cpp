@@ -18,7 +18,14 @@ constexpr const char* ended_key = "ended";     // with the command's error
 constexpr std::string_view service_key = "+";  // and its name: how many instances served
 
 constexpr std::size_t memo_bytes_max = 8U << 10U;  // further services are not waited for
-constexpr std::chrono::minutes launcher_silence_max{1};
+
+RunRequest request_for(const Duty& duty) {
+    const auto& turn = duty.turn;
+    return {.id = "job-" + std::to_string(duty.number) + "-" + turn.order.substr(0, 8),
+            .command = turn.name,
+            .params = turn.params,
+            .job = duty.number};
+}
 
 }  // namespace
 
@@ -26,10 +33,13 @@ constexpr std::chrono::minutes launcher_silence_max{1};
 class CommandPerformer::Run {
 public:
     Run(const CommandPerformer& performer, std::shared_ptr<Duty> duty)
-        : launcher_(performer.launcher_),
-          options_(performer.options_),
+        : options_(performer.options_),
           duty_(std::move(duty)),
           turn_(duty_->turn),
+          run_(performer.io_,
+               performer.launcher_,
+               request_for(*duty_),
+               [this] { return duty_->is_abandoned(); }),
           pause_(performer.io_) {
         const auto& all = options_.commands;
         const auto found = std::find_if(
@@ -38,12 +48,12 @@ public:
     }
 
     coord::Task<void> perform() {
-        const auto checked = co_await call(RunVerb::check);
+        const auto checked = co_await run_.call(RunVerb::check);
         if (checked.state != RunState::missing) co_return end(TurnState::refused, checked.error);
         remember(checked.boot);
         if (!co_await duty_->commit()) co_return;
         if (turn_.is_cancelled) co_return end(TurnState::cancelled, "before it began");
-        auto status = co_await call(RunVerb::start);
+        auto status = co_await run_.call(RunVerb::start);
         if (status.state == RunState::refused) co_return end(TurnState::refused, status.error);
         if (status.state != RunState::ended) status = co_await follow(status.error);
         co_await conclude(std::move(status));
@@ -62,18 +72,13 @@ public:
                 std::tie(turn_.output, turn_.output_bytes) = std::tie(output, bytes);
             co_return co_await conclude(std::move(status));
         }
-        const auto status = co_await look();
+        const auto status = co_await run_.look();
         has_rebooted_ = !status.boot.empty() && status.boot != turn_.memo[boot_key];
         co_await recover();
     }
 
 private:
     using Clock = std::chrono::steady_clock;
-
-    coord::Task<RunStatus> call(RunVerb verb) {
-        const auto id = "job-" + std::to_string(duty_->number) + "-" + turn_.order.substr(0, 8);
-        return launcher_.call({verb, id, turn_.name, turn_.params, duty_->number, cursor_});
-    }
 
     void end(TurnState state, std::string why) {
         turn_.state = state;
@@ -98,38 +103,18 @@ private:
         co_await pause_.async_wait(coord::use_tuple);
     }
 
-    // Asks until the launcher answers.
-    coord::Task<RunStatus> look() {
-        const auto begun = Clock::now();
-        for (;;) {
-            auto status = co_await call(RunVerb::look);
-            const auto silence = Clock::now() - begun;
-            if (status.state != RunState::unreachable || silence > launcher_silence_max ||
-                duty_->is_abandoned())
-                co_return status;
-            co_await pause(next_look(silence));
-        }
-    }
-
     // Reports the output until the command has ended. `error`: that of its start, if any.
     coord::Task<RunStatus> follow(std::string error) {
-        const auto begun = Clock::now();
-        bool is_stopped = false;
-        for (;;) {
-            co_await pause(next_look(Clock::now() - begun));
-            if (turn_.is_cancelled && !is_stopped) {
-                const auto stopped = co_await call(RunVerb::stop);
-                is_stopped = stopped.state != RunState::unreachable;
-            }
-            auto status = co_await look();
-            if (!status.cursor.empty()) cursor_ = status.cursor;
-            add_output(turn_.output, turn_.output_bytes, status);
-            if (status.state == RunState::missing && !error.empty())
-                status = {RunState::ended, error};
-            if (status.state != RunState::running || duty_->is_abandoned()) co_return status;
+        const auto heard = [this, &error](const RunStatus& news) {
+            add_output(turn_.output, turn_.output_bytes, news);
+            if (news.state != RunState::running || duty_->is_abandoned()) return;
             error.clear();
             duty_->report();
-        }
+        };
+        const auto is_cancelled = [this] { return turn_.is_cancelled; };
+        auto status = co_await run_.follow(heard, is_cancelled);
+        if (status.state == RunState::missing && !error.empty()) status = {RunState::ended, error};
+        co_return status;
     }
 
     coord::Task<void> conclude(RunStatus status) {
@@ -202,17 +187,16 @@ private:
                    net::short_duration(patience) + " in vain for " + missing;
         const auto failure = turn_.is_cancelled ? TurnState::cancelled : TurnState::failed;
         end(why.empty() ? TurnState::done : failure, why);
-        if (co_await duty_->commit()) co_await call(RunVerb::release);
+        if (co_await duty_->commit()) co_await run_.call(RunVerb::release);
     }
 
-    Launcher& launcher_;
     const CommandPerformerOptions& options_;
     std::shared_ptr<Duty> duty_;
     Turn& turn_;
+    LaunchedRun run_;
     config::CommandConfig command_;  // with its defaults if the host allows it no more
     boost::asio::steady_timer pause_;
     Serving before_;  // empty in a later process
-    std::string cursor_;
     bool has_rebooted_ = false;
 };
 

@@ -1,7 +1,5 @@
 #include "agent/orders/launcher.hpp"
 
-#include <boost/asio/steady_timer.hpp>
-
 #include <algorithm>
 #include <cstring>
 #include <fstream>
@@ -10,31 +8,64 @@
 
 namespace agent::orders {
 
+LaunchedRun::LaunchedRun(boost::asio::io_context& io,
+                         Launcher& launcher,
+                         RunRequest request,
+                         std::function<bool()> is_abandoned)
+    : launcher_(launcher),
+      request_(std::move(request)),
+      is_abandoned_(std::move(is_abandoned)),
+      pause_(io) {}
+
+coord::Task<RunStatus> LaunchedRun::call(RunVerb verb) {
+    request_.verb = verb;
+    return launcher_.call(request_);
+}
+
+coord::Task<void> LaunchedRun::pause(std::chrono::steady_clock::time_point begun) {
+    pause_.expires_after(next_look(std::chrono::steady_clock::now() - begun));
+    co_await pause_.async_wait(coord::use_tuple);
+}
+
+coord::Task<RunStatus> LaunchedRun::look() {
+    constexpr std::chrono::minutes silence_max{1};
+    const auto begun = std::chrono::steady_clock::now();
+    for (;;) {
+        auto status = co_await call(RunVerb::look);
+        if (!status.cursor.empty()) request_.cursor = status.cursor;
+        const bool is_late = std::chrono::steady_clock::now() - begun > silence_max;
+        if (status.state != RunState::unreachable || is_late || is_abandoned_()) co_return status;
+        co_await pause(begun);
+    }
+}
+
+coord::Task<RunStatus> LaunchedRun::follow(std::function<void(const RunStatus&)> heard,
+                                           std::function<bool()> is_cancelled) {
+    const auto begun = std::chrono::steady_clock::now();
+    bool is_stopped = false;
+    for (;;) {
+        co_await pause(begun);
+        if (!is_stopped && is_cancelled()) {
+            const auto stopped = co_await call(RunVerb::stop);
+            is_stopped = stopped.state != RunState::unreachable;
+        }
+        auto status = co_await look();
+        heard(status);
+        if (status.state != RunState::running || is_abandoned_()) co_return status;
+    }
+}
+
 coord::Task<RunStatus>
 run_to_end(boost::asio::io_context& io, Launcher& launcher, RunRequest request) {
-    using Clock = std::chrono::steady_clock;
-    constexpr std::chrono::minutes silence_max{1};
-    request.verb = RunVerb::start;
-    auto status = co_await launcher.call(request);
+    LaunchedRun run(io, launcher, std::move(request));
+    auto status = co_await run.call(RunVerb::start);
     if (status.state != RunState::running) co_return status;
-    const auto begun = Clock::now();
-    auto heard = begun;
     std::string output;
     std::int64_t bytes = 0;
-    boost::asio::steady_timer pause(io);
-    request.verb = RunVerb::look;
-    while (status.state == RunState::running ||
-           (status.state == RunState::unreachable && Clock::now() - heard < silence_max)) {
-        pause.expires_after(next_look(Clock::now() - begun));
-        co_await pause.async_wait(coord::use_tuple);
-        status = co_await launcher.call(request);
-        if (status.state == RunState::unreachable) continue;
-        heard = Clock::now();
-        request.cursor = status.cursor;
-        add_output(output, bytes, status);
-    }
-    request.verb = RunVerb::release;
-    co_await launcher.call(request);
+    const auto collect = [&](const RunStatus& news) { add_output(output, bytes, news); };
+    const auto never = [] { return false; };
+    status = co_await run.follow(collect, never);
+    co_await run.call(RunVerb::release);
     status.output = std::move(output);
     status.output_bytes = bytes;
     co_return status;

@@ -12,10 +12,12 @@
 #include "coord/base/async.hpp"
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -98,6 +100,33 @@ class Launcher {
 public:
     virtual ~Launcher() = default;
     virtual coord::Task<RunStatus> call(RunRequest request) = 0;
+};
+
+// One run of a command, as its caller sees it.
+class LaunchedRun {
+public:
+    // `request`: without a verb. `is_abandoned`: nobody waits for the result any more.
+    LaunchedRun(
+        boost::asio::io_context& io,
+        Launcher& launcher,
+        RunRequest request,
+        std::function<bool()> is_abandoned = [] { return false; });
+
+    coord::Task<RunStatus> call(RunVerb verb);
+    // Asks until the launcher answers, for a minute at most. The status has the new output.
+    coord::Task<RunStatus> look();
+    // Looks until the command no longer runs, and passes each status to `heard`. Stops the command
+    // when `is_cancelled` says so.
+    coord::Task<RunStatus> follow(std::function<void(const RunStatus&)> heard,
+                                  std::function<bool()> is_cancelled);
+
+private:
+    coord::Task<void> pause(std::chrono::steady_clock::time_point begun);
+
+    Launcher& launcher_;
+    RunRequest request_;  // with the last cursor
+    std::function<bool()> is_abandoned_;
+    boost::asio::steady_timer pause_;
 };
 
 // Starts the command, waits for its end, and releases it. The status has the end of its output.
