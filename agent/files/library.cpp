@@ -24,11 +24,35 @@ struct SetRecords {
     History history = {};
     std::int32_t decision_version = -1;  // of its znode; -1: the set was never pushed
     std::int32_t history_version = -1;
-
-    [[nodiscard]] bool is_pushing() const {
-        return !history.pushes.empty() && history.pushes.back().outcome == Outcome::running;
-    }
 };
+
+bool is_pushing(const History& history) {
+    return !history.pushes.empty() && history.pushes.back().outcome == Outcome::running;
+}
+
+// The znode of a set, or its child with the history.
+struct SetZnode {
+    std::string set;
+    Decision decision = {};
+    History history = {};
+};
+
+constexpr std::string_view history_suffix = "/history";
+
+// `name`: "web" or "web/history".
+Parsed<SetZnode> read_set_znode(const std::string& name, const coord::CachedZnode& znode) {
+    const auto set = name.substr(0, name.find('/'));
+    if (!is_plain_name(set)) return {{}, "it is not a set"};
+    if (name == set) {
+        auto read = decode_decision(znode.data);
+        if (!read.value) return {{}, std::move(read.error)};
+        return {SetZnode{.set = set, .decision = std::move(*read.value)}, {}};
+    }
+    if (znode.path != history_path(set)) return {};
+    auto read = decode_history(znode.data);
+    if (!read.value) return {{}, std::move(read.error)};
+    return {SetZnode{.set = set, .history = std::move(*read.value)}, {}};
+}
 
 // Empty: all hosts.
 std::string name_choice(const std::vector<std::string>& terms) {
@@ -63,50 +87,47 @@ record_push(const std::string& set, SetRecords& records, Push push, std::string 
 
 struct Library::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent, orders::Orders& engine, LibraryOptions given)
-        : client(of_agent), orders(engine), options(std::move(given)) {}
+        : client(of_agent), orders(engine), options(std::move(given)) {
+        sets.subscribe([this](const auto& step) { take(*step); });
+    }
 
     // ---- the copy in memory
 
-    void put(const coord::CachedZnode& znode) {
-        const bool is_decision = coord::parent_path(znode.path) == files_root;
-        const std::string set(
-            coord::node_name(is_decision ? znode.path : coord::parent_path(znode.path)));
-        if (!is_plain_name(set) || (sets.size() >= sets_max && !sets.contains(set)))
-            return skipped.add(znode.path, "it is not a set, or there are too many");
-        auto& records = sets[set];
-        const auto take = [&](auto read, auto& into) {
-            if (!read.value) return skipped.add(znode.path, read.error);
-            into = std::move(*read.value);
-        };
-        if (is_decision) take(decode_decision(znode.data), records.decision);
-        if (znode.path == history_path(set)) take(decode_history(znode.data), records.history);
-        if (records.is_pushing())
-            pushing.insert(set);
-        else
-            pushing.erase(set);
+    // What the znode holds; empty records if it is missing.
+    [[nodiscard]] const SetZnode& znode_of(const std::string& name) const {
+        static const SetZnode missing;
+        const auto found = sets.entries().find(name);
+        return found == sets.entries().end() ? missing : *found->second;
+    }
+    [[nodiscard]] const History& history_of(const std::string& set) const {
+        return znode_of(set + std::string(history_suffix)).history;
     }
 
-    void remove(std::string_view path) {
-        if (coord::parent_path(path) != files_root) return;
-        sets.erase(std::string(coord::node_name(path)));
-        pushing.erase(std::string(coord::node_name(path)));
+    void take(const coord::MirrorStep<SetZnode>& step) {
+        for (const auto& change : step.changes) {
+            const auto& set = change.either().set;
+            if (is_pushing(history_of(set)))
+                pushing.insert(set);
+            else
+                pushing.erase(set);
+        }
+        look();
     }
 
-    [[nodiscard]] SetView view(const std::string& name, const SetRecords& records) const {
-        const auto& pushes = records.history.pushes;
+    [[nodiscard]] SetView view(const std::string& name) const {
+        const auto& decision = znode_of(name).decision;
+        const auto& history = history_of(name);
         SetView view{name,
-                     records.decision.common.number,
-                     records.decision.rolling.value_or(Label()).number,
-                     {pushes.rbegin(), pushes.rend()}};
-        if (records.is_pushing()) view.pushes.front().order = find_job(name, pushes.back());
+                     decision.common.number,
+                     decision.rolling.value_or(Label()).number,
+                     {history.pushes.rbegin(), history.pushes.rend()}};
+        if (is_pushing(history)) view.pushes.front().order = find_job(name, history.pushes.back());
         return view;
     }
 
     [[nodiscard]] HostView view(const std::string& name, const std::string& node) const {
-        static const Decision undecided;
         static const SetReport unreported;
-        const auto records = sets.find(name);
-        const auto& decision = records == sets.end() ? undecided : records->second.decision;
+        const auto& decision = znode_of(name).decision;
         const auto report = reports.find(node);
         if (!report) return view_host(decision, node, nullptr);
         const auto of_set = report->sets.find(name);
@@ -183,9 +204,9 @@ struct Library::State : std::enable_shared_from_this<State> {
         co_await end_push(set);
         auto records = co_await read_records(set);
         if (!records.value) co_return Placed{Refusal::unavailable, records.error};
-        if (records.value->is_pushing() && !request.targets.is_dry_run)
+        if (is_pushing(records.value->history) && !request.targets.is_dry_run)
             co_return refuse_second(set, records.value->history.pushes.back());
-        if (sets.size() >= sets_max && !sets.contains(set))
+        if (sets.is_full() && !sets.find(set))
             co_return Placed{Refusal::invalid, "a cluster may have at most 1000 sets of files"};
         const auto gathered = co_await gather(request, *records.value);
         if (gathered.refusal != Refusal::none) co_return Placed{gathered.refusal, gathered.why};
@@ -245,7 +266,9 @@ struct Library::State : std::enable_shared_from_this<State> {
     void look() {
         if (is_stopped || !orders.board()->is_synced()) return;
         for (const auto& set : std::set(pushing)) {
-            const auto number = find_job(set, sets.at(set).history.pushes.back());
+            const auto& history = history_of(set);
+            if (!is_pushing(history)) continue;  // The step with this change is still to come.
+            const auto number = find_job(set, history.pushes.back());
             const auto* const job = orders.board()->ledger().find(number);
             if ((job == nullptr || !job->is_running()) && ending.insert(set).second)
                 coord::spawn(client.io(), "push", end_and_look(shared_from_this(), set));
@@ -268,7 +291,7 @@ struct Library::State : std::enable_shared_from_this<State> {
     coord::Task<bool> end_push(std::string set) {
         auto records = co_await read_records(set);
         if (!records.value) co_return false;
-        if (!records.value->is_pushing()) co_return true;
+        if (!is_pushing(records.value->history)) co_return true;
         const bool is_current = co_await orders.board()->catch_up();
         if (!is_current || is_stopped) co_return false;
         auto& [decision, history, decision_version, history_version] = *records.value;
@@ -297,7 +320,6 @@ struct Library::State : std::enable_shared_from_this<State> {
     coord::Client& client;
     orders::Orders& orders;
     const LibraryOptions options;
-    std::map<std::string, SetRecords> sets;  // without the versions of their znodes
     std::set<std::string> pushing;
     std::set<std::string> ending;  // end_and_look() runs
     bool is_stopped = false;
@@ -309,12 +331,11 @@ struct Library::State : std::enable_shared_from_this<State> {
     coord::Mirror<Report> reports{
         {[](const auto&, const auto& znode) { return decode_report(znode.data); }, skipped}};
     coord::TreeCache report_cache{client, std::string(reports_root), 1, reports.callbacks()};
-    coord::TreeCache cache{client,
-                           std::string(files_root),
-                           2,
-                           {.put = [this](const auto& znode) { put(znode); },
-                            .removed = [this](auto path, auto) { remove(path); },
-                            .settled = [this](auto) { look(); }}};
+    coord::Mirror<SetZnode> sets{{.read = read_set_znode,
+                                  .malformed = skipped,
+                                  .entries_max = 2 * sets_max,
+                                  .root = std::string(files_root)}};
+    coord::TreeCache cache{client, std::string(files_root), 2, sets.callbacks()};
 };
 
 Library::Library(coord::Client& client, orders::Orders& orders, LibraryOptions options)
@@ -366,8 +387,8 @@ std::vector<SetView> Library::view(const std::string& only) const {
     const auto& state = *state_;
     const auto is_wanted = [&](const auto& name) { return only.empty() || name == only; };
     std::map<std::string, SetView> views;
-    for (const auto& [name, records] : state.sets) {
-        if (is_wanted(name)) views[name] = state.view(name, records);
+    for (const auto& [name, znode] : state.sets.entries()) {
+        if (name == znode->set && is_wanted(name)) views[name] = state.view(name);
     }
     for (const auto& [node, offers] : state.orders.board()->ledger().offers()) {
         for (const auto& offer : offers.offers) {

@@ -5,12 +5,11 @@
 #include "agent/overview/host_sightings.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/path_component.hpp"
-#include "coord/proto/path.hpp"
-#include "coord/recipe/tree_cache.hpp"
+#include "coord/recipe/mirror.hpp"
+#include "coord/recipe/update_znode.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
-#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -31,6 +30,16 @@ std::string record_path(const std::string& node) {
     return std::string(hosts_root) + "/" + escape_component(node);
 }
 
+struct WrittenHost {
+    std::string node;
+    std::int32_t version = 0;          // of its znode
+    std::optional<HostRecord> record;  // missing: malformed, so it is written again
+};
+
+Parsed<WrittenHost> read_written(const std::string& node, const coord::CachedZnode& znode) {
+    return {WrittenHost{node, znode.stat.version, decode_host(znode.data).value}, {}};
+}
+
 }  // namespace
 
 struct HostKeeper::State : std::enable_shared_from_this<State> {
@@ -38,19 +47,17 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
     struct Term {
         explicit Term(State& state)
             : pause(state.client.io()),
-              cache(state.client,
-                    std::string(hosts_root),
-                    1,
-                    {.put = [this](const auto& znode) { read(znode); },
-                     .removed = [this](auto path, auto) { forget(path); },
-                     .settled = [this](auto) { is_changed = true; }}) {}
+              cache(state.client, std::string(hosts_root), 1, written.callbacks()) {
+            written.subscribe([this](const auto& step) { take(*step); });
+        }
 
-        void read(const coord::CachedZnode& znode);
-        void forget(std::string_view path);
+        void take(const coord::MirrorStep<WrittenHost>& step);
         std::vector<coord::Op> next_writes(std::vector<std::string>& nodes) const;
 
-        HostRecords known;
-        std::map<std::string, std::int32_t, std::less<>> versions;  // of their znodes
+        coord::MetricSet metrics;  // not reported
+        coord::SkippedZnodes skipped{"agent.overview", metrics, "", ""};
+        coord::Mirror<WrittenHost> written{{read_written, skipped}};
+        HostRecords known;  // what is written, and the master's changes to it
         std::set<std::string, std::less<>> unwritten;  // nodes whose record is newer than the znode
         std::optional<Clock::time_point> judges_all_from;
         std::optional<HostsBulletin> told_hosts;
@@ -81,23 +88,16 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
 
 // ---- the records
 
-void HostKeeper::State::Term::read(const coord::CachedZnode& znode) {
-    const auto node = read_component(coord::node_name(znode.path));
-    if (!node) return;
-    versions[*node] = znode.stat.version;
-    if (unwritten.contains(*node)) return;
-    auto record = decode_host(znode.data);
-    if (record.value)
-        known[*node] = std::move(*record.value);
-    else
-        known.erase(*node);  // If the host is here, its record is written again.
-}
-
-void HostKeeper::State::Term::forget(std::string_view path) {
-    const auto node = read_component(coord::node_name(path));
-    if (!node) return;
-    versions.erase(*node);
-    if (!unwritten.contains(*node)) known.erase(*node);
+void HostKeeper::State::Term::take(const coord::MirrorStep<WrittenHost>& step) {
+    is_changed = true;
+    for (const auto& change : step.changes) {
+        const auto& node = change.either().node;
+        if (unwritten.contains(node)) continue;
+        if (change.after && change.after->record)
+            known[node] = *change.after->record;
+        else
+            known.erase(node);
+    }
 }
 
 std::vector<coord::Op> HostKeeper::State::Term::next_writes(std::vector<std::string>& nodes) const {
@@ -107,17 +107,16 @@ std::vector<coord::Op> HostKeeper::State::Term::next_writes(std::vector<std::str
         if (ops.size() >= written_at_once_max || bytes > bytes_at_once_max) break;
         nodes.push_back(node);
         const auto record = known.find(node);
-        const auto version = versions.find(node);
-        const bool is_there = version != versions.end();
+        const auto there = written.find(node);
         if (record == known.end()) {
-            if (is_there) ops.emplace_back(coord::RemoveOp{record_path(node), version->second});
+            if (there) ops.emplace_back(coord::RemoveOp{record_path(node), there->version});
             continue;
         }
         auto content = encode(record->second);
         bytes += content.size();
-        if (is_there)
+        if (there)
             ops.emplace_back(
-                coord::SetDataOp{record_path(node), std::move(content), version->second});
+                coord::SetDataOp{record_path(node), std::move(content), there->version});
         else
             ops.emplace_back(coord::CreateOp{record_path(node), std::move(content)});
     }
@@ -182,15 +181,14 @@ coord::Task<void> HostKeeper::State::write(TermPtr now) {
     auto ops = now->next_writes(nodes);
     if (ops.empty()) now->unwritten.clear();  // Only records that were never written have gone.
     if (ops.empty()) co_return;
-    const auto written = co_await client.multi(std::move(ops));
+    const auto error = co_await coord::commit_all(client, std::move(ops));
     if (term != now) co_return;
-    if (written && written->first_error() == coord::Errc::ok) {
+    if (!error) {
         for (const auto& node : nodes) now->unwritten.erase(node);
         // The next write needs the new versions.
         static_cast<void>(co_await now->cache.reached(client.last_zxid(), own_writes_patience));
         co_return;
     }
-    const auto error = written ? coord::Error(written->first_error()) : written.error();
     coord::logger("agent.overview").warn("hosts not written error={}", error.message());
 }
 

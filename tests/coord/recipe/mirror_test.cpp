@@ -91,6 +91,18 @@ TEST_F(MirrorTest, takes_no_more_entries_than_its_limit) {
     EXPECT_EQ(metrics.read().back().value, 1);
 }
 
+TEST_F(MirrorTest, names_entries_of_several_levels_by_their_path) {
+    Mirror<int> deep({.read = read, .malformed = malformed, .root = "/root"});
+    deep.put({"/root/a", "1", {}});
+    deep.put({"/root/a/x", "2", {}});
+    deep.put({"/root/b/x", "3", {}});
+    deep.removed("/root/b/x");
+
+    EXPECT_EQ(deep.entries().size(), 2U);
+    EXPECT_EQ(*deep.find("a"), 1);
+    EXPECT_EQ(*deep.find("a/x"), 2);
+}
+
 TEST_F(MirrorTest, keeps_what_was_restored_until_everything_is_read) {
     mirror.restore("gone", std::make_shared<const int>(1));
     mirror.restore("here", std::make_shared<const int>(2));
