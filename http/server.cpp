@@ -186,6 +186,10 @@ struct Server::Parts {
     void refuse(Connection::Socket socket);
     void end_event_streams();  // after a change of the rights
     void close_all();
+    void overview_changed() {
+        events.forget_overviews();
+        queries.touch({std::string(overview_key), std::string(stream_key)}, catalog.index());
+    }
 
     std::unique_ptr<asio::io_context> io = std::make_unique<asio::io_context>(1);
     ServerOptions options;
@@ -420,9 +424,14 @@ void Server::publish(const std::shared_ptr<const agent::catalog::Publication>& p
 void Server::publish(const std::shared_ptr<const agent::overview::Bulletins>& bulletins) {
     parts_->door.post([&parts = *parts_, bulletins] {
         parts.picture.apply(*bulletins);
-        parts.events.forget_overviews();
-        parts.queries.touch({std::string(overview_key), std::string(stream_key)},
-                            parts.catalog.index());
+        parts.overview_changed();
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::overview::OwnState>& own) {
+    parts_->door.post([&parts = *parts_, own] {
+        parts.picture.apply(*own);
+        parts.overview_changed();
     });
 }
 

@@ -9,13 +9,16 @@
 //          woken only when its own filtered result changes.
 // Fails:   the constructor throws std::runtime_error with one line, such as "port in use".
 
-#include "agent/overview/overview.hpp"
 #include "coord/base/established_tls.hpp"
 #include "http/options.hpp"
 
 #include <cstdint>
 #include <memory>
 #include <vector>
+
+namespace agent::overview {
+struct OwnState;
+}
 
 namespace http {
 

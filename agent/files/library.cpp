@@ -93,7 +93,7 @@ struct Library::State : std::enable_shared_from_this<State> {
 
     // ---- the copy in memory
 
-    // What the znode holds; empty records if it is missing.
+    // Returns empty records if the znode is missing.
     [[nodiscard]] const SetZnode& znode_of(const std::string& name) const {
         static const SetZnode missing;
         const auto found = sets.entries().find(name);

@@ -187,6 +187,7 @@ void Agent::list_parts() {
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
     if (stands_for_master()) parts_.add(master_);
+    if (core_.is_embedded()) parts_.make<overview::StuckMaster>(client_, stuck_master_options());
 
     // The agent is ready when every part has the whole catalog.
     catalog_.subscribe([this](const auto& publication) {
@@ -272,6 +273,16 @@ overview::HostKeeperOptions Agent::host_keeper_options() {
     return options;
 }
 
+overview::StuckMasterOptions Agent::stuck_master_options() {
+    return {.lock = std::string(consul::master_path),
+            .leads = [this] { return core_.status(true).leads; },
+            .list_servers = host_keeper_options().list_servers,
+            .find_server = [this](const std::string& name) {
+                const auto node = catalog_.find_node(name);
+                return node ? node->record.raft_id : std::string();
+            }};
+}
+
 // In a cluster of ours, only agents of servers may write what the master tells. On an existing
 // ensemble, all that know everything are equal.
 bool Agent::stands_for_master() const {
@@ -353,7 +364,8 @@ Surroundings Agent::surroundings() {
             sinks_,
             status_,
             repairer_,
-            [this] { master_.step_down(); }};
+            [this] { master_.step_down(); },
+[this](overview::OwnState own) { http_.publish(std::make_shared<const overview::OwnState>(std::move(own))); }};
 }
 
 orders::OrdersOptions Agent::orders_options() {
@@ -453,7 +465,8 @@ http::Backend Agent::http_backend() {
             &observation_.questions(),
             &orders_,
             &library_,
-            following_.get()};
+            following_.get(),
+            &observation_.this_host()};
 }
 
 // How long resolvers may cache an answer with the service.

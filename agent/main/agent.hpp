@@ -39,6 +39,7 @@
 #include "agent/orders/orders.hpp"
 #include "agent/overview/bulletin_store.hpp"
 #include "agent/overview/host_keeper.hpp"
+#include "agent/overview/stuck_master.hpp"
 #include "agent/registry/registrar.hpp"
 #include "agent/rights/acl_store.hpp"
 #include "agent/sinks/name_links.hpp"
@@ -83,6 +84,7 @@ private:
     std::shared_ptr<const catalog::Publication> answer_from_file();
     NodeRecord know_core();
     [[nodiscard]] overview::HostKeeperOptions host_keeper_options();
+    [[nodiscard]] overview::StuckMasterOptions stuck_master_options();
     [[nodiscard]] bool stands_for_master() const;
     [[nodiscard]] bool is_alone() const;
     [[nodiscard]] bool follows_all() const;

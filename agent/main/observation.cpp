@@ -52,7 +52,7 @@ std::vector<coord::Metric> Observation::metrics() const {
 }
 
 overview::HostWatchOptions Observation::host_options() const {
-    return {.node = around_.node.name,
+    overview::HostWatchOptions options{.node = around_.node.name,
             .version = around_.node.version,
             .data_dir = around_.config.data_dir,
             .clock_ms = wall_clock_ms,
@@ -66,7 +66,19 @@ overview::HostWatchOptions Observation::host_options() const {
                     return metrics;
                 },
             .publish = [this](auto now) { around_.registrar.set_conditions(std::move(now)); },
-            .failed_repair = [this] { return failed_repair(); }};
+            .failed_repair = [this] { return failed_repair(); },
+            .show = around_.show};
+    if (!around_.core.is_embedded()) options.try_write = [this] { return try_write(); };
+    return options;
+}
+
+coord::Task<coord::Error> Observation::try_write() const {
+    auto& client = around_.client;
+    if (client.state() != coord::SessionState::connected) co_return coord::Errc::connection_loss;
+    std::vector<coord::Op> nothing;
+    nothing.emplace_back(coord::CheckOp{"/", -1});
+    const auto written = co_await client.multi(std::move(nothing));
+    co_return written ? coord::Error() : written.error();
 }
 
 overview::WitnessOptions Observation::witness_options() {

@@ -47,6 +47,7 @@ struct Surroundings {
     const host::AgentStatus& status;
     const repair::Repairer& repairer;
     std::function<void()> step_down;  // as the master
+    std::function<void(overview::OwnState)> show;  // in the overview
 };
 
 class Observation {
@@ -64,6 +65,7 @@ public:
 
     void configure(const config::AlertsConfig& alerts) { alerts_.configure(alerts); }
     [[nodiscard]] overview::Questions& questions() { return questions_; }
+    [[nodiscard]] overview::HostWatch& this_host() { return host_; }
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
     // For repair. An empty id stands for the host.
@@ -76,6 +78,7 @@ private:
     [[nodiscard]] overview::WitnessOptions witness_options();
     [[nodiscard]] overview::InvestigationOptions investigation_options() const;
     [[nodiscard]] overview::QuestionsOptions questions_options();
+    [[nodiscard]] coord::Task<coord::Error> try_write() const;
     void look_at_process(const std::string& service_id, overview::Sighting& saw) const;
     [[nodiscard]] std::vector<std::string> failing_sinks() const;
     [[nodiscard]] std::string failed_repair() const;

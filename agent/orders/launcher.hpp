@@ -105,7 +105,7 @@ public:
 // One run of a command, as its caller sees it.
 class LaunchedRun {
 public:
-    // `request`: without a verb. `is_abandoned`: nobody waits for the result any more.
+    // `request`: without a verb. `is_abandoned`: the caller no longer needs the result.
     LaunchedRun(
         boost::asio::io_context& io,
         Launcher& launcher,

@@ -29,6 +29,8 @@ Disk with_spare(Disk disk) {
 void note_disks(const HostNotes& notes, const Conditions& before, Conditions& to) {
     if (auto full = describe_full(notes.disks); !full.empty())
         to.emplace(disk_is_full, std::move(full));
+    else if (find_metric(notes.metrics, "roster_raft_disk_full") != 0)
+        to.emplace(disk_is_full, "the disk of its data has no room for the core");
     for (const auto& disk : notes.disks) {
         auto text = "the disk of " + disk.path + " is nearly full";
         const auto known = before.find(std::string(disk_fills));
@@ -56,12 +58,6 @@ void note_sinks(const HostNotes& notes, Conditions& to) {
     to.emplace(sink_fails, fmt::format("sinks fail: {}", fmt::join(names, ", ")));
 }
 
-double find_metric(const HostNotes& notes, std::string_view name) {
-    const auto found = std::find_if(
-        notes.metrics.begin(), notes.metrics.end(), [&](auto& one) { return one.name == name; });
-    return found == notes.metrics.end() ? 0 : found->value;
-}
-
 // The certificates of a cluster's own authority are renewed long before.
 void note_certificates(const HostNotes& notes, Conditions& to) {
     constexpr std::chrono::seconds notice = std::chrono::hours(24 * 14);
@@ -87,14 +83,20 @@ void note_certificates(const HostNotes& notes, Conditions& to) {
 
 // A server that has never saved a backup has begun lately, or has reported an error.
 void note_backup(const HostNotes& notes, Conditions& to) {
-    const auto last = find_metric(notes, "roster_backup_last_success_timestamp_seconds");
-    const auto interval = find_metric(notes, "roster_backup_interval_seconds");
+    const auto last = find_metric(notes.metrics, "roster_backup_last_success_timestamp_seconds");
+    const auto interval = find_metric(notes.metrics, "roster_backup_interval_seconds");
     const auto now = static_cast<double>(notes.now_ms) / second_ms;
     if (last > 0 && interval > 0 && now - last > 2 * interval)
         to.emplace(backup_is_late, "it has saved no backup of the core for two intervals");
 }
 
 }  // namespace
+
+double find_metric(const std::vector<coord::Metric>& metrics, std::string_view name) {
+    const auto found =
+        std::find_if(metrics.begin(), metrics.end(), [&](auto& one) { return one.name == name; });
+    return found == metrics.end() ? 0 : found->value;
+}
 
 Conditions note_conditions(const HostNotes& notes, const Conditions& before) {
     Conditions now;

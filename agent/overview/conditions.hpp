@@ -34,10 +34,13 @@ struct HostNotes {
     std::int64_t clock_ahead_ms = 0;  // of the core's clock; negative: behind
     std::vector<std::string> failing_sinks = {};
     std::string refused = {};                 // the first error of a configuration not in use
-    std::vector<coord::Metric> metrics = {};  // for certificates and backups
+    std::vector<coord::Metric> metrics = {};  // for certificates, backups and the core's disk
     std::int64_t now_ms = 0;                  // since 1970
     std::string failed_repair = {};           // of something that is not a registered instance
 };
+
+// Returns 0 if there is none of this name.
+double find_metric(const std::vector<coord::Metric>& metrics, std::string_view name);
 
 // `before`: the result of the last call.
 Conditions note_conditions(const HostNotes& notes, const Conditions& before);

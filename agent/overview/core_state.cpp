@@ -9,6 +9,8 @@ namespace agent::overview {
 namespace {
 
 constexpr std::uint64_t late_entries = 1000;
+// The leader keeps as many for servers that lag, so one that lacks fewer needs no snapshot.
+constexpr std::uint64_t kept_entries = 20'000;
 
 }  // namespace
 
@@ -52,7 +54,7 @@ void StuckServers::mark(const coord::MembershipAnswer& answer,
         const auto known = before.find(server.address);
         if (known != before.end() && known->second.entry == entry)
             halts_.insert(*known);
-        else if (behind <= late_entries)
+        else if (behind <= (entry == 0 ? late_entries : kept_entries))
             halts_[server.address] = {entry, now};
     }
     for (auto& server : to.servers) {

@@ -81,6 +81,12 @@ bool is_stuck_server(const Inquiry& inquiry, const AbsentHost& host) {
     });
 }
 
+bool has_stuck_server(const Inquiry& inquiry, const std::string& host) {
+    return std::any_of(inquiry.servers.begin(), inquiry.servers.end(), [&](const auto& server) {
+        return server.node == host && server.is_stuck;
+    });
+}
+
 void add_stuck(const Inquiry& inquiry, std::vector<Finding>& to) {
     for (const auto& server : inquiry.servers) {
         const auto& host = server.node;
@@ -150,6 +156,10 @@ void Findings::conclude_instance(const Inquiry& inquiry,
     }
     auto evidence = evidence_of(heard, patient.host);
     auto cause = diagnose({illness.check, heard.own, std::move(heard.others)});
+    // Its agent may have written that it is ill, but no longer why.
+    const bool is_stuck = patient.service.empty() && has_stuck_server(inquiry, patient.host);
+    if (is_stuck && cause.kind != FindingKind::disk_full)
+        cause = {FindingKind::disk_full, std::string(stuck_cause)};
     to.push_back({.id = id_of(patient),
                   .kind = cause.kind,
                   .service = patient.service,

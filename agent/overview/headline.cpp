@@ -61,6 +61,7 @@ std::string of_hosts(const Overview& overview) {
 
 std::string of_core(const Core& core) {
     if (!core.is_reachable) return " The core is unreachable: this is the last known state.";
+    if (core.refuses_writes) return " The core refuses writes.";
     if (!core.may_fail || core.servers.size() < 2) return "";
     if (*core.may_fail == 0) return " The core cannot lose another server.";
     if (*core.may_fail == 1) return " The core can lose one more server.";

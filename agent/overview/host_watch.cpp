@@ -1,6 +1,7 @@
 #include "agent/overview/host_watch.hpp"
 
 #include "agent/net/within.hpp"
+#include "coord/proto/error.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::chrono::seconds look_at_host_every{10};
 constexpr std::chrono::seconds disks_answer_within{2};
+constexpr std::chrono::seconds asked_looks_every{1};
 
 }  // namespace
 
@@ -42,29 +44,57 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
         const auto facts = co_await self->read();
         if (self->is_stopped) co_return;
         self->note(facts);
+        if (self->was_write_refused) coord::spawn(self->io, "try write", try_write(self));
         self->timer.expires_after(look_at_host_every);
         self->timer.async_wait([self](const auto& cancelled) {
             if (!cancelled) coord::spawn(self->io, "host", look(self));
         });
     }
 
+    // One at a time: without a majority, the core may take long to answer.
+    static coord::Task<void> try_write(std::shared_ptr<State> self) {
+        if (self->is_stopped || !self->options.try_write) co_return;
+        if (std::exchange(self->is_trying, true)) co_return;
+        const auto error = co_await self->options.try_write();
+        self->is_trying = false;
+        self->was_write_refused = error == coord::Errc::system_error;
+        if (!self->is_stopped && self->note_refusal()) self->options.show(self->own);
+    }
+
     void note(const HostFacts& facts) {
-        auto now = note_conditions({.disks = facts.disks,
-                                    .clock_ahead_ms = options.clock_ahead_ms(),
-                                    .failing_sinks = options.failing_sinks(),
-                                    .refused = options.refused(),
-                                    .metrics = options.metrics(),
-                                    .now_ms = options.clock_ms(),
-                                    .failed_repair = options.failed_repair()},
-                                   conditions);
-        if (now == conditions) return;
-        conditions = now;
-        options.publish(std::move(now));
+        const HostNotes notes{.disks = facts.disks,
+                              .clock_ahead_ms = options.clock_ahead_ms(),
+                              .failing_sinks = options.failing_sinks(),
+                              .refused = options.refused(),
+                              .metrics = options.metrics(),
+                              .now_ms = options.clock_ms(),
+                              .failed_repair = options.failed_repair()};
+        does_server_refuse = find_metric(notes.metrics, "roster_coord_refuses_writes") != 0;
+        auto now = note_conditions(notes, own.conditions);
+        const bool has_changed = now != own.conditions;
+        if (has_changed) {
+            own.conditions = now;
+            own.changed_ms = notes.now_ms;
+            options.publish(std::move(now));
+        }
+        if (note_refusal() || has_changed) options.show(own);
+    }
+
+    // Returns whether it has begun or ended.
+    bool note_refusal() {
+        const bool is_refused = does_server_refuse || was_write_refused;
+        if (is_refused == own.refused_since_ms.has_value()) return false;
+        own.refused_since_ms = is_refused ? std::optional(options.clock_ms()) : std::nullopt;
+        return true;
     }
 
     boost::asio::io_context& io;
     const HostWatchOptions options;
-    Conditions conditions;
+    OwnState own{.node = options.node};
+    bool does_server_refuse = false;  // this agent's own
+    bool was_write_refused = false;   // the last one that was tried
+    bool is_trying = false;
+    std::chrono::steady_clock::time_point next_asked_look;
     boost::asio::steady_timer timer;
     boost::asio::thread_pool disk{1};
     bool is_stopped = false;
@@ -86,15 +116,24 @@ coord::Task<HostFacts> HostWatch::ask() {
     co_return co_await state->read();
 }
 
+coord::Task<void> HostWatch::look_now() {
+    const auto state = state_;
+    if (std::chrono::steady_clock::now() < state->next_asked_look) co_return;
+    state->next_asked_look = std::chrono::steady_clock::now() + asked_looks_every;
+    co_await find_full_disk();
+    co_await State::try_write(state);
+}
+
 coord::Task<std::string> HostWatch::find_full_disk() {
     const auto state = state_;
     const auto facts = co_await state->read();
     if (!state->is_stopped) state->note(facts);
-    co_return describe_full(facts.disks);
+    const auto full = state->own.conditions.find(std::string(disk_is_full));
+    co_return full == state->own.conditions.end() ? std::string() : full->second;
 }
 
 bool HostWatch::has_full_disk() const {
-    return state_->conditions.contains(std::string(disk_is_full));
+    return state_->own.conditions.contains(std::string(disk_is_full));
 }
 
 }  // namespace agent::overview

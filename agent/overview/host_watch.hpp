@@ -3,13 +3,16 @@
 //
 // Fed by:  the host; the agent's metrics, clock, sinks and configuration.
 // Read by: Registrar, which publishes the conditions; Witness and Investigation, which need to know
-//          of a full disk; http, for `roster members NODE`.
+//          of a full disk; http, for `roster members NODE`, and for the overview, because on a
+//          full disk the conditions may never reach the tree.
 // Thread:  agent. A thread of its own reads the file systems, because they may hang.
 // Fails:   see host_facts. A file system that does not answer within two seconds is left out.
 
 #include "agent/overview/conditions.hpp"
 #include "agent/overview/host_facts.hpp"
+#include "agent/overview/overview.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/result.hpp"
 
 #include <boost/asio/io_context.hpp>
 
@@ -33,6 +36,11 @@ struct HostWatchOptions {
     std::function<std::vector<coord::Metric>()> metrics;
     std::function<void(Conditions)> publish;
     std::function<std::string()> failed_repair = [] { return std::string(); };
+    // Gets each change of what this agent knows by itself.
+    std::function<void(OwnState)> show = [](const OwnState&) {};
+    // Sends the core a write that changes nothing. Empty on a server, whose metrics tell whether it
+    // takes writes. Others learn that only by trying.
+    std::function<coord::Task<coord::Error>()> try_write = {};
 };
 
 class HostWatch {
@@ -46,6 +54,8 @@ public:
     void stop();
 
     coord::Task<HostFacts> ask();
+    // For somebody who wants to know whether all is well. Looks once a second at most.
+    coord::Task<void> look_now();
     // Why nothing can be written here; empty if that is possible.
     coord::Task<std::string> find_full_disk();
     // As last seen.

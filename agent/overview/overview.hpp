@@ -47,7 +47,7 @@ struct Core {
 
 // What an agent knows by itself. It may be unable to write that into the tree.
 struct OwnState {
-    std::string node = {};                               // empty: it has not looked yet
+    std::string node = {};
     std::map<std::string, std::string> conditions = {};  // see conditions.hpp
     std::int64_t changed_ms = 0;                         // of the conditions
     std::optional<std::int64_t> refused_since_ms = {};   // the core has no room for its writes

@@ -27,14 +27,17 @@ Line line_of(const std::string& name, const ServiceSum& sum) {
             .next = "roster services " + shell_word(name)};
 }
 
-Line line_of(const catalog::NodeView& host, const std::string& condition) {
-    const auto& name = host.record.name;
+Line line_of(const std::string& host, const std::string& condition, std::int64_t since_ms) {
     return {.subject = Subject::host,
-            .name = name,
-            .host = name,
+            .name = host,
+            .host = host,
             .why = condition,
-            .since_ms = host.modified_ms,
-            .next = "roster members " + shell_word(name)};
+            .since_ms = since_ms,
+            .next = "roster members " + shell_word(host)};
+}
+
+Line line_of(const catalog::NodeView& host, const std::string& condition) {
+    return line_of(host.record.name, condition, host.modified_ms);
 }
 
 Line line_of(const AbsentHost& host) {
@@ -181,11 +184,30 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
     }
 }
 
+// Adds what this agent has not been able to write into the tree.
+void Picture::add_own_host(const Reader& reader, Overview& to) const {
+    if (!sees(reader.sees_host, own_.node)) return;
+    const auto host = hosts_.find(own_.node);
+    for (const auto& [condition, text] : own_.conditions) {
+        if (host != hosts_.end() && host->second->record.conditions.contains(condition)) continue;
+        auto& list = is_wrong_now(condition) ? to.wrong : to.soon;
+        put(list, line_of(own_.node, text, own_.changed_ms), to.left_out);
+    }
+}
+
 void Picture::add_core(const Reader& reader, Overview& to) const {
     to.core.is_reachable = is_connected_;
     if (!is_connected_) {
         Line line{.subject = Subject::core, .name = "core", .level = Level::down};
         line.why = "this agent has no connection to it";
+        line.next = "roster servers";
+        put(to.wrong, std::move(line), to.left_out);
+    }
+    to.core.refuses_writes = own_.refused_since_ms.has_value();
+    if (own_.refused_since_ms) {
+        Line line{.subject = Subject::core, .name = "core", .level = Level::down};
+        line.why = "it refuses this agent's writes: the disk of a server is full";
+        line.since_ms = *own_.refused_since_ms;
         line.next = "roster servers";
         put(to.wrong, std::move(line), to.left_out);
     }
@@ -223,6 +245,7 @@ Overview Picture::look(const Reader& reader) {
     Overview overview;
     add_services(reader, overview);
     add_hosts(reader, overview);
+    add_own_host(reader, overview);
     add_core(reader, overview);
     add_findings(reader, overview);
     std::sort(overview.wrong.begin(), overview.wrong.end(), comes_first);

@@ -1,5 +1,6 @@
 #include "http/api/metrics.hpp"
 
+#include "agent/overview/conditions.hpp"
 #include "agent/host/sockets.hpp"
 #include "agent/model/field_json.hpp"
 #include "http/api/api.hpp"
@@ -98,12 +99,15 @@ void append_findings(const Api& api, std::vector<coord::Metric>& samples) {
             agent::overview::words(finding.kind).at(static_cast<std::size_t>(finding.kind));
         if (finding.ended_ms == 0) counts[{kind, finding.service, finding.host}] += finding.hosts;
     }
+    // The master may never hear of that, or be unable to tell.
+    if (api.picture.own().conditions.contains(std::string(agent::overview::disk_is_full)))
+        counts.try_emplace({agent::overview::disk_is_full, "", api.options.node}, 1);
     for (const auto& [labels, count] : counts) {
         const auto& [kind, service, host] = labels;
         samples.push_back({coord::MetricKind::gauge,
                            "roster_finding",
                            "Ill instances or lost hosts with this cause, as the master found out. "
-                           "All servers have the same.",
+                           "All servers have the same, and each adds its own full disk.",
                            count,
                            {{"kind", std::string(kind)}, {"service", service}, {"host", host}}});
     }

@@ -1,5 +1,6 @@
 #include "http/api/overview.hpp"
 
+#include "agent/overview/host_watch.hpp"
 #include "agent/overview/majority.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
@@ -59,6 +60,7 @@ json::object encode_core(const overview::Core& core) {
     json::value may_fail;  // null: not known
     if (core.may_fail) may_fail = *core.may_fail;
     return {{"Reachable", core.is_reachable},
+            {"RefusesWrites", core.refuses_writes},
             {"MayFail", std::move(may_fail)},
             {"Servers", std::move(servers)}};
 }
@@ -110,9 +112,21 @@ overview::Overview look(Api& api, const Who& who) {
     // Says how old the picture is.
     const auto silence = api.catalog.last_contact(std::chrono::steady_clock::now());
     for (auto& line : known.wrong)
-        if (line.subject == overview::Subject::core && silence.count() > 0)
+        if (line.subject == overview::Subject::core && line.since_ms == 0 && silence.count() > 0)
             line.since_ms = api.options.clock_ms() - silence.count();
     return known;
+}
+
+// The result reaches the picture before this returns, unless the agent is busy.
+coord::Task<void> look_at_this_host(Api& api) {
+    constexpr std::chrono::milliseconds patience{250};
+    auto* const host = api.backend.this_host;
+    if (host == nullptr) co_return;
+    std::function<coord::Task<bool>()> work = [host]() -> coord::Task<bool> {
+        co_await host->look_now();
+        co_return true;
+    };
+    co_await api.agent.run<bool>(std::move(work), patience);
 }
 
 }  // namespace
@@ -120,6 +134,7 @@ overview::Overview look(Api& api, const Who& who) {
 coord::Task<Response> get_overview(Api& api, const Request& request) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
+    if (request.query("index").empty()) co_await look_at_this_host(api);
     const auto evaluate = [&api, &request]() -> Answer {
         return {api.catalog.index(), reply(request, encode(look(api, request.principal)))};
     };

@@ -2,6 +2,7 @@
 """Real agents whose disks fill up. Each disk is a small tmpfs in a private mount namespace."""
 
 import http.client
+import json
 import os
 import subprocess
 import sys
@@ -14,7 +15,7 @@ if os.geteuid() == 0 and __name__ == "__main__" and MOUNTS_ARE_OURS not in os.en
 
 from kazoo.exceptions import SystemZookeeperError  # noqa: E402
 from cluster import Cluster  # noqa: E402
-from roster import wait_until  # noqa: E402
+from roster import BINARY, Agent, wait_until  # noqa: E402
 
 MIB = 1 << 20
 
@@ -114,6 +115,24 @@ class FullDisk(Cluster):
                 self.assertEqual(self.put(server, "", "/v1/agent/check/pass/service:web")[0], 500)
         self.free(server)
         wait_until("it is written", lambda: self.put(server, "", "/v1/agent/check/pass/service:web")[0] == 200)
+
+    def test_status_says_on_every_host_that_the_only_server_has_no_room(self):
+        server, = self.start(1)
+        self.leader()
+        member = self.enterContext(Agent("--node", "member", connect=f"{server.host}:{server.client_port}"))
+        addresses = (f"{server.host}:{server.http_port}", f"127.0.0.1:{member.http_port}")
+
+        def says(address, code):
+            done = subprocess.run([BINARY, "status", "--json", "--http-addr", address], capture_output=True, text=True, timeout=20)
+            return done.returncode == code and json.loads(done.stdout)["Core"]["RefusesWrites"] == bool(code)
+
+        wait_until("all is well", lambda: all(says(address, 0) for address in addresses))
+        self.fill(server, 0)
+        wait_until("both know", lambda: all(says(address, 1) for address in addresses))
+        self.assertEqual(server.metric("roster_coord_refuses_writes"), 1)
+        wait_until("it is a finding", lambda: b'roster_finding{kind="disk_full"' in server.request("GET", "/metrics").body)
+        self.free(server)
+        wait_until("all is well again", lambda: all(says(address, 0) for address in addresses), 30)
 
     def test_writes_never_fill_the_disk(self):
         server, = self.start(1)

@@ -76,7 +76,7 @@ class Findings(ThreeMachines):
     def await_finding(self, name, kind, at=0):
         def found():
             return next((line for line in self.status(at)["Wrong"] if (line["Name"], line["Finding"]) == (name, kind)), None)
-        return wait_until(f"{name} has {kind}", found, 30)
+        return wait_until(f"{name} has {kind}", found, 30, every=0.2)
 
     def states(self):
         return [state for state, *_ in self.alerts()]
@@ -148,6 +148,30 @@ class IllMaster(ThreeMachines):
 
         wait_until("another agent is the master", lambda: self.status(other)["Master"] != master.name)
         self.assertIn("another agent becomes the master", master.log())
+
+    def fill_at_once(self, server):
+        filler = server.directory / "data/filler"
+        self.addCleanup(filler.unlink, missing_ok=True)
+        with open(filler, "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - (256 << 10))
+        return filler
+
+    def test_the_cluster_goes_on_without_a_leader_and_a_master_whose_disks_fill_at_once(self):
+        for role in ("leader", "master"):
+            full = self.leader() if role == "leader" else self.find_master()[0]
+            other = self.others(full)[0]
+            at = self.servers.index(other)
+            filler = self.fill_at_once(full)
+
+            wait_until("its own host knows", lambda full=full: not self.status(self.servers.index(full))["Well"])
+            self.leader(but=full)
+            wait_until("writes go on", lambda other=other: other.request("PUT", "/v1/kv/after", "1").status == 200, 30)
+            wait_until("another agent is the master", lambda at=at, full=full: self.status(at)["Master"] != full.name, 60, every=0.5)
+            self.await_finding(full.name, "disk_full", at=at)
+            self.assertEqual(len(other.request("GET", "/v1/catalog/nodes").json()), 3, "it has kept its session")
+
+            filler.unlink()
+            wait_until("all is well everywhere", lambda: all(self.status(at)["Well"] for at in range(3)), 60, every=0.5)
 
     def test_a_server_that_can_store_nothing_is_named_and_loses_no_entry_of_its_journal(self):
         master, _ = self.find_master()

@@ -9,8 +9,9 @@ const works = server => server.Connected && !server.Late;
 
 // Returns the tone, the verdict, and "2/3" for the menu.
 export function coreState() {
-  const {Servers, MayFail, Reachable} = live.overview.Core;
+  const {Servers, MayFail, Reachable, RefusesWrites} = live.overview.Core;
   if (!Reachable) return {tone: 'failing', text: 'The core is unreachable', figure: 'lost'};
+  if (RefusesWrites) return {tone: 'failing', text: 'The core refuses writes: a disk is full', figure: 'full'};
   if (!Servers.length) return {tone: 'well', text: 'The core answers'};
   const voters = Servers.filter(server => server.Role === 'voter');
   const working = voters.filter(works).length;

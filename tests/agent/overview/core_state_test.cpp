@@ -71,7 +71,9 @@ TEST(StuckServers, are_those_that_stay_at_one_entry_while_there_are_newer_ones) 
     EXPECT_TRUE(is_stuck_later(40, 25));
     EXPECT_TRUE(is_stuck_later(9000, 25));
     EXPECT_FALSE(is_stuck_later(9000, 26));
-    EXPECT_FALSE(is_stuck_later(9000, 26)) << "it may be receiving a snapshot";
+    EXPECT_TRUE(is_stuck_later(9000, 26)) << "a new master sees it only now";
+    EXPECT_FALSE(is_stuck_later(90'000, 27));
+    EXPECT_FALSE(is_stuck_later(90'000, 27)) << "it may be receiving a snapshot";
 }
 
 }  // namespace

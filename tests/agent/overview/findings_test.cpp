@@ -126,6 +126,20 @@ TEST_F(FindingsTest, a_lost_server_that_has_stayed_connected_cannot_write) {
     EXPECT_EQ(kind_with(true, today_ms), host_unreachable) << "it is just coming back";
 }
 
+TEST_F(FindingsTest, an_ill_host_whose_server_stores_nothing_has_a_full_disk) {
+    NodeRecord full;
+    full.conditions = {{"disk_full", "the disk of / is full"}};
+    ill.publish(
+        support::changed_nodes({{nodes[1], support::make_node("host2", "10.0.0.2", full)}}));
+    conclude();
+    servers = {{.node = "host2", .is_connected = true, .is_stuck = true}};
+
+    const auto& found = conclude(Findings::patience);
+
+    ASSERT_EQ(found.size(), 1U);
+    EXPECT_EQ(found[0].kind, disk_full);
+}
+
 TEST_F(FindingsTest, concludes_nothing_if_half_of_the_hosts_are_lost) {
     lose(2);
     lose(3);

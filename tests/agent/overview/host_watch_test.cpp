@@ -1,5 +1,6 @@
 #include "agent/overview/host_watch.hpp"
 
+#include "coord/proto/error.hpp"
 #include "tests/support/run_until.hpp"
 
 #include <gtest/gtest.h>
@@ -34,6 +35,38 @@ TEST(HostWatch, publishes_conditions_once_and_answers) {
     EXPECT_EQ(facts.clock_behind_ms, 90'000);
     EXPECT_EQ(facts.clock_ahead_ms, 0);
     EXPECT_FALSE(facts.disks.empty());
+}
+
+TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
+    boost::asio::io_context io;
+    int tries = 0;
+    bool has_looked = false;
+    OwnState shown;
+    const auto refuse = [&]() -> coord::Task<coord::Error> {
+        ++tries;
+        co_return coord::Errc::system_error;
+    };
+    HostWatch host(io,
+                   {.node = "host1",
+                    .version = {},
+                    .data_dir = "/tmp",
+                    .clock_ms = [] { return 5; },
+                    .clock_ahead_ms = [] { return 90'000; },
+                    .failing_sinks = [] { return std::vector<std::string>(); },
+                    .refused = [] { return std::string(); },
+                    .metrics = [] { return std::vector<coord::Metric>(); },
+                    .publish = [&](const auto&) { has_looked = true; },
+                    .show = [&](auto own) { shown = std::move(own); },
+                    .try_write = refuse});
+    host.start();
+    ASSERT_TRUE(coord::run_until(io, [&] { return has_looked; }));
+    EXPECT_TRUE(shown.conditions.contains("clock_wrong"));
+    EXPECT_EQ(tries, 0);
+
+    coord::run_task(io, host.look_now());
+
+    EXPECT_EQ(shown.node, "host1");
+    EXPECT_EQ(shown.refused_since_ms, 5);
 }
 
 }  // namespace

@@ -71,6 +71,26 @@ TEST(Picture, tells_what_is_off_on_purpose_apart) {
     EXPECT_EQ(overview.on_purpose.front().until_ms, 99);
 }
 
+TEST(Picture, shows_once_what_its_own_agent_knows_whether_that_was_written_or_not) {
+    NodeRecord written;
+    written.conditions = {{"disk_full", "the disk of / is full"}};
+    Picture picture({});
+    picture.apply(publish("web", {{.node = seen_host}}));
+    picture.apply(OwnState{"host1", written.conditions, 7, 8});
+
+    const auto unwritten = picture.look();
+    EXPECT_EQ(names_of(unwritten.wrong), (Names{"core", "host1"}));
+    EXPECT_TRUE(unwritten.core.refuses_writes);
+    EXPECT_EQ(unwritten.wrong.back().since_ms, 7);
+    EXPECT_EQ(names_of(picture.look({.sees_host = [](auto) { return false; }}).wrong), Names{"core"});
+
+    auto step = support::publication(6);
+    step.nodes = {{seen_host, support::make_node("host1", "10.0.0.1", written)}};
+    picture.apply(step);
+    picture.apply(OwnState{"host1", written.conditions, 7});
+    EXPECT_EQ(names_of(picture.look().wrong), Names{"host1"});
+}
+
 TEST(Picture, without_the_core_is_never_well) {
     Picture picture({});
     auto step = publish("web", {{.node = seen_host}});

@@ -1,0 +1,48 @@
+#pragma once
+// Takes the master's lock away from an agent whose server stores nothing.
+//
+// An agent writes only through its own server. If that has a full disk, the agent can neither do the
+// master's duties nor resign, and its session lives on. So the agent of the core's leader acts.
+//
+// Fed by:  the leader's list of servers, once a second.
+// Thread:  agent.
+// Holds:   it removes only the znodes of the owner that it has read. That owner has ended its duties
+//          long before: it could not prove that it was still the master.
+// Fails:   never. It tries again after a second.
+
+#include "coord/base/async.hpp"
+#include "coord/base/membership.hpp"
+#include "coord/client/client.hpp"
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace agent::overview {
+
+struct StuckMasterOptions {
+    std::string lock;             // its path
+    std::function<bool()> leads;  // this agent's server
+    std::function<coord::Task<coord::MembershipAnswer>()> list_servers;
+    // Returns the raft_id of a node; empty: it has no server, or is not known.
+    std::function<std::string(const std::string& node)> find_server;
+    std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
+};
+
+class StuckMaster {
+public:
+    StuckMaster(coord::Client& client, StuckMasterOptions options);
+    ~StuckMaster();
+    StuckMaster(const StuckMaster&) = delete;
+    StuckMaster& operator=(const StuckMaster&) = delete;
+
+    void start();
+    void stop();
+
+private:
+    struct State;
+    std::shared_ptr<State> state_;
+};
+
+}  // namespace agent::overview
