@@ -64,16 +64,16 @@ bool Subscription::is_fed() const {
     return feed_ && session_->has_feeds() && depth_ > 0 && depth_ <= feed_depth_max;
 }
 
-Task<Result<void>> Subscription::open(std::vector<std::string> children) {
+Task<Result<void>> Subscription::open(const std::vector<std::string>& children) {
     if (is_fed())
         return send_all(OpCode::follow, feed_requests(children, FollowRequest::Verb::open));
-    if (scope_ != FeedScope::everything) return add(std::move(children));
+    if (scope_ != FeedScope::everything) return add(children);
     const WatchRequest watch{full_root_,
                              static_cast<std::int32_t>(WatchMode::persistent_recursive)};
     return send_all(OpCode::add_watch, {encoded(watch)});
 }
 
-Task<Result<void>> Subscription::add(std::vector<std::string> children) {
+Task<Result<void>> Subscription::add(const std::vector<std::string>& children) {
     if (!is_fed()) return send_all(OpCode::set_watches2, watch_requests(children));
     return send_all(OpCode::follow, feed_requests(children, FollowRequest::Verb::add));
 }

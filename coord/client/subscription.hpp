@@ -5,7 +5,7 @@
 // Read by: TreeCache. A feed's changes go to `receive`, watch events to Client::on_event.
 // Thread:  the Client's.
 // Holds:   changes arrive before any response that reflects them, and after all that do not. An
-//          operation sends all its requests before it first waits.
+//          operation sends all its requests before it first waits, and needs its arguments no longer.
 // Fails:   as the Client's operations.
 
 #include "coord/client/client.hpp"
@@ -38,8 +38,8 @@ public:
 
     // Begins on this connection, with these chosen children. Without a feed, the names are left
     // out: list them with a watch.
-    Task<Result<void>> open(std::vector<std::string> children);
-    Task<Result<void>> add(std::vector<std::string> children);
+    Task<Result<void>> open(const std::vector<std::string>& children);
+    Task<Result<void>> add(const std::vector<std::string>& children);
     void drop(std::string_view child);
     // Returns the changes after `seen`, or nullopt if the server does not know them. Without a feed,
     // they include children that are not chosen, and an event follows if the names have changed.

@@ -225,24 +225,28 @@ void Connection::consume(std::string_view bytes) {
     }
     bool has_turn = std::exchange(has_turn_, false);
     const auto until = std::chrono::steady_clock::now() + slice;
+    const auto is_long = [&] { return phase == Phase::open && starts_with_long_request(bytes); };
     do {
-        const bool is_long = phase == Phase::open && starts_with_long_request(bytes);
-        if (is_long && !std::exchange(has_turn, false)) break;
+        if (is_long() && !std::exchange(has_turn, false)) break;
         const auto rest = take_one(bytes);
         if (!rest || rest->empty()) return keep(rest.value_or(bytes));
         bytes = *rest;
     } while (std::chrono::steady_clock::now() < until);
     host_.counters.yielded.add();
     yielding_ = true;
-    wait_in(host_.readers);
+    wait_in(is_long() ? host_.readers : host_.busy);
     keep(bytes);
 }
 
 void Connection::take_turn() {
     if (phase == Phase::gone) return;
     yielding_ = false;
-    has_turn_ = true;
     end_turn();
+}
+
+void Connection::take_long_turn() {
+    has_turn_ = true;
+    take_turn();
 }
 
 // `rest` points into input_ or into the shared receive buffer.

@@ -58,9 +58,11 @@ public:
         // Each new connection is closed at this time unless it has an open session.
         std::deque<std::pair<Time, std::weak_ptr<Connection>>> deadlines = {};
         // Expensive work is done in steps, so that other connections do not have to wait: TLS
-        // handshakes, and long or many requests.
+        // handshakes, long requests, and many short ones. Those have a queue of their own, so that a
+        // busy writer does not wait for thousands of readers.
         TurnQueue handshakes = {&Connection::continue_handshake};
-        TurnQueue readers = {&Connection::take_turn};
+        TurnQueue readers = {&Connection::take_long_turn};
+        TurnQueue busy = {&Connection::take_turn};
     };
 
     // `tls` is null for a plain connection.
@@ -79,6 +81,7 @@ public:
     void continue_handshake();
     // Continues with the requests that it has left for this turn.
     void take_turn();
+    void take_long_turn();  // the same, with one long request
 
     [[nodiscard]] bool is_asking_word() const { return asking_word_; }
     // Closes the connection if its host is no longer admitted.
@@ -117,7 +120,7 @@ private:
     std::size_t sent_ = 0;                  // of `out`
     bool reading_ = false;                  // waiting until the socket is readable
     bool writing_ = false;                  // waiting until the socket is writable
-    bool yielding_ = false;                 // waiting in Host::readers
+    bool yielding_ = false;                 // waiting in Host::readers or Host::busy
     bool has_turn_ = false;
     bool asking_word_ = false;
     bool asks_to_join_ = false;

@@ -225,15 +225,21 @@ void FanOut::append_frame(Follower& to, bool even_if_empty) {
     };
     for (const auto& [feed, change] : to.backlog) add(feed, change);
     take_shares(to, add);
-    if (bytes > room_of(to)) {
-        for (auto& record : frame_) record.second = EncodedChange::gap().get();
-        std::sort(frame_.begin(), frame_.end());
-        frame_.erase(std::unique(frame_.begin(), frame_.end()), frame_.end());
-    }
+    if (bytes > room_of(to)) replace_by_gaps(to);
     if (!frame_.empty() || even_if_empty) encode_frame(to.out);
     to.backlog.clear();
     to.backlog_bytes = 0;
     drop_used_shares(to);
+}
+
+// A gap that has not been sent yet also stands for later changes: the client asks after it has got it.
+void FanOut::replace_by_gaps(Follower& of) {
+    std::size_t gaps = 0;
+    for (const auto& record : frame_) {
+        if (of.unsent_gaps.insert(record.first).second)
+            frame_[gaps++] = {record.first, EncodedChange::gap().get()};
+    }
+    frame_.resize(gaps);
 }
 
 void FanOut::encode_frame(std::string& bytes) {
@@ -257,7 +263,11 @@ void FanOut::write(Follower& to) {
         to.sent += size;
         counters_.bytes.add(size);
         to.is_blocked = size == 0;
-        if (to.is_blocked) surroundings_.blocked(to.id, *to.outlet);
+        if (to.is_blocked) {
+            surroundings_.blocked(to.id, *to.outlet);
+        } else {
+            to.unsent_gaps.clear();
+        }
     }
     auto receipt = to.receipts.begin();
     for (; receipt != to.receipts.end() && receipt->end <= to.sent; ++receipt)

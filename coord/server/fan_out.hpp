@@ -95,7 +95,8 @@ private:
         std::string out = {};
         std::size_t sent = 0;  // of `out`
         std::vector<Receipt> receipts = {};
-        std::size_t counted_bytes = 0;  // its part of waiting_bytes_
+        std::set<FeedId> unsent_gaps = {};  // added to `out` since the outlet last took something
+        std::size_t counted_bytes = 0;      // its part of waiting_bytes_
         bool is_blocked = false;
         bool is_due = false;  // listed for the next round
     };
@@ -119,6 +120,7 @@ private:
     void serve(Follower& follower);
     void hold_back(Follower& follower);
     void append_frame(Follower& to, bool even_if_empty);
+    void replace_by_gaps(Follower& of);
     void encode_frame(std::string& bytes);
     void write(Follower& to);
     void count_waiting(Follower& of);

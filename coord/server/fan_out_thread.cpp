@@ -5,6 +5,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <ctime>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -16,10 +19,25 @@ namespace {
 constexpr std::chrono::microseconds round_slice{250};
 constexpr std::chrono::milliseconds rest_min{
     1};  // after shorter rounds, the next one begins at once
-constexpr std::chrono::milliseconds rest_max{100};
+constexpr std::chrono::milliseconds rest_max{50};
 constexpr std::size_t queued_changes_bytes_max = std::size_t{64} << 20U;
 
+std::chrono::nanoseconds thread_cpu_time() {
+    timespec used{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
+
 }  // namespace
+
+SocketOutlet::SocketOutlet(int socket, std::shared_ptr<TlsChannel> tls)
+    : socket_(socket), tls_(std::move(tls)) {
+    // Otherwise the kernel would keep megabytes of old states for a slow follower, where they cannot
+    // be merged, and ahead of the replies to its pings.
+    constexpr int unsent_bytes_max = 128 * 1024;
+    ::setsockopt(
+        socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes_max, sizeof unsent_bytes_max);
+}
 
 SocketOutlet::~SocketOutlet() {
     if (owns_socket_) ::close(socket_);
@@ -38,6 +56,10 @@ std::size_t SocketOutlet::write(std::string_view bytes) {
     }
     ::shutdown(socket_, SHUT_RDWR);
     return bytes.size();
+}
+
+std::size_t FanOutThread::usual_count() {
+    return std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
 }
 
 FanOutThread::FanOutThread(FanOut::Limits limits, Written written)
@@ -116,7 +138,7 @@ void FanOutThread::stop_waiting(FollowerId follower) {
 void FanOutThread::begin_round() {
     is_in_round_ = fan_out_.has_changes();
     if (!is_in_round_) return;
-    worked_ = {};
+    begun_at_cpu_ = thread_cpu_time();
     fan_out_.begin_round();
     continue_round();
 }
@@ -129,11 +151,12 @@ void FanOutThread::continue_round() {
         has_more = fan_out_.serve_next();
         now = Clock::now();
     }
-    worked_ += now - begun;
     busy_ns_.add(static_cast<std::uint64_t>((now - begun).count()));
     if (has_more) return boost::asio::post(io_, [this] { continue_round(); });
-    if (worked_ < rest_min) return begin_round();
-    rest_.expires_after(std::min<Clock::duration>(worked_, rest_max));
+    // Processor time, because a thread that had to wait for a processor is late enough.
+    const auto worked = thread_cpu_time() - begun_at_cpu_;
+    if (worked < rest_min) return begin_round();
+    rest_.expires_after(std::min<Clock::duration>(worked, rest_max));
     rest_.async_wait([this](const Error& cancelled) {
         if (!cancelled) begin_round();
     });
@@ -177,7 +200,7 @@ FanOutThread::metrics(const std::vector<std::unique_ptr<FanOutThread>>& threads)
              sum(&FanOutCounters::waiting_bytes)},
             {counter,
              "roster_coord_fan_out_busy_seconds_total",
-             "Time that the fan-out threads have worked. They rest for at least half of theirs.",
+             "Time that the fan-out threads have worked.",
              busy_seconds}};
 }
 

@@ -32,8 +32,7 @@ namespace coord {
 class SocketOutlet final : public Outlet {
 public:
     // `tls` is null for a plain connection.
-    SocketOutlet(int socket, std::shared_ptr<TlsChannel> tls)
-        : socket_(socket), tls_(std::move(tls)) {}
+    SocketOutlet(int socket, std::shared_ptr<TlsChannel> tls);
     ~SocketOutlet() override;
     SocketOutlet(const SocketOutlet&) = delete;
     SocketOutlet& operator=(const SocketOutlet&) = delete;
@@ -54,8 +53,11 @@ public:
     // Called on this thread; see fan_out::Output.
     using Written = std::function<void(FollowerId follower, std::size_t receipt)>;
 
+    // Returns one for every four processors, up to eight.
+    static std::size_t usual_count();
+
     FanOutThread(FanOut::Limits limits, Written written);
-    ~FanOutThread() { stop(); }
+    ~FanOutThread() { stop(); }  // NOLINT(bugprone-exception-escape): only without memory
     FanOutThread(const FanOutThread&) = delete;
     FanOutThread& operator=(const FanOutThread&) = delete;
 
@@ -86,8 +88,8 @@ private:
     std::atomic<std::size_t> queued_bytes_{0};  // of changes that have been passed, and not taken
     std::map<FollowerId, boost::asio::posix::stream_descriptor> blocked_;  // they own no socket
     boost::asio::steady_timer rest_{io_};
-    bool is_in_round_ = false;  // or resting after it
-    Clock::duration worked_{};  // in this round
+    bool is_in_round_ = false;                 // or resting after it
+    std::chrono::nanoseconds begun_at_cpu_{};  // this round
     std::thread thread_;
 };
 

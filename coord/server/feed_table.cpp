@@ -255,6 +255,10 @@ std::vector<Conversation*> FeedTable::followers() const {
     return all;
 }
 
+std::size_t FeedTable::feed_count(const Conversation& of) const {
+    return of.is_follower() ? followers_.at(of.follower).feeds.size() : 0;
+}
+
 WatchTable::Load FeedTable::load_of(const Conversation& conversation) const {
     if (!conversation.is_follower()) return {};
     return followers_.at(conversation.follower).load;

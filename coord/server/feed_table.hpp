@@ -67,6 +67,7 @@ public:
     [[nodiscard]] bool covers(const Feed& feed, const Event& event);
     [[nodiscard]] std::vector<Conversation*> followers() const;
     [[nodiscard]] std::size_t follower_count() const { return followers_.size(); }
+    [[nodiscard]] std::size_t feed_count(const Conversation& of) const;
     // Each topic of each feed counts as a watch.
     [[nodiscard]] WatchTable::Load load_of(const Conversation& conversation) const;
     [[nodiscard]] std::size_t watch_count() const { return watches_; }

@@ -121,6 +121,21 @@ void RequestProcessor::heard(Conversation& from, Time now) {
     tracker_.touch(from.command.session, now);
 }
 
+// Our own client takes a response to a ping at any time.
+void RequestProcessor::keep_waiting(Conversation& client, Time now) {
+    heard(client, now);
+    if (client.phase != Phase::open || !client.has_feeds) return;
+    if (now - client.figures.last_response < client.timeout / 3) return;
+    answer_ping(client, {ping_xid, OpCode::ping, false, {}, {}, now});
+}
+
+std::chrono::microseconds RequestProcessor::pause_for_readers() const {
+    constexpr std::size_t longest_us = 20'000;
+    const auto half = options_.output_bytes_total_max / 2;
+    if (unread_bytes_ <= half) return {};
+    return std::chrono::microseconds(longest_us * std::min(unread_bytes_ - half, half) / half);
+}
+
 bool RequestProcessor::is_overloaded() const {
     return outstanding_ >= options_.outstanding_max ||
            writes_.queued_bytes() >= options_.queued_bytes_max;

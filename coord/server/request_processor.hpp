@@ -59,12 +59,17 @@ public:
 
     // Call this when any bytes arrive from a client: they keep its session alive.
     void heard(Conversation& from, Time now);
+    // Call this regularly for a client whose requests wait for their turn, and its pings behind them.
+    void keep_waiting(Conversation& client, Time now);
     // Takes one frame. Call it only if listens_to() returns true.
     void take(Conversation& from, std::string_view frame);
     // Returns true if another frame may be read from this client. Ask again whenever end_turn()
     // returns it.
     [[nodiscard]] bool listens_to(const Conversation& conversation) const;
     [[nodiscard]] bool is_overloaded() const;
+    // Returns how long to wait before the next long request, so that unread output stays below its
+    // limit when the network is slower than this server.
+    [[nodiscard]] std::chrono::microseconds pause_for_readers() const;
     // Call this when the socket has been closed.
     void forget(Conversation& gone);
 
@@ -184,6 +189,7 @@ private:
     void answer_ping(Conversation& to, const Request& request);
     void answer_follow(Conversation& to, const Request& request, std::string_view body);
     Errc follow(Conversation& who, const FollowRequest& request, std::string& response);
+    Errc open_feed(Conversation& who, const FollowRequest& request);
     [[nodiscard]] bool may_have_feeds(const Conversation& who) const;
     void end_unentitled_followers();
     void answer_watch_query(Conversation& to, const Request& request, std::string_view body);

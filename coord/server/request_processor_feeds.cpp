@@ -8,6 +8,8 @@
 namespace coord {
 namespace {
 
+constexpr std::size_t feeds_per_connection_max = 1000;
+
 bool are_names(const std::vector<std::string_view>& children) {
     return std::all_of(children.begin(), children.end(), [](std::string_view child) {
         return !child.empty() && child.find('/') == std::string_view::npos;
@@ -60,10 +62,7 @@ Errc RequestProcessor::follow(Conversation& who,
     if (request.verb == Verb::open || request.verb == Verb::close) feeds_.close(who, request.feed);
     if (request.verb == Verb::close) return Errc::ok;
     if (request.verb == Verb::open) {
-        if (!is_valid_path(request.root)) return Errc::bad_arguments;
-        const std::size_t topics = request.scope == FeedScope::chosen_and_names ? 2 : 1;
-        if (!may_watch_more(who, {topics, topics * request.root.size()})) return Errc::throttled_op;
-        feeds_.open(who, request);
+        if (const auto error = open_feed(who, request); error != Errc::ok) return error;
     }
     const auto* const feed = feeds_.find(who, request.feed);
     if (feed == nullptr) return Errc::no_watcher;
@@ -81,6 +80,18 @@ Errc RequestProcessor::follow(Conversation& who,
     if (!may_watch_more(who, load_of_children(feed->root, request.children)))
         return Errc::throttled_op;
     for (const auto child : request.children) feeds_.add(who, request.feed, child);
+    return Errc::ok;
+}
+
+Errc RequestProcessor::open_feed(Conversation& who, const FollowRequest& request) {
+    if (!is_valid_path(request.root)) return Errc::bad_arguments;
+    if (feeds_.feed_count(who) >= feeds_per_connection_max) {
+        counters_.feeds_refused.add();
+        return Errc::throttled_op;
+    }
+    const std::size_t topics = request.scope == FeedScope::chosen_and_names ? 2 : 1;
+    if (!may_watch_more(who, {topics, topics * request.root.size()})) return Errc::throttled_op;
+    feeds_.open(who, request);
     return Errc::ok;
 }
 

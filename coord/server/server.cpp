@@ -19,7 +19,6 @@
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include <algorithm>
 #include <array>
 #include <cassert>
 #include <deque>
@@ -27,7 +26,6 @@
 #include <mutex>
 #include <optional>
 #include <sys/socket.h>
-#include <thread>
 #include <time.h>
 #include <unistd.h>
 #include <unordered_map>
@@ -65,8 +63,7 @@ std::int64_t machine_clock_ms() {
 
 ServerOptions complete(ServerOptions options) {
     if (!options.wall_clock_ms) options.wall_clock_ms = machine_clock_ms;
-    if (options.fan_out_threads == 0)
-        options.fan_out_threads = std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
+    if (options.fan_out_threads == 0) options.fan_out_threads = FanOutThread::usual_count();
     return options;
 }
 
@@ -186,6 +183,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     asio::steady_timer tick_timer;
     asio::steady_timer reap_timer;
     asio::steady_timer hand_over_timer;
+    asio::steady_timer readers_timer{io};
     std::function<void()> handed_over;  // set during a handover
     std::optional<TlsContext> tls;      // set if there is a TLS port
     std::vector<Listener> listeners;
@@ -512,6 +510,7 @@ void Server::Parts::stop() {
     if (!std::exchange(running, false)) return;
     tick_timer.cancel();
     reap_timer.cancel();
+    readers_timer.cancel();
     for (auto& listener : listeners) {
         Error ignored;
         listener.acceptor.close(ignored);
@@ -600,14 +599,18 @@ Connection& Server::Parts::admit(tcp::socket socket,
 // Executes one step of one connection per turn of the event loop. Many at once would delay other
 // clients and a leader's heartbeats.
 void Server::Parts::run_next_step(Connection::TurnQueue& queue) {
-    asio::post(io, [weak = weak_from_this(), &queue] {
+    const auto step = [weak = weak_from_this(), &queue] {
         const auto self = weak.lock();
         if (!self || !self->running) return;
         const auto connection = queue.waiting.front().lock();
         if (connection) ((*connection).*queue.step)();
         queue.waiting.pop_front();
         if (!queue.waiting.empty()) self->run_next_step(queue);
-    });
+    };
+    const auto pause = processor.pause_for_readers();
+    if (&queue != &host.readers || pause.count() == 0) return asio::post(io, step);
+    readers_timer.expires_after(pause);
+    readers_timer.async_wait([step](const Error&) { step(); });
 }
 
 void Server::Parts::forget(Connection& connection) {
@@ -630,6 +633,9 @@ void Server::Parts::check_hosts() {
 // Runs at every half tick. Sessions expire at multiples of a tick.
 void Server::Parts::tick() {
     const auto now = steady_now();
+    for (const auto& weak : host.readers.waiting) {
+        if (const auto reader = weak.lock()) processor.keep_waiting(*reader, now);
+    }
     core.tick();
     keep_format();
     check_hosts();

@@ -89,6 +89,7 @@ struct ServerCounters {
     Counter watches_refused_total{watches_refused, "watches_max"};
     Counter watches_refused_connection{watches_refused, "watches_per_connection_max"};
     Counter watches_refused_bytes{watches_refused, "watch_bytes_per_connection_max"};
+    Counter feeds_refused{watches_refused, "feeds_per_connection"};
     MetricFamily catch_ups{
         metrics,
         "roster_coord_catch_ups_total",

@@ -100,10 +100,8 @@ ReadOutcome Reads::get_children(const ReadRequest& request, bool with_stat) cons
     }
     ReadOutcome outcome;
     outcome.body.reserve(bytes + stat_bytes);
-    Encoder out(outcome.body);
-    out.int32(branch.num_children);
-    znodes.each_child(id, [&](const Znode& child) { out.ustring(child.name()); });
-    if (with_stat) out.stat(tree_.stat(id));
+    listings_.append(outcome.body, znodes, id);
+    if (with_stat) Encoder(outcome.body).stat(tree_.stat(id));
     outcome.watch = watch_if(request.watch, request.path, WatchTableKind::child);
     return outcome;
 }

@@ -9,6 +9,7 @@
 
 #include "coord/tree/access.hpp"
 #include "coord/tree/data_tree.hpp"
+#include "coord/tree/listing_cache.hpp"
 #include "coord/tree/outcome.hpp"
 #include "coord/tree/session_table.hpp"
 
@@ -19,15 +20,18 @@ namespace coord {
 
 class Reads {
 public:
-    Reads(const DataTree& tree,
-          const SessionTable& sessions,
-          SessionId session,
-          const std::vector<Id>& ids,
-          const ReadLimits& limits)
-        : tree_(tree),
-          sessions_(sessions),
+    struct Sources {
+        const DataTree& tree;
+        const SessionTable& sessions;
+        ListingCache& listings;
+    };
+
+    Reads(Sources sources, SessionId session, const std::vector<Id>& ids, const ReadLimits& limits)
+        : tree_(sources.tree),
+          sessions_(sources.sessions),
+          listings_(sources.listings),
           session_(session),
-          access_(tree, ids),
+          access_(tree_, ids),
           limits_(limits) {}
 
     [[nodiscard]] ReadOutcome read(OpCode op, std::string_view body) const;
@@ -47,6 +51,7 @@ private:
 
     const DataTree& tree_;
     const SessionTable& sessions_;
+    ListingCache& listings_;
     SessionId session_;
     Access access_;
     const ReadLimits& limits_;

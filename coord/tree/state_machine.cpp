@@ -27,6 +27,7 @@ struct StateMachine::State {
     std::uint64_t member = 0;
     std::uint64_t term = 0;
     std::int32_t version = FormatVersions().oldest;
+    ListingCache listings;
 
     [[nodiscard]] Errc admit(const Command& command) const;
     Errc apply_session(const Command& command, Transaction& transaction, Outcome& outcome);
@@ -150,7 +151,8 @@ ReadOutcome StateMachine::read(OpCode op,
                                SessionId session,
                                const std::vector<Id>& ids,
                                const ReadLimits& limits) const {
-    return Reads(state_->tree, state_->sessions, session, ids, limits).read(op, body);
+    return Reads({state_->tree, state_->sessions, state_->listings}, session, ids, limits)
+        .read(op, body);
 }
 
 CatchUp StateMachine::catch_up(const SetWatchesRequest& request) const {
@@ -243,7 +245,7 @@ std::map<std::string, StateMachine::Extent> StateMachine::extents() const {
 }
 
 std::function<bool(std::string& out, std::size_t znodes)> StateMachine::cut_snapshot() {
-    auto& [sessions, tree, last_zxid, origins, member, term, version] = *state_;
+    auto& [sessions, tree, last_zxid, origins, member, term, version, listings] = *state_;
     const auto count = tree.znodes().size();
     auto writer =
         std::make_shared<SnapshotWriter>(tree.cut(last_zxid), sessions, origins, last_zxid, count);
@@ -254,7 +256,7 @@ Result<StateMachine> StateMachine::restore(const std::function<bool(std::string&
                                            FormatVersions versions) {
     StateMachine restored;
     restored.state_ = std::make_unique<State>();
-    auto& [sessions, tree, last_zxid, origins, member, term, version] = *restored.state_;
+    auto& [sessions, tree, last_zxid, origins, member, term, version, listings] = *restored.state_;
     const auto last = SnapshotReader(tree, sessions, origins, versions).read(next);
     if (!last) return last.error();
     last_zxid = last.value();

@@ -20,7 +20,9 @@ struct FanOutTest : testing::Test {
     }
 
     void take(fan_out::Order order) { fan.take({std::move(order)}); }
-    void publish(FeedChange change, EncodedChange::Readers readers = nullptr, TopicId to = topic) {
+    void publish(FeedChange change,
+                 const EncodedChange::Readers& readers = nullptr,
+                 TopicId to = topic) {
         change.zxid = Zxid{++zxid};
         take(fan_out::Publish{to, change.zxid, std::make_shared<EncodedChange>(change, readers)});
     }
@@ -144,7 +146,8 @@ TEST_F(FanOutTest, responses_to_a_slow_follower_do_not_lift_its_limit) {
         take(fan_out::Output{slow_id, RecordingOutlet::reply(i)});
     }
 
-    EXPECT_LT(counters.waiting_bytes.value(), 1000 + 100 * 50);
+    EXPECT_LT(counters.waiting_bytes.value(), 1000 + 100 * 20);
+    EXPECT_EQ(counters.gaps.value(), 1U);
 }
 
 TEST_F(FanOutTest, a_ping_passes_the_changes_of_a_slow_follower_and_dates_those_of_others) {

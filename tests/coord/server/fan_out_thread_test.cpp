@@ -77,7 +77,7 @@ TEST_F(FanOutThreadTest, a_thread_that_is_far_behind_gets_gaps_instead_of_change
     for (int i = 0; i < 70; ++i) put(large);
     go_on.set_value();
 
-    while (!describe_changes(client->read_reply().body).ends_with("gap")) {
+    while (describe_changes(client->read_reply().body).find("gap") == std::string::npos) {
     }
 }
 

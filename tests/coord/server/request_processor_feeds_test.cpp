@@ -143,6 +143,17 @@ TEST_F(FeedRequestsTest, bad_requests_are_refused_and_the_connection_goes_on) {
     EXPECT_EQ(verdict({Verb::close, FeedId{7}}), Errc::ok);
 }
 
+TEST_F(FeedRequestsTest, a_connection_has_at_most_a_thousand_feeds) {
+    const RunningCore roomy;
+    WireClient greedy(roomy.port());
+    greet(greedy);
+
+    for (int feed = 0; feed <= 1000; ++feed) {
+        const auto reply = greedy.ask(follow({Verb::open, FeedId{feed}, "/s", 1}));
+        ASSERT_EQ(Errc{reply.header.error}, feed < 1000 ? Errc::ok : Errc::throttled_op);
+    }
+}
+
 TEST_F(FeedRequestsTest, a_follower_that_reads_nothing_stays_connected_and_delays_no_write) {
     greet(client);
     verdict(everything());
@@ -172,6 +183,65 @@ TEST_F(FeedRequestsTest, a_follower_gets_many_large_responses_whole_and_in_order
     client.send(requests);
 
     for (int xid = 1; xid <= 40; ++xid) ASSERT_EQ(client.read_reply().header.xid, xid);
+}
+
+// A single server without sockets and clock, with one client.
+struct WaitingReaderTest : testing::Test {
+    using Time = RequestProcessor::Time;
+
+    WaitingReaderTest() {
+        options.wall_clock_ms = [] { return 1; };
+        processor.set_member(MemberId{1});
+        processor.standing_changed({Role::leader, Term{1}, MemberId{1}, true}, {});
+        processor.take(*client, WireClient::encoded(ConnectRequest{{}, 9000, {}, "", false, true}));
+        turn({});
+        client->out.clear();
+    }
+    void turn(Time now) {
+        processor.end_turn();
+        for (const auto& entry : std::exchange(log, {})) processor.apply(Term{1}, *entry, now);
+    }
+
+    ServerOptions options;
+    ServerCounters counters;
+    std::vector<WriteQueue::Entry> log;
+    RequestProcessor processor{options,
+                               counters,
+                               {[this](const WriteQueue::Entry& entry) {
+                                    log.push_back(entry);
+                                    return true;
+                                },
+                                {},
+                                [] {},
+                                {1, [](std::size_t, const fan_out::Orders&) {}}}};
+    std::shared_ptr<Conversation> client = std::make_shared<Conversation>();
+};
+
+TEST_F(WaitingReaderTest, keeps_its_session_and_hears_from_the_server_in_time) {
+    for (int second = 1; second <= 30; ++second) {
+        const Time now{std::chrono::seconds(second)};
+        processor.keep_waiting(*client, now);
+        processor.expire_sessions(now);
+        turn(now);
+    }
+
+    EXPECT_EQ(client->phase, Phase::open);
+    RecordingOutlet received;
+    received.write(client->out);
+    EXPECT_EQ(received.frames(), std::vector<std::string>(10, "reply -2"));
+}
+
+TEST_F(WaitingReaderTest, waits_longer_the_more_output_is_unread) {
+    options.output_bytes_total_max = 1000;
+    const auto pause_with = [&](std::size_t unread) {
+        client->out.assign(unread, 'x');
+        processor.count_output(*client);
+        return processor.pause_for_readers().count();
+    };
+
+    EXPECT_EQ(pause_with(500), 0);
+    EXPECT_EQ(pause_with(750), 10'000);
+    EXPECT_EQ(pause_with(5000), 20'000);
 }
 
 }  // namespace
