@@ -2,12 +2,14 @@
 //
 //   simulation_test                            as in every run of the tests
 //   simulation_test --gtest_filter=*clients    only whole servers with their clients; *raft: only replicas
+//   simulation_test --gtest_filter=*followers  only servers with machines that follow a subtree
 //   SEED=4711 simulation_test                  repeats one history
 //   SEED=4711 TRACE=1 simulation_test          and prints every step
 //   simulation_test --start 100000 --minutes 30    other seeds, for a given time
 //   simulation_test --seeds 5000                   or a given number
 //   LOCKS=1 simulation_test …                      machines that use coord/recipe in every history
 #include "coord/base/log.hpp"
+#include "tests/coord/simulation/follower_history.hpp"
 #include "tests/coord/simulation/server_history.hpp"
 #include "tests/support/opaque_history.hpp"
 #include "tests/support/seed_run.hpp"
@@ -29,6 +31,8 @@ constexpr SeedRun replicas_by_default{
     .first = 1, .seeds_min = 500, .seeds_max = 3000, .time = std::chrono::seconds(30)};
 constexpr SeedRun servers_by_default{
     .first = 1, .seeds_min = 300, .seeds_max = 2000, .time = std::chrono::seconds(30)};
+constexpr SeedRun followers_by_default{
+    .first = 1, .seeds_min = 100, .seeds_max = 400, .time = std::chrono::seconds(5)};
 
 struct Wishes {
     std::optional<std::uint64_t> seed;
@@ -38,6 +42,7 @@ struct Wishes {
 
 void opaque(SimulatedWorld& world) { OpaqueHistory(world).run(); }
 void servers(SimulatedWorld& world) { ServerHistory(world).run(); }
+void followers(SimulatedWorld& world) { FollowerHistory(world).run(); }
 
 // Events that must have happened in a run. Otherwise, it has not tested what it should.
 std::vector<std::string_view> expected_of_raft() {
@@ -130,6 +135,24 @@ std::vector<std::string_view> expected_of_servers() {
     return names;
 }
 
+std::vector<std::string_view> expected_of_followers() {
+    return {"kill",
+            "install",
+            "restarted in turn",
+            "client ahead of its server",
+            "session moved",
+            "change fed",
+            "change merged",
+            "follower blocked",
+            "gap in a feed",
+            "changes missed and told",
+            "changes missed and forgotten",
+            "child chosen",
+            "child dropped",
+            "own write reached",
+            "idle cache compared"};
+}
+
 void run(const History& history,
          const SeedRun& by_default,
          const std::vector<std::string_view>& expected) {
@@ -169,6 +192,14 @@ TEST(Simulation, one_seed_gives_one_history_of_servers) { expect_equal_histories
 
 TEST(Simulation, no_fault_makes_servers_break_a_promise_to_their_clients) {
     run(servers, servers_by_default, expected_of_servers());
+}
+
+TEST(Simulation, one_seed_gives_one_history_of_followed_trees) {
+    expect_equal_histories(followers);
+}
+
+TEST(Simulation, no_fault_makes_a_change_miss_its_followers) {
+    run(followers, followers_by_default, expected_of_followers());
 }
 
 TEST(Simulation, no_fault_makes_replicas_break_a_promise_of_raft) {

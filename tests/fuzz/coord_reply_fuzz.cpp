@@ -1,4 +1,4 @@
-// A server that may answer anything, and the client that asked it every kind of question.
+// A server that may answer anything, and the client that asked it every kind of question and follows a subtree.
 //
 // The input is the ConnectResponse, then replies and events: each two octets of length and that
 // many octets. The first of a length, 0 in most, says whether it is an event (2), whether the xid
@@ -8,6 +8,7 @@
 #include "coord/client/client.hpp"
 #include "coord/proto/jute.hpp"
 #include "coord/proto/requests.hpp"
+#include "coord/recipe/tree_cache.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -67,10 +68,13 @@ public:
         ask(client_.ensure_path("/p/q"));
         ask(client_.sync("/"));
         ask(client_.resume_watch("/e", Zxid{2}));
+        cache_.follow("a");
+        cache_.start();
         client_.start();
     }
     // Every question gets an answer, if only that there is none.
     void finish() {
+        cache_.stop();
         client_.abandon();
         while (answered_ < asked_) {
             io_.restart();
@@ -90,16 +94,26 @@ private:
     template <class Answer>
     void ask(Task<Answer> question) {
         ++asked_;
-        auto task = [this, question = std::move(question)]() mutable -> Task<void> {
-            static_cast<void>(co_await std::move(question));
-            ++answered_;
-        };
-        spawn(io_, "fuzz question", std::move(task));
+        spawn(io_, "fuzz question", await_answer(std::move(question)));
+    }
+    template <class Answer>
+    Task<void> await_answer(Task<Answer> question) {
+        static_cast<void>(co_await std::move(question));
+        ++answered_;
     }
 
     boost::asio::io_context& io_;
     Client client_;
     std::size_t events_ = 0;
+    TreeCache cache_{
+        client_,
+        "/e",
+        2,
+        {.put = [](const CachedZnode& znode) { expect(znode.path.starts_with("/e/a")); },
+         .removed = {},
+         .settled = {},
+         .named = [](std::string_view child, bool) { expect(!child.empty()); }},
+        Following::chosen_and_names};
     int asked_ = 0;
     int answered_ = 0;
 };

@@ -2,8 +2,10 @@
 // the log that they have made.
 //
 // The input is frames as on the wire; the first octet of a length, 0 in what real clients send,
-// says who sends it (1), that it is pipelined (2), and that it re-attaches to a session (4).
+// says who sends it (1), that it is pipelined (2), that it re-attaches to a session (4), and that
+// followers read nothing for now (8).
 
+#include "coord/server/fan_out.hpp"
 #include "coord/server/request_processor.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
@@ -42,6 +44,7 @@ public:
 
     void take(std::uint8_t flags, std::string_view frame) {
         auto& client = clients_.at(flags & 1U);
+        are_reading_ = (flags & 8U) == 0;
         if (!processor_.listens_to(*client)) turn();
         if (client->phase == Phase::ending) hang_up(client);
         if (!processor_.listens_to(*client)) return;
@@ -69,7 +72,20 @@ public:
 
 private:
     static constexpr MemberId self{1};
-    struct Client : Conversation {};
+    // Takes all of the output or nothing, so it sees whole frames.
+    struct Socket final : Outlet {
+        explicit Socket(const bool& has_room) : is_read(has_room) {}
+        std::size_t write(std::string_view bytes) override {
+            check_frames(bytes);
+            return is_read ? bytes.size() : 0;
+        }
+        const bool& is_read;
+    };
+    struct Client : Conversation {
+        explicit Client(const bool& reads) : socket(std::make_shared<Socket>(reads)) {}
+        std::shared_ptr<Outlet> lend_outlet() override { return socket; }
+        std::shared_ptr<Socket> socket;
+    };
 
     [[nodiscard]] RequestProcessor::Time time() const {
         return RequestProcessor::Time(std::chrono::milliseconds(now_ms_));
@@ -77,7 +93,7 @@ private:
 
     void hang_up(std::shared_ptr<Conversation>& client) {
         if (client) processor_.forget(*client);
-        client = std::make_shared<Client>();
+        client = std::make_shared<Client>(are_reading_);
         client->command.ids = {{"ip", "127.0.0.1"}};
     }
 
@@ -103,6 +119,7 @@ private:
                 check_frames(look_at->out);
                 processor_.give_back(std::exchange(look_at->out, {}));
             }
+            serve_followers();
             while (!log_.empty()) {
                 const auto entry = std::move(log_.front());
                 log_.pop_front();
@@ -110,6 +127,17 @@ private:
                 processor_.apply(Term{1}, *entry, time());
             }
         } while (std::exchange(woken_, false));
+    }
+
+    void serve_followers() {
+        if (are_reading_) {
+            for (const auto follower : std::exchange(blocked_, {})) fan_out_.writable(follower);
+        }
+        fan_out_.begin_round();
+        while (fan_out_.serve_next()) {
+        }
+        for (const auto& [follower, receipt] : std::exchange(receipts_, {}))
+            processor_.written(follower, receipt);
     }
 
     static void check_frames(std::string_view out) {
@@ -162,14 +190,26 @@ private:
     std::deque<WriteQueue::Entry> log_;
     std::vector<WriteQueue::Entry> history_;  // applied
     bool woken_ = false;
-    RequestProcessor processor_{options_,
-                                counters_,
-                                {[this](const WriteQueue::Entry& entry) {
-                                     log_.push_back(entry);
-                                     return true;
-                                 },
-                                 [](const Touches&) { return true; },
-                                 [this] { woken_ = true; }}};
+    bool are_reading_ = true;
+    std::vector<FollowerId> blocked_;
+    std::vector<std::pair<FollowerId, std::size_t>> receipts_;
+    FanOutCounters fan_out_counters_;
+    FanOut fan_out_{{1024, 4096},
+                    fan_out_counters_,
+                    {[this](FollowerId follower, Outlet&) { blocked_.push_back(follower); },
+                     [this](FollowerId follower, std::size_t receipt) {
+                         receipts_.emplace_back(follower, receipt);
+                     }}};
+    RequestProcessor processor_{
+        options_,
+        counters_,
+        {[this](const WriteQueue::Entry& entry) {
+             log_.push_back(entry);
+             return true;
+         },
+         [](const Touches&) { return true; },
+         [this] { woken_ = true; },
+         {1, [this](std::size_t, fan_out::Orders orders) { fan_out_.take(std::move(orders)); }}}};
     std::array<std::shared_ptr<Conversation>, 2> clients_;
     std::shared_ptr<Conversation> newest_;  // that got a session; it may be gone
 };

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <iostream>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -52,6 +51,7 @@ void ClientMachine::keep_turning() {
 void ClientMachine::turn() {
     if (world_.clock.now() < stalled_until_ || std::exchange(is_turning_, true)) return;
     for (std::size_t done = 1; done > 0; pass_on()) {
+        deliver();
         io_.restart();
         done = io_.poll();
     }
@@ -62,6 +62,11 @@ void ClientMachine::turn() {
 void ClientMachine::stall(SimulatedTime time) {
     stalled_until_ = std::max(stalled_until_, world_.clock.now() + time);
     for (auto* owners : owned_) owners->running.erase(this);
+    stop_reading(time);
+}
+
+void ClientMachine::stop_reading(SimulatedTime time) {
+    if (link_) link_->unread_until = std::max(link_->unread_until, world_.clock.now() + time);
 }
 
 void ClientMachine::begin(Owners& owners) {
@@ -84,24 +89,29 @@ int ClientMachine::dial() {
     insist(::socketpair(AF_UNIX, kind, 0, ends.data()) == 0, "no sockets");
     wire_ = ends[1];
     sent_.clear();
+    arriving_.clear();
     const auto& seats = cluster_.seats();
     auto& seat = *seats.at(world_.dice.below(seats.size()));
     const auto wire = wire_;
-    link_ = network_.connect(
-        seat,
-        {[this, wire](const std::string& bytes) {
-             if (wire != wire_) return;
-             const auto size = ::send(wire, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-             const bool has_left = size < 0 && errno == EPIPE;
-             insist(has_left || size == static_cast<ssize_t>(bytes.size()), "a full wire");
-             turn();
-         },
-         [this, wire] {
-             if (wire != wire_) return;
-             hang_up();
-             turn();
-         }});
+    link_ = network_.connect(seat,
+                             {[this, wire](const std::string& bytes) {
+                                  if (wire != wire_) return;
+                                  arriving_ += bytes;
+                                  deliver();
+                                  turn();
+                              },
+                              [this, wire] {
+                                  if (wire != wire_) return;
+                                  hang_up();
+                                  turn();
+                              }});
     return ends[0];
+}
+
+void ClientMachine::deliver() {
+    if (wire_ < 0 || arriving_.empty()) return;
+    const auto size = ::send(wire_, arriving_.data(), arriving_.size(), MSG_NOSIGNAL);
+    if (size > 0) arriving_.erase(0, static_cast<std::size_t>(size));
 }
 
 // The network transfers whole frames without their lengths.

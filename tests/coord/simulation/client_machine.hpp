@@ -38,6 +38,7 @@ public:
     void drop();     // breaks the connection
     void silence();  // keeps the connection open, but nothing arrives any more
     void stall(SimulatedTime time);
+    void stop_reading(SimulatedTime time);  // has an effect only on followers
     [[nodiscard]] virtual bool is_over() const = 0;
 
 protected:
@@ -51,6 +52,7 @@ private:
     int dial();
     void keep_turning();
     void turn();
+    void deliver();
     void pass_on();
     void hang_up();
 
@@ -59,8 +61,9 @@ private:
     ClientNetwork& network_;
     boost::asio::io_context io_;
     ClientLinkPtr link_;
-    int wire_ = -1;     // the other end of the client's socket
-    std::string sent_;  // an incomplete frame from the client
+    int wire_ = -1;         // the other end of the client's socket
+    std::string sent_;      // an incomplete frame from the client
+    std::string arriving_;  // for the client, while its socket is full
     SimulatedTime stalled_until_{};
     std::set<Owners*> owned_;
     bool is_turning_ = false;

@@ -30,6 +30,7 @@ struct ClientLink {
     bool is_silent = false;
     bool has_client = true;  // its end is open
     bool has_server = true;
+    SimulatedTime unread_until{};  // a fan-out thread finds the socket full
 };
 using ClientLinkPtr = std::shared_ptr<ClientLink>;
 

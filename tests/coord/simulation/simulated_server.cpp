@@ -43,7 +43,18 @@ SimulatedServer::SimulatedServer(ServerRecords& records,
                return replica_->send_app_message(to, std::move(message));
            },
            [this] { wake(); },
-           [this] { return now(); }}) {}
+           [this] { return now(); },
+           {options_.fan_out_threads, [this](std::size_t lane, fan_out::Orders orders) {
+                lanes_.at(lane).pass(std::move(orders));
+            }}}) {
+    const FanOut::Limits limits{options_.follower_bytes_max, options_.output_bytes_total_max};
+    while (lanes_.size() < options_.fan_out_threads) {
+        lanes_.emplace_back(
+            seat_.machine, limits, [this](FollowerId follower, std::size_t receipt) {
+                core_.processor().written(follower, receipt);
+            });
+    }
+}
 
 SimulatedServer::~SimulatedServer() {
     for (const auto& [number, connection] : connections_) network_.crash(connection->link);
@@ -54,6 +65,8 @@ SimulatedServer::~SimulatedServer() {
     tally["forwarded entry dropped"] += counters_.forwarded_dropped.value();
     tally["writes sent again"] += counters_.retransmitted.value();
     tally["write of unknown fate"] += counters_.dropped_unknown_fate.value();
+    tally["changes missed and told"] += counters_.resumed.value();
+    tally["changes missed and forgotten"] += counters_.resumed_late.value();
     tally["session moved"] += counters_.sessions_moved.value();
     tally["client ahead of its server"] += counters_.refused_zxid.value();
 }
@@ -161,6 +174,7 @@ std::optional<std::string> SimulatedServer::snapshot() {
 void SimulatedServer::accept(const ClientLinkPtr& link) {
     const auto connection = std::make_shared<Connection>();
     connection->link = link;
+    connection->outlet = SimulatedLane::outlet(network_, link);
     connection->address = "client";
     connection->command.ids.push_back({"ip", "10.0.0.1"});
     connections_.emplace(link->number, connection);
@@ -214,7 +228,8 @@ void SimulatedServer::end_turn() {
 void SimulatedServer::end_turn_of(Connection& connection) {
     connection.dirty = false;
     if (connection.phase == Phase::gone) return;
-    if (!connection.out.empty()) {
+    if (connection.passed.receipts > 0) return;
+    if (!connection.is_follower() && !connection.out.empty()) {
         if (!seat_.machine.operate()) return;
         network_.answer(connection.link, std::exchange(connection.out, {}));
     }

@@ -9,6 +9,7 @@
 #include "coord/server/server_core.hpp"
 #include "tests/coord/simulation/client_network.hpp"
 #include "tests/coord/simulation/session_contacts.hpp"
+#include "tests/coord/simulation/simulated_lane.hpp"
 #include "tests/coord/simulation/tree_model.hpp"
 #include "tests/support/raft_record.hpp"
 #include "tests/support/simulated_cluster.hpp"
@@ -56,6 +57,9 @@ private:
     struct Connection final : Conversation {
         ClientLinkPtr link;
         std::deque<std::string> inbox;
+        std::shared_ptr<Outlet> outlet;
+
+        std::shared_ptr<Outlet> lend_outlet() override { return outlet; }
     };
 
     [[nodiscard]] ServerCore::Time now() const;
@@ -75,6 +79,7 @@ private:
     SimulatedCluster::Seat& seat_;
     const ServerOptions options_;
     ServerCounters counters_;
+    std::deque<SimulatedLane> lanes_;  // as many as `fan_out_threads`; none: no feeds
     ServerCore core_;
     Application calls_;  // of the core
     Replica* replica_ = nullptr;
