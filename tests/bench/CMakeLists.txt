@@ -22,6 +22,10 @@ add_executable(reread_bench reread_bench.cpp load_client.cpp)
 target_link_libraries(reread_bench PRIVATE coord_recipe coord_server tests_support house)
 target_precompile_headers(reread_bench REUSE_FROM house)
 
+add_executable(follow_bench follow_bench.cpp simulated_followers.cpp)
+target_link_libraries(follow_bench PRIVATE coord_recipe coord_server tests_support house)
+target_precompile_headers(follow_bench REUSE_FROM house)
+
 add_executable(journal_bench journal_bench.cpp)
 target_link_libraries(journal_bench PRIVATE agent house)
 target_precompile_headers(journal_bench REUSE_FROM house)
