@@ -1,5 +1,6 @@
 #include "agent/catalog/kv.hpp"
 
+#include "agent/catalog/kv_generations.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/update_znode.hpp"
 
@@ -98,8 +99,14 @@ struct KvStore::State {
     coord::Task<Result<coord::Zxid>> write(const std::string& key, KvEntry entry, const Note& note);
     coord::Task<Result<coord::Zxid>>
     write_new(const std::string& key, std::string content, const Note& note);
-    coord::Task<Result<coord::Zxid>>
-    write_locked(const KvEntry& held, KvEntry entry, const Note& note);
+    coord::Task<Result<coord::Zxid>> change(const std::string& key,
+                                            std::optional<std::uint64_t> index,
+                                            std::optional<KvEntry> entry,
+                                            const Note& note);
+    coord::Task<Result<bool>> change_at(const std::string& key,
+                                        std::uint64_t index,
+                                        std::optional<KvEntry> entry,
+                                        const Note& note);
     coord::Task<Result<coord::Zxid>>
     write_unlocked(const std::string& key, const KvEntry& entry, const Note& note);
     coord::Task<Result<void>> catch_up();
@@ -150,16 +157,20 @@ coord::Task<Result<coord::Zxid>>
 KvStore::State::create(const std::string& key, std::string content, const Note& note) {
     std::vector<coord::Op> ops;
     ops.emplace_back(coord::CreateOp{kv_path(key), std::move(content)});
+    ops.emplace_back(coord::SetDataOp{generation_path(key), ""});
     auto made = co_await commit(ops, note);
     if (!made && made.error() == Errc::no_node) {
         const auto root = co_await client.ensure_path(std::string(kv_root));
         if (!root) co_return root.error();
+        const auto generation = co_await read_generations(client, generations_in(ops));
+        if (!generation) co_return generation.error();
         made = co_await commit(std::move(ops), note);
     }
     co_return made;
 }
 
-// Keeps the lock of the key. If we know of none, the last writer wins without retries.
+// Keeps the lock of the key. If we know of none, the last writer wins without retries. But
+// that fails whenever any key gets its first lock, so every third attempt checks this key alone.
 coord::Task<Result<coord::Zxid>>
 KvStore::State::write(const std::string& key, KvEntry entry, const Note& note) {
     coord::Error error = Errc::bad_version;
@@ -168,8 +179,8 @@ KvStore::State::write(const std::string& key, KvEntry entry, const Note& note) {
         Result<coord::Zxid> written = Errc::ok;
         if (!held)
             written = co_await write_new(key, encode(entry), note);
-        else if (held->lock_index > 0)
-            written = co_await write_locked(*held, entry, note);
+        else if (held->lock_index > 0 || i % 3 == 2)
+            written = co_await change(key, std::nullopt, entry, note);
         else
             written = co_await write_unlocked(key, entry, note);
         if (written) co_return written;
@@ -193,13 +204,46 @@ KvStore::State::write_new(const std::string& key, std::string content, const Not
     co_return co_await commit(std::move(ops), note);
 }
 
-coord::Task<Result<coord::Zxid>>
-KvStore::State::write_locked(const KvEntry& held, KvEntry entry, const Note& note) {
-    entry.lock_index = held.lock_index;
-    entry.session = held.session;
+// Writes the key with its lock, or removes it if there is no `entry`. Conflicts if the key is not as
+// in the view, or was not last changed at `index`.
+coord::Task<Result<coord::Zxid>> KvStore::State::change(const std::string& key,
+                                                        std::optional<std::uint64_t> index,
+                                                        std::optional<KvEntry> entry,
+                                                        const Note& note) {
     std::vector<coord::Op> ops;
-    ops.emplace_back(coord::SetDataOp{kv_path(held.key), encode(entry), held.version});
+    ops.emplace_back(coord::CheckOp{generation_path(key)});
+    const auto generations = co_await read_generations(client, generations_in(ops));
+    if (!generations) co_return generations.error();
+    expect_generations(*generations, ops);
+    if (const auto current = co_await seen(client.last_zxid()); !current) co_return current.error();
+    const auto held = keys.find(key);
+    if (!held || (index && static_cast<std::uint64_t>(held->modify_index) != *index))
+        co_return Errc::bad_version;
+    if (entry) {
+        entry->lock_index = held->lock_index;
+        entry->session = held->session;
+        ops.emplace_back(coord::SetDataOp{kv_path(key), encode(*entry), held->version});
+    } else {
+        ops.emplace_back(coord::RemoveOp{kv_path(key), held->version});
+    }
     co_return co_await commit(std::move(ops), note);
+}
+
+// Compares and sets, or removes. Retries after a conflict: another key may have caused it.
+coord::Task<Result<bool>> KvStore::State::change_at(const std::string& key,
+                                                    std::uint64_t index,
+                                                    std::optional<KvEntry> entry,
+                                                    const Note& note) {
+    for (int i = 0; i < kv_attempts_max; ++i) {
+        const auto held = co_await find_at(key, index);
+        if (!held) co_return failed(held.error());
+        if (!*held) co_return false;
+        const auto changed = co_await change(key, index, entry, note);
+        if (changed) co_return co_await seen(*changed);
+        if (!coord::is_conflict(changed.error())) co_return failed(changed.error());
+        if (const auto current = co_await catch_up(); !current) co_return failed(current.error());
+    }
+    co_return failed(Errc::bad_version);
 }
 
 coord::Task<Result<coord::Zxid>>
@@ -290,13 +334,7 @@ coord::Task<Result<bool>> KvStore::put(std::string key,
         if (!made) co_return failed(made.error());
         co_return co_await state->seen(*made);
     }
-    const auto held = co_await state->find_at(key, *cas);
-    if (!held) co_return failed(held.error());
-    if (!*held) co_return false;
-    const auto set = co_await state->write_locked(**held, std::move(entry), note);
-    if (!set && coord::is_conflict(set.error())) co_return false;
-    if (!set) co_return failed(set.error());
-    co_return co_await state->seen(*set);
+    co_return co_await state->change_at(key, *cas, std::move(entry), note);
 }
 
 coord::Task<Result<bool>>
@@ -304,19 +342,12 @@ KvStore::remove(std::string key, std::optional<std::uint64_t> cas, Note note) {
     const auto state = state_;
     assert(state->owner.here());
     if (!is_valid_key(key)) co_return Errc::bad_arguments;
-    std::int32_t version = -1;
-    if (cas) {
-        if (*cas == 0) co_return false;
-        const auto held = co_await state->find_at(key, *cas);
-        if (!held) co_return failed(held.error());
-        if (!*held) co_return false;
-        version = (*held)->version;
-    }
+    if (cas == 0) co_return false;
+    if (cas) co_return co_await state->change_at(key, *cas, std::nullopt, note);
     std::vector<coord::Op> ops;
-    ops.emplace_back(coord::RemoveOp{kv_path(key), version});
+    ops.emplace_back(coord::RemoveOp{kv_path(key)});
     const auto removed = co_await state->commit(std::move(ops), note);
-    if (!removed && removed.error() == Errc::bad_version) co_return false;
-    if (!removed && removed.error() == Errc::no_node) co_return !cas.has_value();
+    if (!removed && removed.error() == Errc::no_node) co_return true;
     if (!removed) co_return failed(removed.error());
     co_return co_await state->seen(*removed);
 }

@@ -1,5 +1,6 @@
 #include "agent/consul/consul_store.hpp"
 
+#include "agent/catalog/kv_generations.hpp"
 #include "agent/model/field_json.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/base/uuid.hpp"
@@ -8,6 +9,7 @@
 #include <cassert>
 #include <chrono>
 #include <random>
+#include <set>
 #include <utility>
 
 namespace agent::consul {
@@ -18,6 +20,15 @@ using coord::Result;
 
 constexpr int races_max = 100;  // if others write the same znodes
 constexpr std::chrono::seconds records_patience{5};
+
+KvPlan written_at(catalog::CatalogIndex index, KvPlan planned) {
+    for (auto& result : planned.results) {
+        if (!result.is_written) continue;
+        result.entry.modify_index = index;
+        if (result.entry.create_index == catalog::CatalogIndex{}) result.entry.create_index = index;
+    }
+    return planned;
+}
 
 }  // namespace
 
@@ -37,6 +48,8 @@ struct ConsulStore::State {
     coord::Task<Result<void>> sync();
     coord::Task<Result<void>> make_roots();
     coord::Task<Result<coord::Zxid>> commit(std::vector<coord::Op> ops);
+    coord::Task<Result<KvPlan>> plan_guarded(const std::vector<KvOperation>& operations);
+    coord::Task<Result<catalog::Generations>> read_generations_of(const std::string& session);
 
     // Returns a number that no other event has.
     static std::int64_t random() {
@@ -101,6 +114,28 @@ coord::Task<Result<coord::Zxid>> ConsulStore::State::commit(std::vector<coord::O
     co_return error;
 }
 
+// The first plan only says which generations matter. The view must be newer than their versions.
+coord::Task<Result<KvPlan>>
+ConsulStore::State::plan_guarded(const std::vector<KvOperation>& operations) {
+    auto planned = plan(operations, kv.entries(), records);
+    auto paths = catalog::generations_in(planned.ops);
+    if (paths.empty()) co_return planned;
+    const auto generations = co_await catalog::read_generations(client, std::move(paths));
+    if (!generations) co_return generations.error();
+    if (const auto seen = co_await kv.reached(client.last_zxid()); !seen) co_return seen.error();
+    planned = plan(operations, kv.entries(), records);
+    catalog::expect_generations(*generations, planned.ops);
+    co_return planned;
+}
+
+coord::Task<Result<catalog::Generations>>
+ConsulStore::State::read_generations_of(const std::string& session) {
+    std::set<std::string> paths;
+    for (const auto& held : kv.locked_by(session))
+        paths.insert(catalog::generation_path(held->key));
+    return catalog::read_generations(client, std::move(paths));
+}
+
 ConsulStore::ConsulStore(coord::Client& client, catalog::KvStore& kv)
     : state_(std::make_shared<State>(client, kv)) {}
 ConsulStore::~ConsulStore() { stop(); }
@@ -153,6 +188,8 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
         const auto last = co_await state->client.exists(renewal_path(id));
         if (!last && last.error() != Errc::no_node) co_return last.error();
         if (renewal && last && last->version != *renewal) co_return Ending::renewed;
+        const auto generations = co_await state->read_generations_of(id);
+        if (!generations) co_return generations.error();
         const auto current = co_await state->sync();
         if (!current) co_return current.error();
         const auto& sessions = state->records.sessions();
@@ -162,6 +199,7 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
                             last ? std::optional(last->version) : std::nullopt,
                             state->kv.locked_by(id),
                             state->records);
+        catalog::expect_generations(*generations, end.ops);
         const auto done = co_await state->commit(std::move(end.ops));
         if (done && end.is_complete) co_return Ending::gone;
         if (done) continue;
@@ -178,7 +216,9 @@ coord::Task<Result<KvPlan>> ConsulStore::run(std::vector<KvOperation> operations
     coord::Error error = Errc::bad_version;
     bool is_current = false;
     for (int i = 0; i < races_max; ++i) {
-        auto planned = plan(operations, state->kv.entries(), state->records);
+        auto guarded = co_await state->plan_guarded(operations);
+        if (!guarded) co_return guarded.error();
+        auto planned = std::move(*guarded);
         // Another agent's recent write may change the verdict.
         if (!planned.failures.empty() && !std::exchange(is_current, true)) {
             if (const auto current = co_await state->sync(); !current) co_return current.error();
@@ -187,16 +227,7 @@ coord::Task<Result<KvPlan>> ConsulStore::run(std::vector<KvOperation> operations
         if (planned.ops.empty()) co_return planned;
         if (wire_bytes(planned.ops) > multi_bytes_max) co_return Errc::quota_exceeded;
         const auto done = co_await state->commit(std::move(planned.ops));
-        if (done) {
-            const auto index = catalog::to_index(*done);
-            for (auto& result : planned.results) {
-                if (!result.is_written) continue;
-                result.entry.modify_index = index;
-                if (result.entry.create_index == catalog::CatalogIndex{})
-                    result.entry.create_index = index;
-            }
-            co_return planned;
-        }
+        if (done) co_return written_at(catalog::to_index(*done), std::move(planned));
         error = done.error();
         if (!coord::is_conflict(error)) break;
         is_current = true;

@@ -1,5 +1,6 @@
 #include "agent/consul/transaction.hpp"
 
+#include "agent/catalog/kv_generations.hpp"
 #include "agent/model/field_json.hpp"
 #include "coord/base/uuid.hpp"
 
@@ -58,6 +59,7 @@ private:
     void unlock(const KvOperation& operation);
     void check(const KvOperation& operation);
     bool has_session(const KvOperation& operation);
+    void guard_keys();
 
     const catalog::KvEntries& keys_;
     const ConsulRecords& records_;
@@ -227,6 +229,26 @@ void KvPlanner::add(const KvOperation& operation) {
     ++operation_;
 }
 
+// Adds the operations that tell a key from an earlier one of its name, and a first lock from none.
+// The caller puts the versions into the checks: see kv_generations.hpp.
+void KvPlanner::guard_keys() {
+    std::set<std::string> checked;
+    std::set<std::string> raised;
+    bool is_first_lock = false;
+    for (const auto& [key, draft] : drafts_) {
+        const auto* before = draft.before;
+        if (before != nullptr) checked.insert(catalog::generation_path(key));
+        if (before == nullptr && draft.now) raised.insert(catalog::generation_path(key));
+        const bool was_locked = before != nullptr && before->lock_index > 0;
+        is_first_lock = is_first_lock || (!was_locked && draft.now && draft.now->lock_index > 0);
+    }
+    auto& ops = plan_.ops;
+    for (const auto& path : checked) ops.emplace_back(coord::CheckOp{path, 0});
+    for (const auto& path : raised) ops.emplace_back(coord::SetDataOp{path, ""});
+    // Makes concurrent writes fail that do not check the key's version: see KvStore.
+    if (is_first_lock) ops.emplace_back(coord::SetDataOp{std::string(kv_root), ""});
+}
+
 KvPlan KvPlanner::take() {
     const bool writes = std::any_of(
         drafts_.begin(), drafts_.end(), [](const auto& each) { return each.second.is_written(); });
@@ -238,7 +260,6 @@ KvPlan KvPlanner::take() {
         ops.emplace_back(coord::SetDataOp{renewal_path(session), ""});
     for (const auto& key : locked_) require_absent(lock_delay_path(key), ops);
     for (const auto& session : ended_) require_absent(session_path(session), ops);
-    bool is_first_lock = false;
     for (const auto& [key, draft] : drafts_) {
         const auto path = catalog::kv_path(key);
         const auto* before = draft.before;
@@ -252,11 +273,8 @@ KvPlan KvPlanner::take() {
             ops.emplace_back(coord::RemoveOp{path, before->version});
         else
             ops.emplace_back(coord::SetDataOp{path, encode(*draft.now), before->version});
-        is_first_lock = is_first_lock || (before != nullptr && draft.now &&
-                                          before->lock_index == 0 && draft.now->lock_index > 0);
     }
-    // Makes concurrent writes fail that do not check the key's version: see KvStore.
-    if (is_first_lock) ops.emplace_back(coord::SetDataOp{std::string(kv_root), ""});
+    guard_keys();
     return std::move(plan_);
 }
 
@@ -291,6 +309,7 @@ SessionEnd plan_end(const Session& session,
     for (const auto& held : keys) {
         std::vector<coord::Op> ops;
         const auto path = catalog::kv_path(held->key);
+        ops.emplace_back(coord::CheckOp{catalog::generation_path(held->key), 0});
         auto released = *held;
         released.session.clear();
         if (session.deletes_keys())

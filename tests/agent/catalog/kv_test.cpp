@@ -1,5 +1,6 @@
 #include "agent/catalog/kv.hpp"
 
+#include "agent/catalog/kv_generations.hpp"
 #include "tests/support/running_agent.hpp"
 
 #include <gtest/gtest.h>
@@ -190,6 +191,41 @@ TEST_F(KvTest, keeps_the_lock_of_a_key_through_a_write) {
 
     ASSERT_TRUE(put("k", "three", index_of("k")).value());
     EXPECT_EQ(store_.find("k")->session, "s");
+}
+
+// A second agent has its own event loop, so its view stays as it is while the first one works.
+TEST_F(KvTest, compares_with_no_key_that_was_deleted_and_created_again) {
+    boost::asio::io_context lagging;
+    coord::Client client{lagging, {.connect = address_of(core_), .resume = {}}};
+    KvStore stale{client};
+    stale.start();
+    client.start();
+    for (const bool removes : {false, true}) {
+        ASSERT_TRUE(remove("k").value() && put("k", "first").value());
+        const auto index = index_of("k");
+        ASSERT_TRUE(run_task(lagging, stale.sync()));
+        ASSERT_TRUE(remove("k").value() && put("k", "second").value());
+
+        const auto done =
+            run_task(lagging, removes ? stale.remove("k", index) : stale.put("k", "x", 0, index));
+
+        EXPECT_FALSE(done.value());
+        ASSERT_TRUE(run_task(io_, store_.sync()));
+        ASSERT_TRUE(store_.find("k"));
+        EXPECT_EQ(store_.find("k")->value, "second");
+    }
+}
+
+TEST_F(KvTest, compares_and_sets_while_keys_of_the_same_generation_are_created) {
+    ASSERT_TRUE(put("k", "0").value());
+    const auto generation = generation_path("k");
+    EXPECT_EQ(run_task(io_, rival_.exists(generation)).value().version, 1);
+    int raised = 0;
+    coord::spawn(io_, "raise", [&]() -> coord::Task<void> {
+        for (; raised < 50; ++raised) co_await rival_.set_data(generation, "");
+    });
+
+    while (raised < 50) ASSERT_TRUE(put("k", "next", index_of("k")).value());
 }
 
 TEST_F(KvTest, writes_although_another_agent_was_faster) {

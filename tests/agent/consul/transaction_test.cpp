@@ -1,5 +1,6 @@
 #include "agent/consul/transaction.hpp"
 
+#include "agent/catalog/kv_generations.hpp"
 #include "tests/agent/consul/records.hpp"
 
 #include <gtest/gtest.h>
@@ -122,7 +123,7 @@ TEST_F(TransactionTest, sees_what_its_earlier_operations_did) {
     EXPECT_FALSE(planned.results[1].is_written);
     EXPECT_EQ(planned.results[2].entry.value, "new");
     EXPECT_TRUE(planned.results[2].is_written);
-    ASSERT_EQ(planned.ops.size(), 3U);
+    ASSERT_EQ(planned.ops.size(), 6U) << "three keys, and their generations";
     EXPECT_EQ(std::get<RemoveOp>(planned.ops[0]).version, 5);
     EXPECT_EQ(std::get<CheckOp>(planned.ops[1]).version, 5);
     EXPECT_EQ(std::get<CreateOp>(planned.ops[2]).path, catalog::kv_path("tree/c"));
@@ -187,7 +188,7 @@ TEST(SessionEnd, releases_as_many_keys_as_fit_at_once) {
     EXPECT_FALSE(first.is_complete);
     EXPECT_EQ(std::get<RemoveOp>(first.ops.at(0)).version, 8)
         << "the session can no longer lock keys";
-    EXPECT_EQ(first.ops.size(), 5U);
+    EXPECT_EQ(first.ops.size(), 7U);
     EXPECT_LT(wire_bytes(first.ops), multi_bytes_max);
     EXPECT_TRUE(last.is_complete);
     EXPECT_EQ(std::get<RemoveOp>(last.ops.back()).path, session_path(a));
@@ -205,6 +206,9 @@ public:
     };
     using Tree = std::map<std::string, Znode>;
 
+    ModelCore() {
+        for (const auto* key : {"x", "y", "z"}) tree_[catalog::generation_path(key)] = {};
+    }
     bool commit(const std::vector<coord::Op>& ops) {
         auto next = tree_;
         ++zxid_;
@@ -221,11 +225,8 @@ private:
         const auto found = tree.find(path);
         return found != tree.end() && (version == -1 || version == found->second.version);
     }
-    // Here a new znode never has a version that an earlier one of its path had. In the core, each
-    // begins at 0, and then the test finds the race that docs/consul.md names.
     bool apply(Tree& tree, const CreateOp& op) const {
-        const auto first_version = static_cast<std::int32_t>(zxid_) * 10'000;
-        return tree.emplace(op.path, Znode{op.data, first_version, zxid_}).second;
+        return tree.emplace(op.path, Znode{op.data, 0, zxid_}).second;
     }
     bool apply(Tree& tree, const SetDataOp& op) const {
         if (!fits(tree, op.path, op.version)) return false;
@@ -259,6 +260,14 @@ struct ModelAgent {
             keys[key] = std::make_shared<const catalog::KvEntry>(std::move(entry));
         }
         return keys;
+    }
+    // As ConsulStore: the generations are not newer than the keys.
+    [[nodiscard]] std::vector<coord::Op> guarded(std::vector<coord::Op> ops) const {
+        catalog::Generations generations;
+        for (const auto& [path, znode] : of_keys)
+            if (path.starts_with(catalog::generations_root)) generations[path] = znode.version;
+        catalog::expect_generations(generations, ops);
+        return ops;
     }
     void read(ConsulRecords& records) const {
         for (const auto& [path, znode] : of_records) {
@@ -306,7 +315,7 @@ private:
         const auto run = [&](KvVerb verb) {
             const auto planned =
                 plan({{verb, key, std::to_string(random_()), 0, 0, id}}, keys, records);
-            return planned.failures.empty() && core_.commit(planned.ops);
+            return planned.failures.empty() && core_.commit(agent.guarded(planned.ops));
         };
         switch (pick(8)) {
             case 0: create(id); break;
@@ -354,8 +363,8 @@ private:
         for (const auto& [key, each] : agent.keys()) {
             if (each->session == ended_id) held.push_back(each);
         }
-        if (!core_.commit(plan_end(*records.sessions().at(ended_id), version, held, records).ops))
-            return;
+        const auto planned = plan_end(*records.sessions().at(ended_id), version, held, records);
+        if (!core_.commit(agent.guarded(planned.ops))) return;
         released_.insert(ended_id);
         ++ended;
     }
@@ -383,6 +392,28 @@ private:
     std::optional<Ending> ending_;
     std::set<std::string> released_;
 };
+
+TEST(SessionLocks, a_stale_view_changes_no_key_that_was_deleted_and_locked_again) {
+    for (const auto verb : {KvVerb::unlock, KvVerb::lock, KvVerb::set, KvVerb::remove}) {
+        ModelCore core;
+        ConsulRecords records;
+        for (const auto& id : {a, b}) {
+            records.put(znode_of(id, test_session()));
+            core.commit({CreateOp{renewal_path(id), ""}});
+        }
+        const auto run = [&](const ModelAgent& agent, const KvOperation& operation) {
+            return core.commit(agent.guarded(plan({operation}, agent.keys(), records).ops));
+        };
+        ASSERT_TRUE(run({core.tree(), {}}, {KvVerb::lock, "x", "", 0, 0, a}));
+        const ModelAgent stale{core.tree(), {}};
+        core.commit({RemoveOp{catalog::kv_path("x")}});
+        ASSERT_TRUE(run({core.tree(), {}}, {KvVerb::lock, "x", "", 0, 0, b}));
+
+        EXPECT_FALSE(run(stale, {verb, "x", "new", 0, 0, a}));
+
+        EXPECT_EQ(owners_in(core.tree())["x"], b);
+    }
+}
 
 TEST(SessionLocks, never_pass_from_a_living_session_to_another) {
     const auto seed = std::random_device{}();
