@@ -356,6 +356,7 @@ coord::Task<JoinAnswer> Admissions::certify(JoinRequest request, std::string key
     answer.authority = credentials_.authority.certificate;
     answer.address = listed.host.addresses.front();
     answer.servers = credentials_.servers;
+    answer.standbys = credentials_.standbys;
     co_return answer;
 }
 

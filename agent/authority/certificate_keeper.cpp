@@ -1,6 +1,7 @@
 #include "agent/authority/certificate_keeper.hpp"
 
 #include "agent/authority/certificate_client.hpp"
+#include "agent/authority/cluster_config.hpp"
 #include "agent/net/endpoint.hpp"
 #include "coord/base/log.hpp"
 
@@ -160,7 +161,7 @@ bool CertificateKeeper::is_due() const {
 coord::Task<void> CertificateKeeper::renew() {
     if (!credentials_.authority.key.empty()) co_return certify_server(around_->member());
     std::string why = "this host knows no server of the cluster";
-    for (const auto& host : std::vector<std::string>(credentials_.servers)) {
+    for (const auto& host : rank_servers(node_, fleet_of(credentials_))) {
         auto server = net::format(net::HostPort{host, client_tls_port});
         why = co_await ask(std::move(server));
         if (why.empty()) co_return;

@@ -50,14 +50,27 @@ void find_new_address(const config::Config& config, Credentials& credentials) {
     is_saved([&] { save_place(directory_in(config.data_dir), credentials); });
 }
 
+// Returns the servers that this one contacts first, and itself. They name the rest. The voters have
+// priority, because only the leader adds a new server.
+std::vector<std::string> first_contacts(const Credentials& credentials) {
+    constexpr std::size_t contacts_max = 14;  // as in `coord.servers`, without this server
+    auto all = fleet_of(credentials).servers;
+    std::stable_partition(all.begin(), all.end(), [](const auto& one) { return !one.is_standby; });
+    std::vector<std::string> contacts;
+    for (const auto& server : all) {
+        if (server.address != credentials.address && contacts.size() < contacts_max)
+            contacts.push_back(server.address);
+    }
+    contacts.push_back(credentials.address);
+    return contacts;
+}
+
 void configure_server(config::Config& config, const Credentials& credentials) {
     auto& coord = config.coord;
     const auto files = tls_files(directory_in(config.data_dir));
     const auto& own = credentials.address;
     if (coord.peer_address.empty()) {
-        auto servers = credentials.servers;
-        if (std::find(servers.begin(), servers.end(), own) == servers.end()) servers.push_back(own);
-        coord.servers = with_port(servers, peer_tls_port);
+        coord.servers = with_port(first_contacts(credentials), peer_tls_port);
         coord.peer_listen = coord.peer_address = net::format(net::HostPort{own, peer_tls_port});
         coord.peer_tls = files;
     }
@@ -68,10 +81,10 @@ void configure_server(config::Config& config, const Credentials& credentials) {
 }
 
 void configure_agent(config::Config& config, const Credentials& credentials) {
-    config.coord.connect = connect_string(credentials);
     config.coord.connect_tls = {true, {}, tls_files(directory_in(config.data_dir))};
     // A host can only write under the name in its certificate.
     const auto certified = node_of(credentials.certificate);
+    config.coord.connect = connect_string(rank_servers(certified, fleet_of(credentials)));
     if (certified == config.node) return;
     coord::logger("agent.authority")
         .warn("the cluster knows this host by another name, which it keeps node={} known_as={}",
@@ -82,8 +95,18 @@ void configure_agent(config::Config& config, const Credentials& credentials) {
 
 }  // namespace
 
-std::string connect_string(const Credentials& credentials) {
-    return fmt::format("{}", fmt::join(with_port(credentials.servers, client_tls_port), ","));
+std::string connect_string(const std::vector<std::string>& servers) {
+    return fmt::format("{}", fmt::join(with_port(servers, client_tls_port), ","));
+}
+
+Fleet fleet_of(const Credentials& credentials) {
+    const auto& standbys = credentials.standbys;
+    Fleet fleet;
+    for (const auto& address : credentials.servers) {
+        const auto found = std::find(standbys.begin(), standbys.end(), address);
+        fleet.servers.push_back({address, found != standbys.end()});
+    }
+    return fleet;
 }
 
 Credentials moved(Credentials host, const std::string& address) {

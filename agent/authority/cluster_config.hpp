@@ -7,15 +7,19 @@
 // Fails:   std::runtime_error if a server has lost the address that the others know.
 
 #include "agent/authority/credentials.hpp"
+#include "agent/authority/server_choice.hpp"
 #include "agent/config/config.hpp"
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
 namespace agent::authority {
 
 // Returns the servers in the format of the core's client: "10.0.0.1:2281,10.0.0.2:2281".
-std::string connect_string(const Credentials& credentials);
+std::string connect_string(const std::vector<std::string>& servers);
+// Returns the servers with their roles, as if all were well.
+Fleet fleet_of(const Credentials& credentials);
 // Returns the credentials after a change of the host's address.
 Credentials moved(Credentials host, const std::string& address);
 

@@ -51,9 +51,11 @@ std::string read(const fs::path& path) {
 std::string encode_place(const Credentials& credentials) {
     json::array servers;
     for (const auto& server : credentials.servers) servers.emplace_back(server);
+    const json::array standbys(credentials.standbys.begin(), credentials.standbys.end());
     return json::serialize(json::object{{"role", json::string(format(credentials.role))},
                                         {"address", credentials.address},
                                         {"servers", std::move(servers)},
+                                        {"standbys", standbys},
                                         {"beginsAnew", credentials.begins_anew}}) +
            "\n";
 }
@@ -71,6 +73,8 @@ std::string decode_place(const std::string& text, Credentials& credentials) {
         if (!server.is_string()) return "a server is not a string";
         credentials.servers.emplace_back(server.get_string());
     }
+    for (const auto& server : in.list("standbys"))
+        if (server.is_string()) credentials.standbys.emplace_back(server.get_string());
     return error;
 }
 

@@ -34,6 +34,7 @@ struct Credentials {
     CertificateAuthority authority;    // agents have its certificate only
     // This host has just joined: its core's earlier data has not been moved aside yet.
     bool begins_anew = false;
+    std::vector<std::string> standbys = {};  // those of `servers` that have no vote
 
     [[nodiscard]] std::string authority_name() const;
 };

@@ -22,12 +22,13 @@ constexpr const char* bad_name = "a host's name must have 1 to 64 printable ASCI
 }  // namespace
 
 // The servers' addresses, from lines such as "server.1=10.0.0.1:2888:2888:participant".
-std::vector<std::string> parse_servers(const std::string& lines) {
+std::vector<std::string> parse_servers(const std::string& lines, std::string_view role) {
     std::vector<std::string> servers;
     std::istringstream in(lines);
     for (std::string line; std::getline(in, line);) {
         const auto from = line.find('=');
         if (!line.starts_with("server.") || from == std::string::npos) continue;
+        if (!line.ends_with(role)) continue;
         auto to = line.rfind(':');  // the role
         if (to != std::string::npos) to = line.rfind(':', to - 1);
         if (to == std::string::npos || to <= from) continue;

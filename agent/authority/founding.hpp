@@ -13,6 +13,7 @@
 #include "coord/base/async.hpp"
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace agent::authority {
@@ -20,7 +21,8 @@ namespace agent::authority {
 inline constexpr const char* members_path = "/zookeeper/config";
 
 // The servers' addresses, from lines such as "server.1=10.0.0.1:2888:2888:participant".
-std::vector<std::string> parse_servers(const std::string& lines);
+// With a `role`, only those that have it: "participant" or "observer".
+std::vector<std::string> parse_servers(const std::string& lines, std::string_view role = {});
 
 class Founding {
 public:

@@ -118,6 +118,8 @@ void HostMembership::start(Surroundings surroundings) {
     auto& client = here_->client;
     if (!credentials_->authority.key.empty())
         admissions_.emplace(client, *credentials_, here_->cluster_clock_ms);
+    if (credentials_->role == HostRole::agent)
+        mover_.emplace(client, node_of(credentials_->certificate), *credentials_).update();
     client.on_event([this, authority = current_authority_path(cluster())](const auto& event) {
         if (event.path == members_path) coord::spawn(io_, "follow servers", follow_servers());
         if (event.path == authority) coord::spawn(io_, "follow authority", keeper_->follow());
@@ -129,9 +131,15 @@ void HostMembership::start(Surroundings surroundings) {
 
 void HostMembership::stop() {
     if (keeper_) keeper_->stop();
+    if (mover_) mover_->stop();
+}
+
+void HostMembership::publish(const overview::Bulletins& bulletins) {
+    if (mover_) mover_->publish(bulletins);
 }
 
 void HostMembership::on_session_state(coord::SessionState state) {
+    if (mover_) mover_->on_session_state(state);
     if (!credentials_ || state != coord::SessionState::connected) return;
     coord::spawn(io_, "follow servers", follow_servers());
     coord::spawn(io_, "follow authority", keeper_->follow());
@@ -171,13 +179,14 @@ coord::Task<void> HostMembership::follow_servers() {
     // The list is empty if the core has a single server.
     if (found->data.empty() && credentials_->role == HostRole::server)
         servers = {credentials_->address};
-    if (servers.empty() || servers == credentials_->servers) co_return;
+    const auto standbys = parse_servers(found->data, "observer");
+    const bool is_known = servers == credentials_->servers && standbys == credentials_->standbys;
+    if (servers.empty() || is_known) co_return;
     credentials_->servers = servers;
+    credentials_->standbys = standbys;
     is_saved([&] { save_place(directory_, *credentials_); });
     publish_state();
-    if (credentials_->role == HostRole::server) co_return;
-    if (!here_->client.set_servers(connect_string(*credentials_)))
-        coord::logger("agent.authority").error("servers not followed: their list is malformed");
+    if (mover_) mover_->update();
 }
 
 void HostMembership::publish_state() {

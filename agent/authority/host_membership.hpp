@@ -15,6 +15,7 @@
 #include "agent/authority/credentials.hpp"
 #include "agent/authority/founding.hpp"
 #include "agent/authority/joining.hpp"
+#include "agent/authority/server_mover.hpp"
 #include "agent/authority/this_host.hpp"
 #include "agent/config/config.hpp"
 #include "coord/client/client.hpp"
@@ -57,6 +58,7 @@ public:
     void start(Surroundings surroundings);
     void stop();
     void on_session_state(coord::SessionState state);
+    void publish(const overview::Bulletins& bulletins);
 
     [[nodiscard]] ClusterDoor door();
 
@@ -91,6 +93,7 @@ private:
     std::optional<Joining> joining_;
     std::optional<CertificateKeeper> keeper_;  // with the credentials
     std::optional<Admissions> admissions_;     // if this host has the authority's key
+    std::optional<ServerMover> mover_;         // if it has joined, and is not a server
     std::size_t changes_ = 0;                  // of the authority, in progress
     std::string why_restart_;                  // after these changes; empty: no restart is pending
     bool is_starting_again_ = false;

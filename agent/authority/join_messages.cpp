@@ -60,11 +60,13 @@ std::string encode(const JoinAnswer& answer) {
     if (!answer.refusal.empty()) return json::serialize(json::object{{"refusal", answer.refusal}});
     json::array servers;
     for (const auto& server : answer.servers) servers.emplace_back(server);
+    const json::array standbys(answer.standbys.begin(), answer.standbys.end());
     return json::serialize(json::object{{"role", json::string(format(answer.role))},
                                         {"certificate", answer.certificate},
                                         {"authority", answer.authority},
                                         {"address", answer.address},
-                                        {"servers", std::move(servers)}});
+                                        {"servers", std::move(servers)},
+                                        {"standbys", standbys}});
 }
 
 Parsed<JoinRequest> decode_join_request(std::string_view text) {
@@ -89,6 +91,9 @@ Parsed<JoinAnswer> decode_join_answer(std::string_view text) {
         if (servers.empty() || servers.size() > servers_max)
             in.wrong("servers", "1 to 64 addresses");
         for (const auto& server : servers) answer.servers.push_back(read_address(in, server));
+        const auto& standbys = in.list("standbys");
+        if (standbys.size() > servers.size()) in.wrong("standbys", "some of the servers");
+        for (const auto& server : standbys) answer.standbys.push_back(read_address(in, server));
     });
 }
 

@@ -25,10 +25,11 @@ struct JoinRequest {
 struct JoinAnswer {
     std::string refusal;  // a sentence; empty: the rest is set
     HostRole role = HostRole::agent;
-    std::string certificate;           // followed by the authority's
-    std::string authority;             // its certificate alone
-    std::string address;               // of the host that has asked, as the server sees it
-    std::vector<std::string> servers;  // their addresses
+    std::string certificate;            // followed by the authority's
+    std::string authority;              // its certificate alone
+    std::string address;                // of the host that has asked, as the server sees it
+    std::vector<std::string> servers;   // their addresses
+    std::vector<std::string> standbys;  // those of them that have no vote
 };
 
 JoinAnswer refuse_host(std::string_view why);

@@ -99,7 +99,8 @@ coord::Task<ClusterAnswer> Joining::join_with(JoinToken token) {
                       answer.certificate,
                       key,
                       {answer.authority, {}},
-                      true};
+                      true,
+                      answer.standbys};
     save_credentials(host_.data_dir / "authority", fresh);
     fs::remove(key_file);
     host_.restart("it joins the cluster " + fresh.authority_name());

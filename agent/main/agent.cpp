@@ -268,8 +268,7 @@ NodeRecord Agent::know_core() {
 
 overview::HostKeeperOptions Agent::host_keeper_options() {
     overview::HostKeeperOptions options{.clock_ms = [this] { return clock_.now_ms(); }};
-    if (core_.is_embedded())
-        options.list_servers = [this] { return core_.door().order(coord::MembershipOrder()); };
+    if (core_.is_embedded()) options.list_servers = [this] { return core_.list_servers(); };
     return options;
 }
 

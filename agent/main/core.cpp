@@ -14,6 +14,21 @@ namespace agent::main {
 
 namespace asio = boost::asio;
 
+namespace {
+
+// Runs on the core's thread. An agent is a session that has the znode of a node.
+coord::Task<coord::MembershipAnswer> order_and_count(coord::Server& server,
+                                                     coord::MembershipOrder order) {
+    auto answer = co_await server.order(std::move(order));
+    auto agents = server.count_sessions(nodes_root);
+    for (auto& listed : answer.servers)
+        if (listed.role != coord::ListedServer::Role::waiting)
+            listed.agents = agents[listed.member];
+    co_return answer;
+}
+
+}  // namespace
+
 Core::Core(asio::io_context& io,
            const config::Config& config,
            authority::HostMembership& membership,
@@ -77,7 +92,7 @@ http::CoreDoor Core::door() {
     return {.order =
                 [this](coord::MembershipOrder order) {
                     return asio::co_spawn(thread_->io(),
-                                          thread_->server().order(std::move(order)),
+                                          order_and_count(thread_->server(), std::move(order)),
                                           asio::use_awaitable);
                 },
             .save_snapshot =
@@ -85,6 +100,11 @@ http::CoreDoor Core::door() {
                     return asio::co_spawn(
                         thread_->io(), thread_->server().save_snapshot(), asio::use_awaitable);
                 }};
+}
+
+coord::Task<coord::MembershipAnswer> Core::list_servers() {
+    return asio::co_spawn(
+        thread_->io(), thread_->server().order(coord::MembershipOrder()), asio::use_awaitable);
 }
 
 http::CoordStatus Core::status(bool is_connected) const {

@@ -44,6 +44,8 @@ public:
     [[nodiscard]] std::uint64_t member() const;
     [[nodiscard]] bool has_leader() const;
     [[nodiscard]] http::CoreDoor door();
+    // Cheaper than the door's list, because it does not count the agents.
+    coord::Task<coord::MembershipAnswer> list_servers();
     [[nodiscard]] http::CoordStatus status(bool is_connected) const;
     // Returns why there is no session yet; empty: unknown.
     [[nodiscard]] std::string waits_for() const;

@@ -10,6 +10,7 @@ namespace coord {
 namespace {
 
 constexpr std::size_t reports_max = 64;  // members whose lists are kept
+constexpr std::size_t learned_max = 64;  // more than a cluster has members: a new one knows none
 
 std::vector<std::string> in_order(std::vector<std::string> servers) {
     std::sort(servers.begin(), servers.end());
@@ -58,7 +59,7 @@ void PeerRegister::answered(const Hello& from, const std::string& asked) {
 // Also records members that are not known here yet, because this server may lag behind.
 void PeerRegister::learn(const Hello& from) {
     const auto* const member = find(members_, from.id);
-    if (!is_peer(from) || (member == nullptr && learned_.size() >= servers_max)) return;
+    if (!is_peer(from) || (member == nullptr && learned_.size() >= learned_max)) return;
     if (!parse_peer_address(from.address)) return;
     learned_[from.id] = from.address;
     learn_members(from);

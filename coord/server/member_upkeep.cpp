@@ -121,7 +121,8 @@ void MemberUpkeep::replace(const Loss& loss, Time now) {
 // Adds invited servers as stand-bys. Once two have caught up, it promotes both, one right after the
 // other, so that the number of voters stays odd. If that number is even, it promotes one stand-by,
 // which may have been added by an earlier leader. A single voter always gets more voters, because
-// losing it would be the end of the cluster.
+// losing it would be the end of the cluster. Once there are enough voters, further servers remain
+// stand-bys.
 std::optional<MembershipOrder> MemberUpkeep::next_for_invited() {
     if (!around_.invited) return {};
     const auto members = around_.members();
@@ -139,6 +140,7 @@ std::optional<MembershipOrder> MemberUpkeep::next_for_invited() {
         ++voters;
         invited_.erase(status.member.id);
     }
+    if (voters >= voters_enough) invited_.clear();
     Index last{};
     for (const auto& status : members) last = std::max(last, status.match);
     std::vector<MemberId> ready;

@@ -8,7 +8,7 @@
 // Holds:   the leader replaces a member only if it has been unreachable for `settled` while a new
 //          server was waiting at the same address. If the old member was a voter, the new one
 //          becomes a voter once it has caught up. Invited servers become voters in pairs, so that
-//          the number of voters remains odd. There is one order at a time.
+//          the number of voters remains odd, until there are five. There is one order at a time.
 // Fails:   a refused order is logged and retried later. If the leader changes before the new
 //          server is a voter, it remains a stand-by until an operator promotes it.
 
@@ -41,6 +41,7 @@ public:
     static constexpr std::chrono::seconds retry{2};
     static constexpr std::chrono::minutes replacement_max{10};  // then an operator must promote it
     static constexpr std::chrono::milliseconds invited_interval{200};
+    static constexpr std::size_t voters_enough = 5;  // more would only make writes slower
 
     explicit MemberUpkeep(Surroundings surroundings);
 

@@ -77,7 +77,7 @@ public:
     void standing_changed(const Standing& standing, Time now);
     // Keeps sessions of clients on other servers alive. Called on the leader with the followers'
     // reports.
-    void touched(const std::vector<SessionId>& sessions, Time now);
+    void touched(MemberId from, const std::vector<SessionId>& sessions, Time now);
     // Call this for a new link to the leader. It retransmits everything in flight, because the old
     // link may have lost some of it.
     void leader_linked();

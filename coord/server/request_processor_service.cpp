@@ -134,8 +134,9 @@ void RequestProcessor::tick(Time now) {
         applied_own_ = now;
     }
     if (writes_.entries_in_flight() > 0) wake_once();  // The link to the leader may have been full.
+    // At every half tick, even if the last call was a little late.
     if (service_ == Service::full && !is_leading() &&
-        now - reported_touches_ >= options_.tick / 2) {
+        now - reported_touches_ >= options_.tick / 4) {
         reported_touches_ = now;
         report_touches();
     }
@@ -146,10 +147,11 @@ void RequestProcessor::leader_linked() {
     wake_once();
 }
 
+// An empty report is sent, too: it tells the leader that this server is not silent.
 void RequestProcessor::report_touches() {
     Touches touches{number(standing_.term), {}};
     const auto send = [&] {
-        if (!touches.sessions.empty()) surroundings_.touch(touches);
+        surroundings_.touch(touches);
         touches.sessions.clear();
     };
     for (const auto& [session, conversation] : attached_) {
@@ -160,9 +162,10 @@ void RequestProcessor::report_touches() {
     send();
 }
 
-void RequestProcessor::touched(const std::vector<SessionId>& sessions, Time now) {
+void RequestProcessor::touched(MemberId from, const std::vector<SessionId>& sessions, Time now) {
     now_ = now;
     if (!is_leading()) return;
+    tracker_.reported(number(from), now);
     for (const auto session : sessions) tracker_.touch(session, now);
 }
 

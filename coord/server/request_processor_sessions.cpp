@@ -259,7 +259,8 @@ SessionId RequestProcessor::next_session_id() {
 void RequestProcessor::expire_sessions(Time now) {
     now_ = now;
     if (service_ != Service::full || !is_leading()) return;
-    for (const auto id : tracker_.expire(now)) {
+    const auto owner_of = [this](SessionId id) { return state_.find_session(id).value().owner; };
+    for (const auto id : tracker_.expire(now, owner_of)) {
         logger("coord.server")
             .info("session expired session=0x{:x} timeout_ms={}",
                   digits_of(id),
@@ -268,7 +269,7 @@ void RequestProcessor::expire_sessions(Time now) {
         Command command;
         command.op = OpCode::expire_session;
         command.session = id;
-        command.owner = state_.find_session(id).value().owner;
+        command.owner = owner_of(id);
         command.term = number(standing_.term);
         command.time_ms = options_.wall_clock_ms();
         writes_.push(command, nullptr);

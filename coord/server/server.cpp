@@ -8,6 +8,7 @@
 #include "coord/server/fan_out_thread.hpp"
 #include "coord/server/format_file.hpp"
 #include "coord/server/live_figures.hpp"
+#include "coord/server/member_lag.hpp"
 #include "coord/server/member_orders.hpp"
 #include "coord/server/member_upkeep.hpp"
 #include "coord/server/membership.hpp"
@@ -29,6 +30,7 @@
 #include <time.h>
 #include <unistd.h>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 
 namespace coord {
@@ -46,6 +48,8 @@ constexpr std::int32_t source_address_format = 3;
 
 // The number of quotas with metrics. This also limits the search for them.
 constexpr std::size_t quota_metrics_max = 1000;
+// By a stand-by that lags, at each half tick. The other servers must not get all clients at once.
+constexpr std::size_t sent_away_max = 500;
 
 struct Listener {
     tcp::acceptor acceptor;
@@ -127,6 +131,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
           figures({options, counters, processor, node, connections, ports}, steady_now),
           member_orders(order_surroundings()),
           member_upkeep(upkeep_surroundings()),
+          member_lag(lag_surroundings()),
           tick_timer(context),
           reap_timer(context),
           hand_over_timer(context) {
@@ -140,6 +145,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     std::vector<std::unique_ptr<FanOutThread>> start_fan_out();
     MemberOrders::Surroundings order_surroundings();
     MemberUpkeep::Surroundings upkeep_surroundings();
+    MemberLag::Surroundings lag_surroundings();
     void publish_status();
     void wake();
     void end_turn();
@@ -158,6 +164,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     void run_next_step(Connection::TurnQueue& queue);
     void forget(Connection& connection);
     void check_hosts();
+    void send_some_away();
     void tick();
     [[nodiscard]] KeptFormat format_now();
     void keep_format();
@@ -178,6 +185,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     LiveFigures figures;
     MemberOrders member_orders;
     MemberUpkeep member_upkeep;
+    MemberLag member_lag;
     FormatFile format_file{options.data_dir / "raft" / "format"};
     bool knows_format = false;  // all entries that were in the log at the start have been applied
     asio::steady_timer tick_timer;
@@ -188,6 +196,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     std::optional<TlsContext> tls;      // set if there is a TLS port
     std::vector<Listener> listeners;
     LiveFigures::Connections connections;
+    std::unordered_set<Connection*> of_other_hosts;  // these can use another server
     std::unordered_map<std::string, std::size_t> per_account;
     bool running = false;
     bool awake = false;  // end_turn() is already posted
@@ -280,6 +289,10 @@ Task<MembershipAnswer> Server::order(MembershipOrder order) {
     co_return answer;
 }
 
+std::map<std::uint64_t, std::size_t> Server::count_sessions(std::string_view below) const {
+    return parts_->processor.state().count_sessions(below);
+}
+
 Task<Result<SavedSnapshot>> Server::save_snapshot() {
     auto start = [parts = parts_](std::function<void(Result<SavedSnapshot>)> done) {
         parts->node.save_snapshot([done](const Result<Node::SavedSnapshot>& saved) {
@@ -330,6 +343,14 @@ MemberUpkeep::Surroundings Server::Parts::upkeep_surroundings() {
                 member_orders.ask(std::move(order), steady_now(), std::move(done));
             },
             invited};
+}
+
+MemberLag::Surroundings Server::Parts::lag_surroundings() {
+    return {[this] { return node.id(); },
+            [this] { return node.standing(); },
+            [this] { return node.members(); },
+            [this] { return node.applied(); },
+            [this](auto done) { member_orders.ask({}, steady_now(), std::move(done)); }};
 }
 
 ServerCore::Surroundings Server::Parts::core_surroundings() {
@@ -558,6 +579,10 @@ void Server::Parts::welcome(tcp::socket socket, bool has_tls) {
         counters.refused_total.add();
         return;
     }
+    if (member_lag.is_late() && !remote.address().is_loopback()) {
+        counters.refused_late.add();
+        return;
+    }
     auto account = remote.address().is_loopback() && options.find_account
                        ? options.find_account(socket.native_handle())
                        : remote.address().to_string();
@@ -591,6 +616,7 @@ Connection& Server::Parts::admit(tcp::socket socket,
     connection->figures.established_ms = options.wall_clock_ms();
     connection->command.ids.push_back({"ip", from.address().to_string()});
     connections.emplace(connection.get(), connection);
+    if (!from.address().is_loopback()) of_other_hosts.insert(connection.get());
     counters.open_connections.set(connections.size());
     connection->start();
     return *connection;
@@ -617,6 +643,7 @@ void Server::Parts::forget(Connection& connection) {
     const auto count = per_account.find(connection.account);
     assert(count != per_account.end());
     if (--count->second == 0) per_account.erase(count);
+    of_other_hosts.erase(&connection);
     connections.erase(&connection);  // Pending callbacks may keep it alive a little longer.
     counters.open_connections.set(connections.size());
 }
@@ -628,6 +655,13 @@ void Server::Parts::check_hosts() {
     for (const auto& [key, connection] : connections) all.push_back(connection);
     for (const auto& connection : all) connection->check_admission();
     hosts.cut_http_clients();
+}
+
+void Server::Parts::send_some_away() {
+    for (std::size_t sent = 0; sent < sent_away_max && !of_other_hosts.empty(); ++sent) {
+        counters.dropped_late.add();
+        (*of_other_hosts.begin())->close();
+    }
 }
 
 // Runs at every half tick. Sessions expire at multiples of a tick.
@@ -643,6 +677,8 @@ void Server::Parts::tick() {
     publish_status();
     member_orders.tick(now);
     member_upkeep.tick(now);
+    member_lag.tick(now);
+    if (member_lag.is_late()) send_some_away();
     while (!host.deadlines.empty() && host.deadlines.front().first <= now) {
         const auto connection = host.deadlines.front().second.lock();
         host.deadlines.pop_front();

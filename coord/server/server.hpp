@@ -20,8 +20,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace coord {
@@ -67,6 +69,8 @@ public:
     // Executes an operator's order on any server: followers forward it to the leader. Spawn this on
     // the coord thread's io_context.
     Task<MembershipAnswer> order(MembershipOrder order);
+    // See StateMachine::count_sessions. Call this on the coord thread.
+    [[nodiscard]] std::map<std::uint64_t, std::size_t> count_sessions(std::string_view below) const;
     // Saves everything applied on this server so far. Fails: std::errc::io_error and the like.
     Task<Result<SavedSnapshot>> save_snapshot();
 

@@ -101,7 +101,7 @@ void ServerCore::read(MemberId from, std::string_view message) {
     } else if (const auto* entry = std::get_if<ForwardedEntry>(&*read)) {
         forwarded_.take(from, *entry);
     } else {
-        processor_.touched(std::get<Touches>(*read).sessions, surroundings_.now());
+        processor_.touched(from, std::get<Touches>(*read).sessions, surroundings_.now());
     }
 }
 

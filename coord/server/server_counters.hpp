@@ -59,6 +59,7 @@ struct ServerCounters {
     Counter refused_address{refused, "connections_per_address_max"};
     Counter refused_zxid{refused, "client_ahead"};  // the client has seen a newer zxid than we have
     Counter refused_leaderless{refused, "leaderless"};
+    Counter refused_late{refused, "lagging"};  // see MemberLag
 
     MetricFamily dropped{metrics,
                          "roster_coord_connections_dropped_total",
@@ -70,6 +71,7 @@ struct ServerCounters {
     Counter dropped_output_total{
         dropped, "output_bytes_total_max"};  // the connection with the most unread output
     Counter dropped_handshake{dropped, "handshake_timeout"};
+    Counter dropped_late{dropped, "lagging"};
     Counter dropped_unknown_fate{dropped, "unknown_fate"};  // the leader was lost with its writes
 
     Counter paused{metrics,

@@ -32,6 +32,7 @@ bool SessionTracker::touch(SessionId id, Time now) {
     const auto at = sessions_.find(id);
     if (at == sessions_.end() || at->second.closing) return false;
     at->second.expiry = std::max(at->second.expiry, expiry(at->second.timeout, now));
+    at->second.is_extended = false;
     return true;
 }
 
@@ -49,7 +50,15 @@ void SessionTracker::begin_closing(SessionId id) {
     if (at != sessions_.end()) at->second.closing = true;
 }
 
-std::vector<SessionId> SessionTracker::expire(Time now) {
+// Only once: an idle server of release 0.2.0 sends no reports, so it may seem silent again and again.
+void SessionTracker::extend_if_silent(std::uint64_t server, Session& session, Time now) const {
+    const auto last = reports_.find(server);
+    if (session.is_extended || last == reports_.end() || now - last->second <= tick_) return;
+    session.is_extended = true;
+    session.expiry = std::max(session.expiry, expiry(session.timeout, last->second));
+}
+
+std::vector<SessionId> SessionTracker::expire(Time now, const OwnerOf& owner_of) {
     std::vector<SessionId> expired;
     while (!buckets_.empty() && buckets_.begin()->first <= now) {
         const auto bucket = buckets_.extract(buckets_.begin());
@@ -58,6 +67,7 @@ std::vector<SessionId> SessionTracker::expire(Time now) {
             if (at == sessions_.end() || at->second.bucket != bucket.key()) continue;
             auto& session = at->second;
             if (session.closing) continue;
+            if (session.expiry <= now && owner_of) extend_if_silent(owner_of(id), session, now);
             if (session.expiry > now) {
                 enter(id, session);
             } else {
@@ -71,8 +81,10 @@ std::vector<SessionId> SessionTracker::expire(Time now) {
 
 void SessionTracker::restart(Time now) {
     buckets_.clear();
+    reports_.clear();
     for (auto& [id, session] : sessions_) {
         session.closing = false;
+        session.is_extended = false;
         session.expiry = expiry(session.timeout, now);
         enter(id, session);
     }

@@ -196,6 +196,17 @@ std::vector<SessionView> StateMachine::sessions() const {
     return views;
 }
 
+std::map<std::uint64_t, std::size_t> StateMachine::count_sessions(std::string_view below) const {
+    const auto prefix = std::string(below) + "/";
+    std::map<std::uint64_t, std::size_t> counts;
+    for (const auto& [id, session] : state_->sessions.all()) {
+        const auto first = session.ephemerals.lower_bound(prefix);
+        if (first != session.ephemerals.end() && first->starts_with(prefix))
+            ++counts[session.owner];
+    }
+    return counts;
+}
+
 std::vector<std::string> StateMachine::due_for_removal(std::int64_t now_ms,
                                                        std::size_t limit) const {
     std::vector<std::string> paths;

@@ -69,6 +69,8 @@ public:
     [[nodiscard]] std::optional<ZnodeView> find_znode(std::string_view path) const;  // ignores ACLs
     [[nodiscard]] std::optional<SessionView> find_session(SessionId id) const;
     [[nodiscard]] std::vector<SessionView> sessions() const;  // ordered by id
+    // Counts, for each server, its sessions that have an ephemeral znode below this path.
+    [[nodiscard]] std::map<std::uint64_t, std::size_t> count_sessions(std::string_view below) const;
     // Container and TTL znodes due for removal at `now_ms`, up to `limit`.
     [[nodiscard]] std::vector<std::string> due_for_removal(std::int64_t now_ms,
                                                            std::size_t limit) const;

@@ -70,6 +70,7 @@ json::object encode_server(const CatalogView& catalog, const coord::ListedServer
         {"Role", json::string(role_names.at(static_cast<std::size_t>(server.role)))},
         {"Connected", server.connected}};
     if (server.behind) object["Behind"] = *server.behind;
+    if (server.agents) object["Agents"] = *server.agents;
     return object;
 }
 

@@ -28,6 +28,7 @@ Row row_of_server(const Console& console, const JsonReader& server) {
                   : is_connected ? "connected"
                                  : "unreachable"),
             server.has("Behind") ? std::to_string(server.number("Behind")) : "-",
+            server.has("Agents") ? std::to_string(server.number("Agents")) : "-",
             or_dash(server.text("ID"))};
 }
 
@@ -49,7 +50,7 @@ std::string read_configuration(const Console& console, const JsonReader& in) {
     std::string text;
     if (in.has("State"))
         text = "This server is not a member of a cluster yet: " + in.text("State") + "\n";
-    std::vector<Row> rows{{"NODE", "ADDRESS", "ROLE", "STATUS", "BEHIND", "ID"}};
+    std::vector<Row> rows{{"NODE", "ADDRESS", "ROLE", "STATUS", "BEHIND", "AGENTS", "ID"}};
     for (const auto* key : {"Servers", "Waiting"}) {
         for (auto& row : read_list(
                  in, key, [&](const JsonReader& server) { return row_of_server(console, server); }))

@@ -47,6 +47,32 @@ TEST_F(ClusterConfigTest, a_host_that_has_joined_sets_its_former_data_aside) {
     EXPECT_FALSE(load_credentials(directory / "authority")->begins_anew);
 }
 
+TEST_F(ClusterConfigTest, a_server_of_a_large_cluster_lists_all_voters_and_fifteen_at_most) {
+    credentials.servers.clear();
+    for (int i = 2; i <= 25; ++i) credentials.servers.push_back("127.0.0." + std::to_string(i));
+    credentials.standbys.assign(credentials.servers.begin(), credentials.servers.end() - 2);
+
+    complete_config(config, credentials);
+
+    ASSERT_EQ(config.coord.servers.size(), 15U);
+    EXPECT_EQ(config.coord.servers[0], "127.0.0.24:2888");
+    EXPECT_EQ(config.coord.servers[1], "127.0.0.25:2888");
+    EXPECT_EQ(config.coord.servers.back(), "127.0.0.1:2888");
+}
+
+TEST_F(ClusterConfigTest, an_agent_starts_with_the_stand_bys_that_it_has_saved) {
+    credentials.role = HostRole::agent;
+    credentials.servers = {"127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.5"};
+    credentials.standbys = {"127.0.0.3", "127.0.0.4", "127.0.0.5"};
+    save_place(directory / "authority", credentials);
+    auto saved = load_credentials(directory / "authority").value();
+
+    complete_config(config, saved);
+
+    EXPECT_EQ(saved.standbys, credentials.standbys);
+    EXPECT_TRUE(config.coord.connect.ends_with(",127.0.0.2:2281")) << config.coord.connect;
+}
+
 TEST_F(ClusterConfigTest, a_server_that_has_lost_its_address_does_not_start) {
     credentials.address = "192.0.2.7";
 

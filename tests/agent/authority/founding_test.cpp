@@ -16,6 +16,10 @@ TEST(ParseServers, finds_their_addresses) {
                             "server.4=\n"
                             "version=0"),
               (Hosts{"10.0.0.1", "fd00::2"}));
+    EXPECT_EQ(parse_servers("server.1=10.0.0.1:2888:2888:participant\n"
+                            "server.2=10.0.0.2:2888:2888:observer\n",
+                            "observer"),
+              Hosts{"10.0.0.2"});
 }
 
 TEST_F(FoundingTest, the_first_invitation_makes_an_authority_and_restarts_the_agent) {

@@ -209,6 +209,26 @@ TEST_F(MemberUpkeepTest, invited_servers_are_promoted_in_pairs) {
     EXPECT_TRUE(orders.empty()) << "an operator has taken its vote";
 }
 
+TEST_F(MemberUpkeepTest, invited_servers_remain_stand_bys_once_five_vote) {
+    for (std::uint64_t id = 4; id <= 25; ++id)
+        invited.push_back(member_status(id, MemberRole::spare, true).member);
+
+    for (int second = 1; second < 100; ++second) {
+        tick_at(std::chrono::seconds(second));
+        if (orders.empty()) continue;
+        const auto order = take_order();
+        if (order.kind == Kind::add)
+            members.push_back(member_status(order.member, MemberRole::standby, true));
+        else
+            members.at(order.member - 1).member.role = MemberRole::voter;
+        answer(Verdict::done);
+    }
+
+    ASSERT_EQ(members.size(), 25U);
+    for (std::size_t i = 0; i < members.size(); ++i)
+        EXPECT_EQ(members[i].member.role, i < 5 ? MemberRole::voter : MemberRole::standby) << i;
+}
+
 // An earlier leader has added it to replace a removed server.
 TEST_F(MemberUpkeepTest, an_even_number_of_voters_gets_one_more) {
     members.resize(2);

@@ -39,6 +39,7 @@ struct ServerCoreTest : testing::Test {
     std::vector<ServerCore::Entry> proposed;
     std::vector<std::pair<MemberId, std::string>> messages;
     int wakes = 0;
+    ServerCore::Time now;
     DiskSpace space = DiskSpace::plenty;
     ServerCore core{options,
                     counters,
@@ -56,7 +57,7 @@ struct ServerCoreTest : testing::Test {
                          return true;
                      },
                      [this] { ++wakes; },
-                     [] { return ServerCore::Time(); }}};
+                     [this] { return now; }}};
     Application calls = core.application();
 };
 
@@ -180,6 +181,43 @@ TEST_F(ServerCoreTest, a_forged_entry_makes_it_abandon_its_writes_in_flight) {
     const auto next = connect();
     calls.apply(Index{4}, Term{3}, *proposed.back());
     EXPECT_EQ(next->phase, Phase::open);
+}
+
+TEST_F(ServerCoreTest, a_leader_gives_the_clients_of_a_silent_server_time_to_move) {
+    stand(Role::leader, MemberId{1});
+    Command command;
+    command.op = OpCode::create_session;
+    command.session = SessionId{0x1001};
+    command.timeout_ms = 10'000;
+    command.password_hash = stored_form(Password{}, 4);
+    std::string entry(origin_bytes, '\0');
+    write_origin(entry, {2, 77, 1});
+    Encoder out(entry);
+    encode(out, command);
+    calls.apply(Index{1}, Term{3}, entry);
+    now += std::chrono::seconds(5);
+    calls.app_message(MemberId{2}, encode_server_message(Touches{3, {}}));
+
+    now += std::chrono::seconds(10);
+    core.tick();
+    EXPECT_EQ(counters.sessions_expired.value(), 0U);
+
+    now += options.tick;
+    core.tick();
+    EXPECT_EQ(counters.sessions_expired.value(), 1U);
+}
+
+TEST_F(ServerCoreTest, a_follower_without_clients_reports_at_every_half_tick) {
+    stand(Role::follower, MemberId{2});
+    messages.clear();
+
+    for (const int ms : {1001, 999, 1000}) {
+        now += std::chrono::milliseconds(ms);
+        core.tick();
+    }
+
+    const std::pair report{MemberId{2}, encode_server_message(Touches{3, {}})};
+    EXPECT_EQ(std::count(messages.begin(), messages.end(), report), 3);
 }
 
 TEST_F(ServerCoreTest, a_follower_with_a_full_disk_reports_its_returning_clients) {

@@ -34,6 +34,32 @@ TEST_F(SessionTrackerTest, a_touch_restarts_the_timeout) {
     EXPECT_EQ(tracker.expire(at(10000)), Sessions{one});
 }
 
+// Each session is on the server with its number.
+std::uint64_t server_of(SessionId id) { return static_cast<std::uint64_t>(id); }
+
+TEST_F(SessionTrackerTest, the_timeout_counts_from_the_last_report_of_a_silent_server) {
+    tracker.open(one, milliseconds(10000), at(0));
+    tracker.open(two, milliseconds(10000), at(0));
+    tracker.reported(1, at(5000));
+    tracker.reported(2, at(11000));
+
+    EXPECT_EQ(tracker.expire(at(12000), server_of), Sessions{two});
+    EXPECT_EQ(tracker.expire(at(15999), server_of), Sessions{});
+    EXPECT_EQ(tracker.expire(at(16000), server_of), Sessions{one});
+}
+
+TEST_F(SessionTrackerTest, a_server_that_reports_rarely_extends_a_session_once_for_each_touch) {
+    tracker.open(one, milliseconds(10000), at(0));
+    tracker.reported(1, at(9000));
+    EXPECT_EQ(tracker.expire(at(12000), server_of), Sessions{});
+    tracker.touch(one, at(13000));
+    tracker.reported(1, at(21000));
+    EXPECT_EQ(tracker.expire(at(24000), server_of), Sessions{});
+    tracker.reported(1, at(29000));
+
+    EXPECT_EQ(tracker.expire(at(32000), server_of), Sessions{one});
+}
+
 TEST_F(SessionTrackerTest, sessions_that_are_due_together_expire_together) {
     tracker.open(one, milliseconds(4000), at(100));
     tracker.open(two, milliseconds(5000), at(200));

@@ -190,6 +190,19 @@ TEST(StateMachine, lists_the_ephemerals_of_each_session) {
     EXPECT_EQ(machine.tree.ephemeral_count(), 2U);
 }
 
+TEST(StateMachine, counts_the_sessions_with_ephemerals_below_a_path) {
+    Machine machine;
+    machine.create("/a");
+    machine.create("/ab");
+    machine.create("/ab/1", CreateMode::ephemeral);
+    machine.create("/ab/2", CreateMode::ephemeral);
+    const auto server = machine.tree.find_session(alice).value().owner;
+
+    EXPECT_EQ(machine.tree.count_sessions("/ab"),
+              (std::map<std::uint64_t, std::size_t>{{server, 1}}));
+    EXPECT_TRUE(machine.tree.count_sessions("/a").empty());
+}
+
 TEST(StateMachine, events_require_permission_to_read_the_znode) {
     Machine machine;
     machine.ids = {{"ip", "10.0.0.1"}};

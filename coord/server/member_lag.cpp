@@ -1,0 +1,73 @@
+#include "coord/server/member_lag.hpp"
+
+#include "coord/base/log.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace coord {
+namespace {
+
+// Returns the index that most of the others have reached. Returns nullopt if the list is not the
+// leader's, which alone knows how far `self` is.
+std::optional<std::uint64_t> index_of_others(const MembershipAnswer& list, MemberId self) {
+    std::vector<std::uint64_t> voters;
+    std::vector<std::uint64_t> standbys;
+    bool knows_self = false;
+    for (const auto& server : list.servers) {
+        const auto index = list.index - std::min(server.behind.value_or(list.index), list.index);
+        if (server.member == number(self))
+            knows_self = server.behind.has_value();
+        else if (server.role == ListedServer::Role::voter)
+            voters.push_back(index);
+        else if (server.role == ListedServer::Role::standby && server.connected)
+            standbys.push_back(index);
+    }
+    if (!knows_self || voters.empty()) return std::nullopt;
+    std::sort(voters.begin(), voters.end());
+    std::sort(standbys.begin(), standbys.end());
+    const auto of_majority = voters[(voters.size() - 1) / 2];
+    return standbys.empty() ? of_majority : std::min(of_majority, standbys[standbys.size() / 2]);
+}
+
+}  // namespace
+
+MemberLag::MemberLag(Surroundings surroundings) : around_(std::move(surroundings)) {}
+
+bool MemberLag::is_led_standby() const {
+    const auto members = around_.members();
+    const auto is_this_standby = [self = around_.self()](const MemberStatus& status) {
+        return status.member.id == self && status.member.role == MemberRole::standby;
+    };
+    return around_.standing().leader != MemberId{0} &&
+           std::any_of(members.begin(), members.end(), is_this_standby);
+}
+
+void MemberLag::tick(Time now) {
+    if (!is_led_standby()) {
+        trial_.reset();
+        is_late_ = false;
+        return;
+    }
+    const bool was_late = is_late_;
+    if (trial_ && trial_->goal && number(around_.applied()) >= *trial_->goal) {
+        is_late_ = trial_->is_overdue;
+        trial_.reset();
+    }
+    if (!trial_) trial_ = Trial{now};
+    if (now - trial_->begun >= patience) is_late_ = trial_->is_overdue = true;
+    if (is_late_ && !was_late)
+        logger("coord.members").warn("this stand-by lags: its clients are sent to other servers");
+    if (was_late && !is_late_) logger("coord.members").info("this stand-by takes clients again");
+    if (!trial_->goal && !is_asking_) ask();
+}
+
+void MemberLag::ask() {
+    is_asking_ = true;
+    around_.list([this](const MembershipAnswer& list) {
+        is_asking_ = false;
+        if (trial_) trial_->goal = index_of_others(list, around_.self());
+    });
+}
+
+}  // namespace coord
