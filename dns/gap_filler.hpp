@@ -6,7 +6,7 @@
 // Read by: the listener that a query came from; Forwarder, if a CNAME leads outside our zones.
 // Thread:  agent, which also writes the table: no answer is half there.
 // Holds:   no other thread waits for it. If it stalls, only queries for such names fail.
-// Fails:   SERVFAIL if nobody answers in time, or if too many queries are held.
+// Fails:   SERVFAIL if no server answers in time, or if too many queries are held.
 
 #include "agent/following/following.hpp"
 #include "coord/base/metrics.hpp"

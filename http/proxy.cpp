@@ -97,7 +97,7 @@ Response as_response(agent::net::HttpReply reply) {
     return response;
 }
 
-// What a server's stream has sent, until the client takes it.
+// Keeps the events of a server's stream until the client takes them.
 struct Proxy::Flow {
     explicit Flow(boost::asio::io_context& io) : changed(io, Clock::time_point::max()) {}
 

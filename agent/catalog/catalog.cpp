@@ -17,6 +17,7 @@
 #include <algorithm>
 #include <cassert>
 #include <ctime>
+#include <malloc.h>
 #include <random>
 #include <utility>
 
@@ -63,7 +64,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                             removed_at = std::max(removed_at, zxid);
                         },
                     .settled = [this](auto zxid) { settled(services_at = zxid); },
-                    .listed = [this](const auto& children) { chosen->listed(children); },
+                    .listed = [this](auto children) { take_names(std::move(children)); },
                     .named = [this](auto child, bool exists) { chosen->named(child, exists); },
                     .has_read = [this](auto child) { chosen->service_read(child); }},
                    options.follows_all ? Following::everything : Following::chosen_and_names),
@@ -100,6 +101,11 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         tree.subscribe([this](const auto& publication) { chosen->published(*publication); });
     }
 
+    // A listing takes several times the memory of the directory that remains of it.
+    void take_names(std::vector<std::string> children) {
+        chosen->listed(std::move(children));
+        boost::asio::post(io, [] { ::malloc_trim(0); });
+    }
     void settle_soon() {
         if (std::exchange(is_settling_soon, true)) return;
         boost::asio::post(io, [weak = weak_from_this()] {

@@ -59,7 +59,7 @@ public:
     // Changes of the service are not published between these two.
     void withhold(const std::string& service) { withheld_.insert(service); }
     void release(const std::string& service) { withheld_.erase(service); }
-    // What a server has of a withheld service. The guard gets those of its instances that turn out
+    // Takes a server's view of a withheld service. The guard gets those of its instances that turn out
     // to be lost.
     void assume(std::shared_ptr<const ServiceView> view);
     // They still exist, but are no longer followed.

@@ -115,14 +115,14 @@ void ChosenPart::restore(const SavedCatalog& saved) {
     for (const auto& node : saved.nodes) follow_node(node->record.name);
 }
 
-void ChosenPart::listed(const std::vector<std::string>& children) {
-    std::vector<std::string> names;
-    for (const auto& child : children) {
+void ChosenPart::listed(std::vector<std::string> children) {
+    std::vector<std::string_view> names;
+    names.reserve(children.size());
+    for (auto& child : children) {
         auto name = read_component(child);
-        if (name && names.size() < names_max_) names.push_back(std::move(*name));
+        if (name && names.size() < names_max_) names.push_back(child = std::move(*name));
     }
-    directory_ =
-        std::make_shared<const NameList>(std::vector<std::string_view>(names.begin(), names.end()));
+    directory_ = std::make_shared<const NameList>(std::move(names));
     renamed_.clear();
     is_listed_ = true;
     tree_.set_directory(directory_);

@@ -45,7 +45,7 @@ public:
 
     // For Catalog:
     void restore(const SavedCatalog& saved);
-    void listed(const std::vector<std::string>& children);
+    void listed(std::vector<std::string> children);
     void named(std::string_view child, bool exists);
     void service_read(std::string_view child);
     void node_read(std::string_view child);

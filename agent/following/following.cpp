@@ -247,7 +247,7 @@ struct Following::State : std::enable_shared_from_this<State> {
 
     void give_up_unused() {
         const auto now = Clock::now();
-        // What was followed for another reason stays if somebody asks for it.
+        // A service of this host stays after its deregistration if clients ask for it.
         for (const auto& name : own)
             if (coverage.is_in_demand(name)) interest.want({Kind::service, name}, now);
         const auto is_used = [this](const auto& one) { return coverage.is_in_demand(one.name); };

@@ -2,7 +2,7 @@
 // Makes an agent that follows only what its host asks for answer as if it followed everything.
 //
 // A subject that it does not follow is borrowed from the agent of a server. If it is
-// asked for again, the catalog follows it, until nobody has asked for a day.
+// asked for again, the catalog follows it, until a day after the last question.
 //
 // Fed by:  dns and http, with questions; the catalog; the registrar, sinks and bulletins, whose
 //          services and nodes are followed without a question.

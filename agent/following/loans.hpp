@@ -4,7 +4,7 @@
 // Fed by:  Following, with the catalog's publications and the servers' excerpts.
 // Read by: dns and http, through the publications that it returns.
 // Thread:  agent. Pure: the time is an argument.
-// Holds:   each change has the view that was shown before. What the catalog has is never replaced by
+// Holds:   each change has the view that was shown before. A view of the catalog is never replaced by
 //          a loan. A borrowed view is shown as long as any loan has it.
 
 #include "agent/catalog/any_case.hpp"

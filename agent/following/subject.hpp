@@ -1,5 +1,5 @@
 #pragma once
-// What a question is about, if the agent may not follow it.
+// The service, node or address that a question is about.
 //
 // Fed by:  dns and http, with the names that clients ask for.
 // Read by: Following; the server's agent that is asked.

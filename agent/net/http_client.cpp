@@ -173,11 +173,16 @@ private:
     coord::Task<Answer> converse_over_tls(const Url& url) {
         const auto tls = request_.tls ? request_.tls : std::make_shared<ssl::context>(client_tls());
         ssl::stream<tcp::socket&> stream(tcp_, *tls);
-        if (request_.tls) choose_http(stream.native_handle());
+        if (request_.tls) {
+            choose_http(stream.native_handle());
+            resume_session(stream.native_handle(), url.authority());
+        }
         const auto& name = request_.tls_server_name.empty() ? url.host : request_.tls_server_name;
         auto why = co_await handshake(stream, name, request_.tls_skip_verify);
         if (!why.empty()) co_return HttpFailure{std::move(why)};
-        co_return co_await converse(stream, url);
+        auto answer = co_await converse(stream, url);
+        if (request_.tls) keep_session(stream.native_handle(), url.authority());
+        co_return answer;
     }
 
     [[nodiscard]] Message message(const Url& url) const {

@@ -3,6 +3,9 @@
 #include "agent/net/connect.hpp"
 #include "agent/net/endpoint.hpp"
 
+#include <map>
+#include <memory>
+
 namespace agent::net {
 namespace {
 
@@ -20,7 +23,42 @@ void expect_name(SSL* session, std::string& name) {
     ::X509_VERIFY_PARAM_set1_host(rules, name.c_str(), name.size());
 }
 
+using Session = std::unique_ptr<SSL_SESSION, decltype(&::SSL_SESSION_free)>;
+using Sessions = std::map<std::string, Session>;  // by server
+constexpr std::size_t sessions_max = 100;
+
+// They belong to the connection's context.
+Sessions& sessions_of(SSL* connection) {
+    const auto end = [](void*, void* kept, CRYPTO_EX_DATA*, int, long, void*) {
+        const std::unique_ptr<Sessions> owned(static_cast<Sessions*>(kept));
+    };
+    static const int place =
+        ::CRYPTO_get_ex_new_index(CRYPTO_EX_INDEX_SSL_CTX, 0, nullptr, nullptr, nullptr, end);
+    auto* const context = ::SSL_get_SSL_CTX(connection);
+    if (::SSL_CTX_get_ex_data(context, place) == nullptr)
+        ::SSL_CTX_set_ex_data(context, place, std::make_unique<Sessions>().release());
+    return *static_cast<Sessions*>(::SSL_CTX_get_ex_data(context, place));
+}
+
 }  // namespace
+
+// OpenSSL spoils a session whose connection ends without a shutdown, so each gets a copy.
+void resume_session(SSL* connection, const std::string& server) {
+    const auto& sessions = sessions_of(connection);
+    const auto found = sessions.find(server);
+    if (found == sessions.end()) return;
+    const Session copy(::SSL_SESSION_dup(found->second.get()), ::SSL_SESSION_free);
+    ::SSL_set_session(connection, copy.get());
+}
+
+void keep_session(SSL* connection, const std::string& server) {
+    const auto* const session = ::SSL_get0_session(connection);
+    if (session == nullptr || ::SSL_SESSION_is_resumable(session) == 0) return;
+    auto& sessions = sessions_of(connection);
+    if (sessions.size() >= sessions_max) sessions.clear();
+    Session copy(::SSL_SESSION_dup(session), ::SSL_SESSION_free);
+    if (copy) sessions.insert_or_assign(server, std::move(copy));
+}
 
 // This is cheap on Debian: its certificate authorities are in a hashed directory, and only the file
 // that is needed is read.

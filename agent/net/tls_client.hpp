@@ -24,4 +24,9 @@ coord::Task<std::string> handshake(boost::asio::ssl::stream<boost::asio::ip::tcp
                                    std::string name,
                                    bool skip_verify);
 
+// A resumed session needs no certificates, which saves both sides most of the handshake's time. The
+// connection's context keeps the last session of each server, so new certificates end them all.
+void resume_session(SSL* connection, const std::string& server);  // before the handshake
+void keep_session(SSL* connection, const std::string& server);    // after the reply
+
 }  // namespace agent::net

@@ -4,7 +4,7 @@
 //
 // Fed by:  Router; handlers that learn from the request's body what they need.
 // Thread:  http.
-// Fails:   503 if nobody can tell; 429 above catalog.follow_max.
+// Fails:   503 if no server answers; 429 above catalog.follow_max.
 
 #include "agent/following/following.hpp"
 #include "coord/base/async.hpp"

@@ -131,7 +131,7 @@ def start(host: Host, what: str) -> None:
     wait_until("it has read everything", lambda: metric(host, "roster_catalog_connected") == 1 and metric(host, "roster_catalog_services") > FOLLOWED, 60)
     time.sleep(2)
     print(f"{what}: first answer after {took * 1000:.0f} ms, {(octets_read(host) - before) / 1000:,.0f} kB read, "
-          f"{memory_mb(host):.1f} MB resident (at most {memory_mb(host, 'VmHWM'):.1f}; goal < 25)", flush=True)
+          f"{memory_mb(host):.1f} MB resident (goal < 25; {memory_mb(host, 'RssFile'):.1f} are files; the peak was {memory_mb(host, 'VmHWM'):.1f})", flush=True)
 
 
 def lose_connection(host: Host) -> None:

@@ -8,7 +8,7 @@
 namespace dns {
 namespace {
 
-// What fills the name's gap; "query" for a prepared query; empty if there is no gap.
+// The subject of the name's gap; "query" for a prepared query; empty if there is no gap.
 std::string gap_of(const std::string& whole) {
     const support::PartialNames names;
     QueryName name;
