@@ -67,6 +67,16 @@ class NameLinks(unittest.TestCase):
 
         wait_until("links and DNS agree", lambda: {name: sorted(places) for name, places in links().items()} == answers())
 
+    def test_the_link_of_a_service_that_is_no_longer_followed_goes_until_dns_is_asked(self):
+        server = self.make_agent("server", dns="")
+        self.register(server, "web", "127.0.6.1")
+        asked = f'[catalog]\nfollow = "asked"\nkeep = "2s"\nservers = ["http://127.0.0.1:{server.http_port}"]'
+        near = self.make_agent(coord=f'connect = "{server.coord}"\n{asked}')
+
+        for _ in range(2):
+            wait_until("there is no link", lambda: links() == {})
+            wait_until("questions bring it", lambda: near.addresses("web" + SUFFIX) and links() == {"web": {"127.0.6.1": 1}})
+
     def test_the_links_have_the_same_instances_as_dns(self):
         near = self.make_agent()
         far = self.make_agent("far", "b", "", f'connect = "{near.coord}"')

@@ -31,6 +31,20 @@ class WrongClocks(unittest.TestCase):
         env = {**os.environ, "ROSTER_HTTP_ADDR": f"http://127.0.0.1:{agent.http_port}", **self.ahead(ahead)}
         return subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=60, env=env, check=True)
 
+    def test_a_jump_of_the_clock_does_not_change_what_is_followed(self):
+        server = self.start("server", 0)
+        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "roster.toml"
+        config.write_text(f'[catalog]\nfollow = "asked"\nservers = ["http://127.0.0.1:{server.http_port}"]')
+        sparing = self.enterContext(Agent("--node", "sparing", "--config", str(config), connect=server.coord))
+        wait_until("it is followed", lambda: sparing.healthy_ports("web") and b"\nroster_catalog_instances 2" in sparing.get("/metrics").body)
+
+        for ahead in 3 * DAY, -3 * DAY:
+            sparing.terminate()
+            sparing.env.update(self.ahead(ahead))
+            sparing.start()
+            self.assertEqual(sparing.addresses("web.service.roster.internal"), ["127.0.0.1"])
+            self.assertIn(b"\nroster_following_asked_total 0", sparing.get("/metrics").body)
+
     def test_a_drain_ends_when_it_should(self):
         for core, far in ((0, DAY), (0, -DAY), (DAY, 0), (-DAY, 0)):
             with self.subTest(core=core, far=far):
