@@ -128,16 +128,21 @@ void CatalogTree::assume(std::shared_ptr<const ServiceView> view) {
     if (!service.view) service.assumed = std::move(view);
 }
 
-std::vector<InstanceView> CatalogTree::take_lost_of_assumed(Service& service) {
-    std::vector<InstanceView> lost;
+std::vector<InstanceView> CatalogTree::take_gone_of_assumed(Service& service) {
+    std::vector<InstanceView> gone;
     const auto assumed = std::exchange(service.assumed, nullptr);
-    if (!assumed) return lost;
+    if (!assumed) return gone;
     for (const auto& instance : assumed->instances) {
         const auto change = service.changes.find(instance.record.znode());
-        if ((change == service.changes.end() || !change->second) && is_lost(instance))
-            lost.push_back(instance);
+        if (change == service.changes.end() || !change->second) gone.push_back(instance);
     }
-    return lost;
+    return gone;
+}
+
+std::vector<InstanceView> CatalogTree::keep_lost(Service& service, std::vector<InstanceView> gone) {
+    if (std::exchange(service.is_dropped, false)) return {};
+    std::erase_if(gone, [this](const auto& instance) { return !is_lost(instance); });
+    return gone;
 }
 
 void CatalogTree::drop_service(const std::string& name) {
@@ -361,7 +366,7 @@ void CatalogTree::publish(std::shared_ptr<Publication> publication) {
 std::shared_ptr<const ServiceView>
 CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint now) {
     std::vector<InstanceView> stays;
-    auto lost = take_lost_of_assumed(service);
+    auto gone = take_gone_of_assumed(service);
     if (service.view) {
         stays.reserve(service.view->instances.size());
         for (const auto& instance : service.view->instances) {
@@ -377,7 +382,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
             }
             count_out(name, instance);
             if (!change->second) {
-                if (is_lost(instance)) lost.push_back(instance);
+                gone.push_back(instance);
                 continue;
             }
             attach_node(*change->second);
@@ -408,8 +413,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
                std::back_inserter(view->instances),
                in_order);
     add_listed(name, service.view.get(), *view);
-    if (std::exchange(service.is_dropped, false)) lost.clear();
-    guard_.apply(name, view->instances, std::move(lost), now);
+    guard_.apply(name, view->instances, keep_lost(service, std::move(gone)), now);
     return service.view = std::move(view);
 }
 

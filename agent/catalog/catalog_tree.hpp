@@ -119,7 +119,8 @@ private:
     void publish(std::shared_ptr<Publication> publication);
     std::shared_ptr<const ServiceView>
     rebuild(const std::string& name, Service& service, Guard::TimePoint now);
-    std::vector<InstanceView> take_lost_of_assumed(Service& service);
+    static std::vector<InstanceView> take_gone_of_assumed(Service& service);
+    std::vector<InstanceView> keep_lost(Service& service, std::vector<InstanceView> gone);
     [[nodiscard]] bool is_lost(const InstanceView& instance);
     void add_listed(const std::string& name, const ServiceView* before, ServiceView& view);
     [[nodiscard]] InstanceView renewed(InstanceView instance);

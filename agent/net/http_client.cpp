@@ -1,5 +1,6 @@
 #include "agent/net/http_client.hpp"
 
+#include "agent/net/idle_connections.hpp"
 #include "agent/net/short_duration.hpp"
 #include "agent/net/tls_client.hpp"
 #include "agent/net/url.hpp"
@@ -81,13 +82,18 @@ namespace {
 // One request and its redirects.
 class Exchange : public std::enable_shared_from_this<Exchange> {
 public:
-    Exchange(asio::io_context& io, HttpRequest request)
-        : request_(std::move(request)), tcp_(io), local_(io), silence_(io) {}
+    Exchange(asio::io_context& io, HttpRequest request, std::shared_ptr<IdleConnections> idle)
+        : io_(io), request_(std::move(request)), local_(io), silence_(io) {
+        // A request may have to be sent again if the server has closed the connection meanwhile.
+        if (request_.tls && request_.method == "GET" && !request_.take_body)
+            idle_ = std::move(idle);
+    }
 
     void abandon() {
         boost::system::error_code ignored;  // These errors no longer matter.
-        tcp_.close(ignored);
+        if (tcp_) tcp_->socket.close(ignored);
         local_.close(ignored);
+        is_abandoned_ = true;
     }
 
     coord::Task<Answer> follow() {
@@ -149,9 +155,13 @@ private:
     }
 
     coord::Task<Answer> once(const Url& url) {
-        boost::system::error_code ignored;  // A new connection for each request.
-        tcp_.close(ignored);
         limit_silence();
+        tcp_ = idle_ ? idle_->take(url.authority(), request_.tls.get()) : nullptr;
+        if (tcp_) {
+            auto answer = co_await converse_and_keep(url);
+            if (std::holds_alternative<HttpReply>(answer) || is_abandoned_) co_return answer;
+        }
+        tcp_ = std::make_unique<ClientConnection>(io_);
         if (url.scheme == Url::Scheme::unix_socket) {
             if (request_.reach == Reach::outsiders)
                 co_return HttpFailure{"unix sockets are only for checks in this host's files"};
@@ -163,16 +173,18 @@ private:
             co_return co_await converse(local_, url);
         }
         const HostPort to{url.host, url.port};
-        auto why = co_await connect(tcp_, to, request_.reach);
+        auto why = co_await connect(tcp_->socket, to, request_.reach);
         if (!why.empty()) co_return HttpFailure{.message = std::move(why), .unreachable = true};
-        tcp_.set_option(tcp::no_delay(true), ignored);
+        boost::system::error_code ignored;
+        tcp_->socket.set_option(tcp::no_delay(true), ignored);
         if (url.scheme == Url::Scheme::https) co_return co_await converse_over_tls(url);
-        co_return co_await converse(tcp_, url);
+        co_return co_await converse(tcp_->socket, url);
     }
 
     coord::Task<Answer> converse_over_tls(const Url& url) {
-        const auto tls = request_.tls ? request_.tls : std::make_shared<ssl::context>(client_tls());
-        ssl::stream<tcp::socket&> stream(tcp_, *tls);
+        tcp_->context = request_.tls ? request_.tls : std::make_shared<ssl::context>(client_tls());
+        tcp_->server = url.authority();
+        auto& stream = tcp_->tls.emplace(tcp_->socket, *tcp_->context);
         if (request_.tls) {
             choose_http(stream.native_handle());
             resume_session(stream.native_handle(), url.authority());
@@ -180,8 +192,14 @@ private:
         const auto& name = request_.tls_server_name.empty() ? url.host : request_.tls_server_name;
         auto why = co_await handshake(stream, name, request_.tls_skip_verify);
         if (!why.empty()) co_return HttpFailure{std::move(why)};
-        auto answer = co_await converse(stream, url);
-        if (request_.tls) keep_session(stream.native_handle(), url.authority());
+        co_return co_await converse_and_keep(url);
+    }
+
+    coord::Task<Answer> converse_and_keep(const Url& url) {
+        is_reusable_ = false;
+        auto answer = co_await converse(*tcp_->tls, url);
+        if (request_.tls) keep_session(tcp_->tls->native_handle(), tcp_->server);
+        if (idle_ && is_reusable_ && !is_abandoned_) idle_->put(std::move(tcp_));
         co_return answer;
     }
 
@@ -191,7 +209,7 @@ private:
         message.method_string(request_.method);
         message.target(url.target);
         message.set(beast::http::field::host, url.authority());
-        message.set(beast::http::field::connection, "close");
+        if (!idle_) message.set(beast::http::field::connection, "close");
         if (!url.credentials.empty()) {
             message.set(beast::http::field::authorization,
                         "Basic " + coord::to_base64(url.credentials));
@@ -266,14 +284,19 @@ private:
             if (reply.truncated) break;
             if (error) co_return HttpFailure{read_sentence(error)};
         }
+        is_reusable_ = parser.is_done() && parser.keep_alive() && buffer.size() == 0;
         co_return reply;
     }
 
+    asio::io_context& io_;
     HttpRequest request_;
-    tcp::socket tcp_;
+    std::shared_ptr<IdleConnections> idle_;  // null: a new connection for each request
+    std::unique_ptr<ClientConnection> tcp_;
     asio::local::stream_protocol::socket local_;
     asio::steady_timer silence_;
     bool is_silent_ = false;
+    bool is_abandoned_ = false;
+    bool is_reusable_ = false;  // the connection, after the reply
 };
 
 // Owns the exchange, which may continue for a moment after fetch() has given up.
@@ -288,8 +311,13 @@ coord::Task<Answer> run(std::shared_ptr<Exchange> exchange) {
 }  // namespace
 
 coord::Task<std::variant<HttpReply, HttpFailure>> fetch(asio::io_context& io, HttpRequest request) {
+    return fetch(io, std::move(request), nullptr);
+}
+
+coord::Task<std::variant<HttpReply, HttpFailure>>
+fetch(asio::io_context& io, HttpRequest request, std::shared_ptr<IdleConnections> idle) {
     const auto timeout = request.timeout;
-    const auto exchange = std::make_shared<Exchange>(io, std::move(request));
+    const auto exchange = std::make_shared<Exchange>(io, std::move(request), std::move(idle));
     auto answer = co_await within(io, timeout, "http exchange", run(exchange));
     if (answer) co_return std::move(*answer);
     exchange->abandon();

@@ -1,6 +1,7 @@
 #include "agent/net/server_link.hpp"
 
 #include "agent/net/endpoint.hpp"
+#include "agent/net/idle_connections.hpp"
 
 #include <algorithm>
 #include <random>
@@ -9,7 +10,7 @@
 namespace agent::net {
 
 ServerLink::ServerLink(boost::asio::io_context& io, Servers servers)
-    : io_(io), servers_(std::move(servers)) {
+    : io_(io), servers_(std::move(servers)), idle_(std::make_shared<IdleConnections>()) {
     // All hosts have the same list in their files. Those that have joined have their own order.
     std::shuffle(servers_.urls.begin(), servers_.urls.end(), std::random_device());
     if (servers_.urls.empty() && servers_.certificate)
@@ -50,7 +51,7 @@ ServerLink::send(HttpRequest request, std::vector<std::string> present, IsUseles
     }
     for (const auto& url : list_urls(present)) {
         request.url = url + target;
-        auto answer = co_await fetch(io_, request);
+        auto answer = co_await fetch(io_, request, idle_);
         const auto* const reply = std::get_if<HttpReply>(&answer);
         if (reply != nullptr && !(is_useless && is_useless(*reply))) {
             last_ = url;

@@ -14,12 +14,15 @@
 #include <boost/asio/io_context.hpp>
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
 namespace agent::net {
+
+class IdleConnections;
 
 class ServerLink {
 public:
@@ -39,6 +42,7 @@ private:
     boost::asio::io_context& io_;
     Servers servers_;
     std::optional<coord::TlsContext> tls_;
+    std::shared_ptr<IdleConnections> idle_;
     std::string last_;  // that answered
 };
 

@@ -94,6 +94,10 @@ def memory_mb(host: Host, kind: str = "VmRSS") -> float:
     return int(re.search(rf"{kind}:\s+(\d+)", pathlib.Path(f"/proc/{host.process.pid}/status").read_text())[1]) / 1000
 
 
+def cpu_ms(host: Host) -> float:
+    return sum(int((task / "schedstat").read_text().split()[0]) for task in pathlib.Path(f"/proc/{host.process.pid}/task").iterdir()) / 1e6
+
+
 def octets_read(host: Host) -> int:
     """With the headers of TLS, TCP, IP and Ethernet."""
     return json.loads(host.run("ip", "-s", "-j", "link", "show", "eth0").stdout)[0]["stats64"]["rx"]["bytes"]
@@ -144,15 +148,19 @@ def lose_connection(host: Host) -> None:
     print(f"after a lost connection: {(octets_read(host) - before) / 1000:,.0f} kB read", flush=True)
 
 
-def first_questions(host: Host) -> None:
+def first_questions(host: Host, server: Host) -> None:
     resolver, times, lost = Resolver(host), [], 0
     burst = range(FOLLOWED + FIRST_QUESTIONS - 100, FOLLOWED + FIRST_QUESTIONS)
+    before = cpu_ms(host), cpu_ms(server)
     for service in range(FOLLOWED, burst[0]):
         begun = time.monotonic()
         lost += not resolver.ask(service)
         times.append((time.monotonic() - begun) * 1000)
+    first = times[0]
     times.sort()
     print(f"{len(times)} first questions: p50 {times[len(times) // 2]:.1f} ms (goal < 5), p99 {times[len(times) * 99 // 100]:.1f} ms (goal < 50), {lost} lost")
+    print(f"CPU time for each: agent {(cpu_ms(host) - before[0]) / len(times):.2f} ms, server {(cpu_ms(server) - before[1]) / len(times):.2f} ms")
+    print(f"the very first, which had to connect to the server: {first:.1f} ms")
     begun = time.monotonic()
     for service in burst:
         resolver.send(service)
@@ -177,7 +185,7 @@ def main() -> None:
         start(host, "first start")
         start(host, "start with a saved catalog")
         lose_connection(host)
-        first_questions(host)
+        first_questions(host, server)
 
 
 if __name__ == "__main__":

@@ -30,7 +30,7 @@ class JoinedHosts(BareHosts):
         for member in sparing, full:
             member.roster("join", first.invite())
         wait_until("three vote", lambda: list(first.servers().values()) == ["voter"] * 3)
-        for service in "web", "db", "cache":
+        for service in "web", "db", "cache", "queue":
             self.put(full, "/v1/agent/service/register", {"Name": service, "Port": 80})
         self.put(sparing, "/v1/agent/service/register", {"Name": "own", "Port": 80})
 
@@ -38,7 +38,7 @@ class JoinedHosts(BareHosts):
         wait_until("it answers", lambda: sparing.addresses("web") == [full.address])
         self.assertEqual(full.addresses("own"), [sparing.address])
         wait_until("all is well", lambda: sparing.roster("status", fails=None).returncode == 0)
-        self.assertEqual(json.loads(sparing.roster("status", "--json").stdout)["Services"]["All"], 4)
+        self.assertEqual(json.loads(sparing.roster("status", "--json").stdout)["Services"]["All"], 5)
         self.assertIn("cache", sparing.roster("journal").stdout)
         self.assertIn(full.name, sparing.roster("members", full.name).stdout)
         self.assertNotIn("roster_following", self.curl(second, "/metrics"))
@@ -48,11 +48,18 @@ class JoinedHosts(BareHosts):
         secret = self.put(first, "/v1/acl/token", {"Policies": [{"Name": "web"}]})["SecretID"]
         wait_until("a token sees only its own", lambda: self.curl(sparing, "/v1/catalog/services", "-H", f"X-Consul-Token: {secret}").strip() == '{"web":[]}')
 
+        for server in first, second, third:  # The connections that it keeps are dead now.
+            server.stop()
+            server.start()
+            wait_until("all are well", lambda: first.roster("status", fails=None).returncode == 0, 30)
+        self.assertEqual(sparing.addresses("queue"), [full.address])
+        wait_until("it knows all services", lambda: "queue" in self.curl(third, "/v1/catalog/services"))
+
         first.kill()
         second.kill()
         self.assertEqual(sparing.addresses("db"), [full.address])
         wait_until("status says it", lambda: sparing.roster("status", fails=None).returncode == 1)
-        self.assertEqual(json.loads(sparing.roster("status", "--json", fails=True).stdout)["Services"]["All"], 4)
+        self.assertEqual(json.loads(sparing.roster("status", "--json", fails=True).stdout)["Services"]["All"], 5)
 
 
 if __name__ == "__main__":
