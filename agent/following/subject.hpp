@@ -41,7 +41,10 @@ struct Subject {
         return Subject(static_cast<Kind>(word - words.begin()), text.substr(slash + 1));
     }
 
-    auto operator<=>(const Subject&) const = default;
+    bool operator==(const Subject&) const = default;
+    bool operator<(const Subject& other) const {
+        return kind != other.kind ? kind < other.kind : name < other.name;
+    }
 
     Kind kind;
     std::string name;
