@@ -117,6 +117,39 @@ std::string service_of_query(const Api& api, const std::string& name) {
 
 Response not_found() { return plain(404, "Query not found"); }
 
+enum class QueryVerb { show, execute, explain };
+
+// Removes it from the end of the path.
+QueryVerb take_verb(std::string& path) {
+    for (const auto& [end, verb] :
+         {std::pair<std::string_view, QueryVerb>{"/execute", QueryVerb::execute},
+          {"/explain", QueryVerb::explain}}) {
+        if (!path.ends_with(end)) continue;
+        path.resize(path.size() - end.size());
+        return verb;
+    }
+    return QueryVerb::show;
+}
+
+Response answer_query(Api& api, const Request& request, QueryVerb verb, const std::string& name) {
+    const auto& queries = api.consul.queries();
+    std::optional<agent::consul::PreparedQuery> query;
+    if (verb != QueryVerb::show)
+        query = agent::consul::resolve(queries, name);
+    else if (const auto found = queries.find(name); found != queries.end())
+        query = *found->second;
+    if (!query) return not_found();
+    // Executing a query only needs the right to read the service.
+    if (verb == QueryVerb::execute) return encode_execution(api, request, *query);
+    // Every caller who knows its id can use a query without a name.
+    if (!query->name.empty() || !query->pattern.type.empty()) {
+        const auto refused = refuse_query(api, request, query->name, agent::rights::Access::read);
+        if (refused) return reject(*refused);
+    }
+    if (verb == QueryVerb::show) return reply(request, json::array{encode_query(*query)});
+    return reply(request, json::object{{"Query", encode_query(*query)}});
+}
+
 // Refuses a bad definition, and stores a good one: a new one if it has no id yet.
 coord::Task<Response> store(Api& api, const Request& request, std::string id) {
     auto options = parse_read_options(request, api.options.datacenter);
@@ -183,47 +216,20 @@ coord::Task<Response> get_queries(Api& api, const Request& request) {
 coord::Task<Response> get_query(Api& api, const Request& request) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
-    std::string name = request.parameter;
-    const auto ends_with = [&](std::string_view verb) {
-        if (!name.ends_with(verb)) return false;
-        name.resize(name.size() - verb.size());
-        return true;
-    };
-    const bool executes = ends_with("/execute");
-    const bool explains = !executes && ends_with("/explain");
-    if (!executes && !explains && name.size() != 36)
+    auto name = request.parameter;
+    const auto verb = take_verb(name);
+    if (verb == QueryVerb::show && name.size() != 36)
         co_return plain(500,
                         "failed prepared query lookup: index error: UUID must be 36 characters");
-    // Every caller who knows its id can use a query without a name.
-    const auto refuse_shown =
-        [&](const agent::consul::PreparedQuery& found) -> std::optional<Response> {
-        if (found.name.empty() && found.pattern.type.empty()) return std::nullopt;
-        const auto refused = refuse_query(api, request, found.name, agent::rights::Access::read);
-        return refused ? std::optional(reject(*refused)) : std::nullopt;
-    };
-    if (executes) {
+    if (verb == QueryVerb::execute) {
         if (auto refusal = co_await learn(api, SubjectKind::service, service_of_query(api, name)))
             co_return std::move(*refusal);
     }
-    Query query{
-        std::string(queries_key), [&]() -> Answer {
-            const auto& queries = api.consul.queries();
-            const auto index = api.consul.index();
-            if (!executes && !explains) {
-                const auto found = queries.find(name);
-                if (found == queries.end()) return {index, not_found()};
-                if (const auto refused = refuse_shown(*found->second)) return {index, *refused};
-                return {index, reply(request, json::array{encode_query(*found->second)})};
-            }
-            const auto resolved = agent::consul::resolve(queries, name);
-            if (!resolved) return {index, not_found()};
-            // Executing a query only needs the right to read the service.
-            if (executes) return {index, encode_execution(api, request, *resolved)};
-            if (const auto refused = refuse_shown(*resolved)) return {index, *refused};
-            return {index, reply(request, json::object{{"Query", encode_query(*resolved)}})};
-        }};
+    Query query{std::string(queries_key), [&]() -> Answer {
+                    return {api.consul.index(), answer_query(api, request, verb, name)};
+                }};
     auto wanted = std::get<ReadOptions>(options);
-    if (executes || explains) wanted.index = 0;  // As in Consul, these do not block.
+    if (verb != QueryVerb::show) wanted.index = 0;  // As in Consul, these do not block.
     co_return co_await read(api, request, std::move(wanted), std::move(query));
 }
 
