@@ -240,6 +240,25 @@ void Picture::add_findings(const Reader& reader, Overview& to) const {
     }
 }
 
+// Each change costs the servers once for every agent that follows all.
+void Picture::add_advice(Overview& to) const {
+    constexpr std::size_t followers_max = 1000;
+    constexpr std::size_t instances_max = 100'000;
+    constexpr std::size_t few_followers = 20;  // balancers and the like
+    std::size_t followers = 0;
+    for (const auto& [name, host] : hosts_)
+        if (!host->record.follows_asked && host->record.raft_id.empty()) ++followers;
+    if (followers <= few_followers) return;
+    std::size_t instances = 0;
+    for (const auto& [name, service] : services_) instances += service.view->instances.size();
+    if (followers <= followers_max && instances <= instances_max) return;
+    Line line{.subject = Subject::core, .name = "core"};
+    line.why = std::to_string(followers) + " agents each follow all " + std::to_string(instances) +
+               " instances, which costs their memory and the servers' time";
+    line.next = R"(in their roster.toml: [catalog] follow = "asked")";
+    put(to.soon, std::move(line), to.left_out);
+}
+
 Overview Picture::look(const Reader& reader) {
     sum_up_changed();
     Overview overview;
@@ -248,6 +267,7 @@ Overview Picture::look(const Reader& reader) {
     add_own_host(reader, overview);
     add_core(reader, overview);
     add_findings(reader, overview);
+    if (reader.sees_core) add_advice(overview);
     std::sort(overview.wrong.begin(), overview.wrong.end(), comes_first);
     std::sort(overview.soon.begin(), overview.soon.end(), comes_first);
     std::sort(overview.on_purpose.begin(), overview.on_purpose.end(), comes_first);

@@ -62,6 +62,7 @@ private:
     void add_hosts(const Reader& reader, Overview& to) const;
     void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
+    void add_advice(Overview& to) const;
     void add_findings(const Reader& reader, Overview& to) const;
 
     catalog::Question question_;

@@ -43,14 +43,14 @@ protected:
         coord::spawn(io, "client", [&]() -> coord::Task<void> {
             tcp::socket socket(io);
             co_await socket.async_connect(acceptor.local_endpoint(), coord::use_tuple);
-            if (!client_tls_) client_tls_ = agent::net::client_tls();
-            ssl::stream<tcp::socket&> stream(socket, *client_tls_);
+            if (!client_context) client_context = agent::net::client_tls();
+            ssl::stream<tcp::socket&> stream(socket, *client_context);
             agent::net::resume_session(stream.native_handle(), name);
             said = co_await agent::net::handshake(stream, name, skip_verify);
             if (!said.empty()) co_return;
             char nothing = 0;  // The ticket comes before the end.
             co_await stream.async_read_some(asio::buffer(&nothing, 1), coord::use_tuple);
-            is_resumed_ = ::SSL_session_reused(stream.native_handle()) == 1;
+            was_resumed = ::SSL_session_reused(stream.native_handle()) == 1;
             agent::net::keep_session(stream.native_handle(), name);
         });
         io.run_for(coord::test_patience);
@@ -59,14 +59,14 @@ protected:
 
     tests::Certificate certificate_;
     ssl::context server_tls_;
-    std::optional<ssl::context> client_tls_;
+    std::optional<ssl::context> client_context;
     std::string server_name_;
-    bool is_resumed_ = false;
+    bool was_resumed = false;
 };
 
-TEST_F(TlsClient, a_session_is_resumed_with_the_same_server_only) {
+TEST_F(TlsClient, a_session_was_resumedwith_the_same_server_only) {
     const auto is_resumed = [this](const char* name) {
-        return shake(name, true).empty() && is_resumed_;
+        return shake(name, true).empty() && was_resumed;
     };
 
     EXPECT_FALSE(is_resumed("one.local"));

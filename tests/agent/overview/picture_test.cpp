@@ -37,6 +37,25 @@ TEST(Picture, is_well_while_every_instance_serves) {
     EXPECT_TRUE(overview.core.is_reachable);
 }
 
+TEST(Picture, recommends_following_less_once_the_cluster_has_grown) {
+    Picture picture({});
+    const auto add_hosts = [&picture](int first, int last, bool follow_asked) {
+        NodeRecord record;
+        record.follows_asked = follow_asked;
+        auto step = support::publication(5);
+        for (int i = first; i <= last; ++i)
+            step.nodes.push_back({.after = support::make_node(std::to_string(i), "", record)});
+        picture.apply(step);
+        return picture.look();
+    };
+
+    EXPECT_TRUE(add_hosts(1, 1000, false).soon.empty());
+    const auto grown = add_hosts(1001, 1001, false);
+    EXPECT_EQ(names_of(grown.soon), Names{"core"});
+    EXPECT_TRUE(grown.is_well());
+    EXPECT_TRUE(add_hosts(1, 500, true).soon.empty());
+}
+
 TEST(Picture, lists_the_worst_first_and_forgets_what_has_recovered) {
     Picture picture({});
     const Instance failing{.node = seen_host, .health = Health::critical};
@@ -82,7 +101,8 @@ TEST(Picture, shows_once_what_its_own_agent_knows_whether_that_was_written_or_no
     EXPECT_EQ(names_of(unwritten.wrong), (Names{"core", "host1"}));
     EXPECT_TRUE(unwritten.core.refuses_writes);
     EXPECT_EQ(unwritten.wrong.back().since_ms, 7);
-    EXPECT_EQ(names_of(picture.look({.sees_host = [](auto) { return false; }}).wrong), Names{"core"});
+    EXPECT_EQ(names_of(picture.look({.sees_host = [](auto) { return false; }}).wrong),
+              Names{"core"});
 
     auto step = support::publication(6);
     step.nodes = {{seen_host, support::make_node("host1", "10.0.0.1", written)}};
