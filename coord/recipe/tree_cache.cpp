@@ -141,6 +141,8 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     void take_dirty();
     void run(Task<void> (State::*part)(std::uint64_t));
     Task<void> resume(std::uint64_t mine);
+    Task<Result<Due>> subscribe_again(std::uint64_t mine);
+    Task<Result<Due>> ask_for_missed(std::uint64_t mine);
     Task<void> begin_full(std::uint64_t mine);
     Task<void> begin_chosen(std::uint64_t mine);
     Task<Result<void>> read_root(std::uint64_t mine);
@@ -161,9 +163,9 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     // Results of a read.
     void take(const std::string& path, Result<ZnodeData> found, Zxid zxid);
     void take_children(const std::string& path, const std::vector<std::string>& names);
-    void put(CachedZnode znode);
+    void put(const CachedZnode& znode);
     void remove(std::string_view path, Zxid zxid);
-    void name(std::string_view path, bool exists);
+    void name(std::string_view path, bool exists) const;
     void note(Zxid zxid) { changed_at = std::max(changed_at, zxid); }
     void sweep(const std::string& top);
 
@@ -436,39 +438,50 @@ void TreeCache::State::run(Task<void> (State::*part)(std::uint64_t)) {
 Task<void> TreeCache::State::resume(std::uint64_t mine) {
     const auto self = shared_from_this();
     if (!current(mine)) co_return;
-    if (!is_subscribed) {
-        const auto now = co_await client.exists(root);
-        if (!current(mine)) co_return;
-        if (!now && now.error() != Errc::no_node) co_return give_up(now.error());
-        // Another root means another ensemble, whose zxids say nothing about this one.
-        if (now && now->czxid == root_stat.czxid && now->ctime == root_stat.ctime) {
-            const auto opened = co_await subscription.open(chosen.followed());
-            if (!current(mine)) co_return;
-            if (!opened) co_return give_up(opened.error());
-            is_subscribed = true;
-        }
+    Result<Due> needed = Due::changes;
+    if (!is_subscribed) needed = co_await subscribe_again(mine);
+    if (current(mine) && needed && *needed == Due::changes) needed = co_await ask_for_missed(mine);
+    if (!current(mine)) co_return;
+    if (!needed) co_return give_up(needed.error());
+    if (*needed == Due::everything) {
+        due = Due::everything;
+        in_round = false;
+        put_off(spread(spread_per_znode, known.size() + names_listed.value_or(0)));
+        co_return begin_soon();
     }
-    for (auto seen = reported; is_subscribed;) {
+    if (has_names() && !subscription.is_fed()) {
+        // If the names have changed, that event precedes the response to this read.
+        bereaved.insert(root);
+        is_complete = false;
+    }
+    take_dirty();
+    pump();
+}
+
+// Returns what must be read. Another root means another ensemble, whose zxids say nothing about ours.
+Task<Result<TreeCache::State::Due>> TreeCache::State::subscribe_again(std::uint64_t mine) {
+    const auto now = co_await client.exists(root);
+    if (!now && now.error() != Errc::no_node) co_return now.error();
+    const bool is_same = now && now->czxid == root_stat.czxid && now->ctime == root_stat.ctime;
+    if (!is_same || !current(mine)) co_return Due::everything;
+    const auto children = chosen.followed();
+    const auto opened = co_await subscription.open(children);
+    if (!opened) co_return opened.error();
+    if (current(mine)) is_subscribed = true;
+    co_return Due::changes;
+}
+
+// Returns what must be read: everything, if the server does not know what has changed.
+Task<Result<TreeCache::State::Due>> TreeCache::State::ask_for_missed(std::uint64_t mine) {
+    for (auto seen = reported; current(mine);) {
         const auto missed = co_await subscription.missed(seen);
-        if (!current(mine)) co_return;
-        if (!missed) co_return give_up(missed.error());
-        if (!missed.value()) break;
+        if (!missed) co_return missed.error();
+        if (!missed.value() || !current(mine)) break;
         for (const auto& change : missed.value()->changes) on_missed(change);
-        if (!current(mine)) co_return;
+        if (missed.value()->is_all) co_return Due::changes;
         seen = missed.value()->through;
-        if (!missed.value()->is_all) continue;
-        if (has_names() && !subscription.is_fed()) {
-            // If the names have changed, that event precedes the response to this read.
-            bereaved.insert(root);
-            is_complete = false;
-        }
-        take_dirty();
-        co_return pump();
     }
-    due = Due::everything;
-    in_round = false;
-    put_off(spread(spread_per_znode, known.size() + names_listed.value_or(0)));
-    begin_soon();
+    co_return Due::everything;
 }
 
 Task<void> TreeCache::State::begin_full(std::uint64_t mine) {
@@ -705,7 +718,7 @@ void TreeCache::State::take_children(const std::string& path,
     for (const auto& name : names) to_read.push_back((path == "/" ? "" : path) + "/" + name);
 }
 
-void TreeCache::State::put(CachedZnode znode) {
+void TreeCache::State::put(const CachedZnode& znode) {
     const auto [entry, is_new] = known.try_emplace(znode.path);
     const auto before = std::exchange(entry->second, {znode.stat.czxid, znode.stat.mzxid, walks});
     const bool news =
@@ -720,7 +733,7 @@ void TreeCache::State::remove(std::string_view path, Zxid zxid) {
     if (callbacks.removed) callbacks.removed(path, zxid);
 }
 
-void TreeCache::State::name(std::string_view path, bool exists) {
+void TreeCache::State::name(std::string_view path, bool exists) const {
     if (names_listed && !stopped && callbacks.named) callbacks.named(child_of(path), exists);
 }
 
