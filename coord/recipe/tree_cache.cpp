@@ -703,7 +703,7 @@ void TreeCache::State::give_up(const Error& error) {
 void TreeCache::State::take(const std::string& path, Result<ZnodeData> found, Zxid zxid) {
     if (path == root && found) note(found->stat.pzxid);
     if (!is_followed(path)) return;
-    // A znode that we may not read (no_auth) does not exist for us.
+    // A znode that we cannot read (no_auth) does not exist for us.
     if (!found) return remove(path, zxid);
     const auto& stat = found->stat;
     const bool is_inner = level(path) < depth;

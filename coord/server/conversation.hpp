@@ -79,7 +79,7 @@ struct ConversationFigures {
     std::uint64_t replies = 0;
 };
 
-// A follower's output that its fan-out thread may not have written yet.
+// A follower's output that its fan-out thread has not confirmed as written.
 struct PassedOutput {
     std::size_t receipts = 0;         // that have been asked for, and not returned
     std::size_t bytes = 0;            // that they are for

@@ -90,7 +90,7 @@ void FanOut::execute(fan_out::Publish& order) {
         earlier != bundle->newest.end()) {
         const auto at = earlier->second;
         bundle->newest.erase(earlier);
-        // Followers that may not read the new state must still learn of a removal.
+        // Followers that cannot read the new state must still learn of a removal.
         if (!order.change->acl) {
             bundle->changes[at] = nullptr;
             counters_.merged.add();

@@ -1,5 +1,5 @@
 #pragma once
-// What the coord thread hands to a fan-out thread.
+// The orders that the coord thread hands to a fan-out thread.
 //
 // Fed by:  FeedTable, once for each turn of the event loop.
 // Read by: FanOut, in the same order.

@@ -192,7 +192,7 @@ FanOutThread::metrics(const std::vector<std::unique_ptr<FanOutThread>>& threads)
              sum(&FanOutCounters::gaps)},
             {counter,
              "roster_coord_feed_withheld_total",
-             "Changes not sent because the follower may not read the znode.",
+             "Changes not sent because the ACL of the znode forbids it.",
              sum(&FanOutCounters::withheld)},
             {MetricKind::gauge,
              "roster_coord_feed_waiting_bytes",
