@@ -89,9 +89,9 @@ private:
     bool has_good_cookie = false;
     bool verified = false;
     bool forward = false;
-    bool has_gap = false;
-    std::uint8_t hops = 0;
-    std::uint8_t filled = 0;
+    bool has_gap = false;     // NOLINT(readability-identifier-naming): like its neighbours
+    std::uint8_t hops = 0;    // NOLINT(readability-identifier-naming)
+    std::uint8_t filled = 0;  // NOLINT(readability-identifier-naming)
     bool unknown_query = false;
     // The name outside our zones that our CNAMEs lead to. The CNAMEs are already in the buffer.
     std::array<std::uint8_t, name_bytes_max> target;
