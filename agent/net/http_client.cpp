@@ -310,10 +310,6 @@ coord::Task<Answer> run(std::shared_ptr<Exchange> exchange) {
 
 }  // namespace
 
-coord::Task<std::variant<HttpReply, HttpFailure>> fetch(asio::io_context& io, HttpRequest request) {
-    return fetch(io, std::move(request), nullptr);
-}
-
 coord::Task<std::variant<HttpReply, HttpFailure>>
 fetch(asio::io_context& io, HttpRequest request, std::shared_ptr<IdleConnections> idle) {
     const auto timeout = request.timeout;

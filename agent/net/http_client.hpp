@@ -65,7 +65,10 @@ struct HttpFailure {
     bool unreachable = false;  // it could not connect
 };
 
-coord::Task<std::variant<HttpReply, HttpFailure>> fetch(boost::asio::io_context& io,
-                                                        HttpRequest request);
+class IdleConnections;
+
+// With `idle`, a GET with the request's `tls` uses a connection from there, and leaves it there.
+coord::Task<std::variant<HttpReply, HttpFailure>>
+fetch(boost::asio::io_context& io, HttpRequest request, std::shared_ptr<IdleConnections> idle = {});
 
 }  // namespace agent::net

@@ -5,8 +5,7 @@
 // Thread:  the one that runs their `io`.
 // Holds:   a connection serves only the server and the certificates that it was made for.
 
-#include "agent/net/http_client.hpp"
-
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/stream.hpp>
@@ -58,9 +57,5 @@ public:
 private:
     std::deque<std::unique_ptr<ClientConnection>> idle_;
 };
-
-// As in http_client.hpp. A GET with the request's `tls` uses and leaves a connection in `idle`.
-coord::Task<std::variant<HttpReply, HttpFailure>>
-fetch(boost::asio::io_context& io, HttpRequest request, std::shared_ptr<IdleConnections> idle);
 
 }  // namespace agent::net

@@ -22,8 +22,6 @@
 
 namespace agent::net {
 
-class IdleConnections;
-
 class ServerLink {
 public:
     // Whether the next server should be asked instead.
