@@ -73,6 +73,9 @@ TEST(LeaseReaper, of_several_agents_remove_once_what_is_over_and_nothing_else) {
         const auto web = one.catalog.find_service("web");
         return web->instances.size() == 2 && one.metric(0) == 1 && two.metric(0) == 1;
     }));
+    // An agent counts a removal when it has the reply, which follows the change.
+    ASSERT_TRUE(run_until(io, [&] { return one.metric(1) + two.metric(1) >= 2; }));
+    for (auto* agent : {&one, &two}) run_task(io, agent->client.sync("/")).value();
     EXPECT_EQ(one.metric(1) + two.metric(1), 2);
     view = run_task(io, entries.read(wanted)).value();
     EXPECT_EQ(view.names.at("a.dyn").name.records.size(), 1U);

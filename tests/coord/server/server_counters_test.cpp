@@ -41,7 +41,7 @@ TEST(ServerCounters, limits_are_labels_of_one_metric) {
         EXPECT_EQ(metric.value, metric.labels[0].second == "output_bytes_max" ? 1 : 0);
         reasons.insert(metric.labels[0].second);
     }
-    EXPECT_EQ(reasons.size(), 6U);
+    EXPECT_EQ(reasons.size(), 7U);
 }
 
 }  // namespace
