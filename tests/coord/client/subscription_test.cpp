@@ -17,7 +17,9 @@ struct SubscriptionTest : testing::Test {
         client->on_event([this](const WatcherEvent& event) { events.push_back(event.path); });
         subscription.emplace(*client, "/s", 2, FeedScope::chosen);
         subscription->start([this](const std::vector<FeedChange>& changes) {
-            for (const auto& change : changes) values.emplace_back(change.data);
+            // A reader that falls behind gets a gap, which has no value.
+            for (const auto& change : changes)
+                if (change.kind != FeedChange::Kind::gap) values.emplace_back(change.data);
         });
         client->start();
     }
