@@ -134,9 +134,13 @@ void RequestProcessor::attach(Conversation& from, const ConnectRequest& request)
     if (is_alone() && session && session->owner == number(self_)) {
         tracker_.set_timeout(request.session, from.timeout, now_);
         attach_here(from, request.session);
-    } else {
-        propose_attach(from, request.session);
+        return;
     }
+    // A write from the abandoned connection would follow the move in the log. If that is delayed, it
+    // would take effect after writes that the client has sent to another server since.
+    const auto abandoned = attached_.find(request.session);
+    if (abandoned != attached_.end()) end(*abandoned->second);
+    propose_attach(from, request.session);
 }
 
 void RequestProcessor::attach_here(Conversation& from, SessionId session) {
