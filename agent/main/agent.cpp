@@ -276,10 +276,11 @@ overview::StuckMasterOptions Agent::stuck_master_options() {
     return {.lock = std::string(consul::master_path),
             .leads = [this] { return core_.status(true).leads; },
             .list_servers = host_keeper_options().list_servers,
-            .find_server = [this](const std::string& name) {
-                const auto node = catalog_.find_node(name);
-                return node ? node->record.raft_id : std::string();
-            }};
+            .find_server =
+                [this](const std::string& name) {
+                    const auto node = catalog_.find_node(name);
+                    return node ? node->record.raft_id : std::string();
+                }};
 }
 
 // In a cluster of ours, only agents of servers may write what the master tells. On an existing
@@ -364,7 +365,9 @@ Surroundings Agent::surroundings() {
             status_,
             repairer_,
             [this] { master_.step_down(); },
-[this](overview::OwnState own) { http_.publish(std::make_shared<const overview::OwnState>(std::move(own))); }};
+            [this](overview::OwnState own) {
+                http_.publish(std::make_shared<const overview::OwnState>(std::move(own)));
+            }};
 }
 
 orders::OrdersOptions Agent::orders_options() {

@@ -52,22 +52,23 @@ std::vector<coord::Metric> Observation::metrics() const {
 }
 
 overview::HostWatchOptions Observation::host_options() const {
-    overview::HostWatchOptions options{.node = around_.node.name,
-            .version = around_.node.version,
-            .data_dir = around_.config.data_dir,
-            .clock_ms = wall_clock_ms,
-            .clock_ahead_ms = [this] { return around_.clock.ahead().count(); },
-            .failing_sinks = [this] { return failing_sinks(); },
-            .refused = [this] { return around_.status.refused(); },
-            .metrics =
-                [this] {
-                    auto metrics = around_.core.metrics();
-                    append(metrics, around_.client.metrics());
-                    return metrics;
-                },
-            .publish = [this](auto now) { around_.registrar.set_conditions(std::move(now)); },
-            .failed_repair = [this] { return failed_repair(); },
-            .show = around_.show};
+    overview::HostWatchOptions options{
+        .node = around_.node.name,
+        .version = around_.node.version,
+        .data_dir = around_.config.data_dir,
+        .clock_ms = wall_clock_ms,
+        .clock_ahead_ms = [this] { return around_.clock.ahead().count(); },
+        .failing_sinks = [this] { return failing_sinks(); },
+        .refused = [this] { return around_.status.refused(); },
+        .metrics =
+            [this] {
+                auto metrics = around_.core.metrics();
+                append(metrics, around_.client.metrics());
+                return metrics;
+            },
+        .publish = [this](auto now) { around_.registrar.set_conditions(std::move(now)); },
+        .failed_repair = [this] { return failed_repair(); },
+        .show = around_.show};
     if (!around_.core.is_embedded()) options.try_write = [this] { return try_write(); };
     return options;
 }

@@ -46,7 +46,7 @@ struct Surroundings {
     const sinks::Sinks& sinks;
     const host::AgentStatus& status;
     const repair::Repairer& repairer;
-    std::function<void()> step_down;  // as the master
+    std::function<void()> step_down;               // as the master
     std::function<void(overview::OwnState)> show;  // in the overview
 };
 

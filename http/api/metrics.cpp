@@ -1,8 +1,8 @@
 #include "http/api/metrics.hpp"
 
-#include "agent/overview/conditions.hpp"
 #include "agent/host/sockets.hpp"
 #include "agent/model/field_json.hpp"
+#include "agent/overview/conditions.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
 

@@ -37,9 +37,13 @@ TEST(StuckMaster, loses_its_lock_and_a_master_with_a_working_server_keeps_it) {
          .leads = [] { return true; },
          .list_servers = [&]() -> coord::Task<coord::MembershipAnswer> { co_return answer; },
          .find_server =
-             [](const auto& node) { return node == "well" ? "0000000000000001" : "0000000000000002"; },
+             [](const auto& node) {
+                 return node == "well" ? "0000000000000001" : "0000000000000002";
+             },
          .now =
-             [&] { return std::chrono::steady_clock::time_point(++looks * StuckServers::patience); }});
+             [&] {
+                 return std::chrono::steady_clock::time_point(++looks * StuckServers::patience);
+             }});
 
     watch.start();
     ASSERT_TRUE(coord::run_until(io, [&] { return elected.back() == "well"; }));
