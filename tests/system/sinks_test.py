@@ -341,7 +341,7 @@ class Nginx(SinkTest):
         shutil.copy(ROOT / "packaging/templates/nginx.mustache", self.template)
         self.register(second)
         self.expect_answers(first, second)
-        self.assertEqual(self.sink()["Error"], "")
+        wait_until("the error is gone", lambda: self.sink()["Error"] == "")
 
     def test_a_manually_edited_file_is_written_again(self):
         first, = self.instances(1)
