@@ -9,14 +9,12 @@
 #include "coord/base/awaited.hpp"
 #include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
-#include "coord/recipe/skipped_znodes.hpp"
-#include "coord/recipe/tree_cache.hpp"
+#include "coord/recipe/mirror.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <set>
 #include <utility>
 
@@ -42,6 +40,33 @@ std::int64_t first_end_in(const std::string& list) {
     return 0;
 }
 
+// A host's list, or the newest changes beside it.
+struct DrainsZnode {
+    std::string list;  // the path of the host's list
+    bool is_list = false;
+    std::string text;            // only of this host
+    std::int64_t first_end = 0;  // `until` in another host's list; 0: never
+    std::int64_t written_ms = 0;
+    Steady::time_point seen_at;
+};
+
+// Every agent gets the lists of all hosts, so it reads as little as possible of the others'.
+Parsed<DrainsZnode> read_drains_znode(const coord::CachedZnode& znode,
+                                      const std::string& own_list) {
+    const std::string parent(coord::parent_path(znode.path));
+    const bool is_list = parent == drained_root;
+    if (!is_list && znode.path != recent_path(parent)) return {};
+    const auto& list = is_list ? znode.path : parent;
+    const bool is_own = list == own_list;
+    return {DrainsZnode{.list = list,
+                        .is_list = is_list,
+                        .text = is_own ? znode.data : "",
+                        .first_end = is_list && !is_own ? first_end_in(znode.data) : 0,
+                        .written_ms = znode.stat.mtime,
+                        .seen_at = Steady::now()},
+            {}};
+}
+
 }  // namespace
 
 struct Drains::State : std::enable_shared_from_this<State> {
@@ -53,17 +78,20 @@ struct Drains::State : std::enable_shared_from_this<State> {
           path(drained_path(name)),
           node(std::move(name)),
           told(std::move(listener)),
-          cache(client,
-                std::string(drained_root),
-                2,
-                {.put = [this](const auto& znode) { put(znode); },
-                 .removed = [this](auto gone, auto) { removed(gone); },
-                 .settled = [this](auto) { settled(); }}),
+          znodes({.read = [this](const auto& /*name*/,
+                                 const auto& znode) { return read_drains_znode(znode, path); },
+                  .malformed = skipped,
+                  .root = std::string(drained_root)}),
+          cache(client, std::string(drained_root), 2, znodes.callbacks()),
           ends(client, std::move(own_clock)),
-          due(client.io()) {}
+          due(client.io()) {
+        znodes.subscribe([this](const auto& step) {
+            for (const auto& change : step->changes) take(change);
+            settled();
+        });
+    }
 
-    void put(const coord::CachedZnode& znode);
-    void removed(std::string_view gone);
+    void take(const coord::Change<DrainsZnode>& change);
     void settled();
     std::vector<std::string> read_here();
     void make_pending(Drained& to) const;
@@ -84,19 +112,23 @@ struct Drains::State : std::enable_shared_from_this<State> {
     coord::Task<void> renew(std::string list);
     coord::Task<void> renew_due();
 
-    struct Host {
-        std::int64_t first_end = 0;                   // `until` in its list; 0: never
-        std::optional<Steady::time_point> recent_at;  // when we saw the newest change beside it
-    };
+    [[nodiscard]] bool has(std::string_view znode) const {
+        return znodes.find(znode.substr(drained_root.size() + 1)) != nullptr;
+    }
 
     coord::Client& client;
     std::string path;  // of this host's list
     std::string node;
     Listener told;
+    coord::MetricSet metrics;
+    coord::SkippedZnodes skipped{"agent.drains",
+                                 metrics,
+                                 "roster_drained_malformed_total",
+                                 "Times the list of this host's drained services was malformed."};
+    coord::Mirror<DrainsZnode> znodes;
     coord::TreeCache cache;
     DrainEnds ends;
     boost::asio::steady_timer due;
-    std::map<std::string, Host> hosts;  // all with drains, by the path of the list
     HostDrains here;
     std::int64_t written_ms = 0;       // the last write that `here` has
     std::set<std::int64_t> ends_here;  // `until` of this host's drains, and of some past ones
@@ -106,40 +138,19 @@ struct Drains::State : std::enable_shared_from_this<State> {
     bool is_amending = false;
     bool is_told = false;
     bool stopped = false;
-    coord::MetricSet metrics;
-    coord::SkippedZnodes skipped{"agent.drains",
-                                 metrics,
-                                 "roster_drained_malformed_total",
-                                 "Times the list of this host's drained services was malformed."};
 };
 
 // ---- reading
 
-void Drains::State::put(const coord::CachedZnode& znode) {
-    const std::string parent(coord::parent_path(znode.path));
-    const bool is_list = parent == drained_root;
-    if (!is_list && znode.path != recent_path(parent)) return;
-    const auto& list = is_list ? znode.path : parent;
-    auto& host = hosts[list];
-    if (!is_list) host.recent_at = Steady::now();
-    if (list == path) {
-        written_ms = znode.stat.mtime;
-        is_list ? here.put_list(znode.data) : here.put_recent(znode.data);
-    } else if (is_list) {
-        host.first_end = first_end_in(znode.data);
-        ends.note(host.first_end, znode.stat.mtime);
+void Drains::State::take(const coord::Change<DrainsZnode>& change) {
+    const auto& znode = change.either();
+    if (znode.list != path) {
+        if (change.after && znode.is_list) ends.note(znode.first_end, znode.written_ms);
+        return;
     }
-}
-
-void Drains::State::removed(std::string_view gone) {
-    const std::string parent(coord::parent_path(gone));
-    const bool is_list = parent == drained_root;
-    if (is_list) hosts.erase(std::string(gone));
-    if (gone == path) here.put_list("");
-    if (is_list || gone != recent_path(parent)) return;
-    const auto host = hosts.find(parent);
-    if (host != hosts.end()) host->second.recent_at.reset();
-    if (parent == path) here.put_recent("");
+    if (change.after) written_ms = znode.written_ms;
+    auto text = change.after ? znode.text : "";
+    znode.is_list ? here.put_list(std::move(text)) : here.put_recent(std::move(text));
 }
 
 void Drains::State::settled() {
@@ -220,17 +231,17 @@ void Drains::State::amended() {
 
 std::optional<Drains::State::Due> Drains::State::next_due() {
     std::optional<Due> next;
-    const auto take = [&](const std::string& list, Steady::time_point at) {
+    const auto consider = [&](const std::string& list, Steady::time_point at) {
         if (!next || at < next->at) next = Due{list, at};
     };
     const auto end_of = [this](std::int64_t until_ms) {
         return ends.find(until_ms).value_or(Steady::now() + clock_pause);
     };
-    for (const auto until_ms : ends_here) take(path, end_of(until_ms));
-    for (const auto& [list, host] : hosts) {
-        const auto grace = list == path ? milliseconds(0) : agent_has;
-        if (host.first_end != 0) take(list, end_of(host.first_end) + grace);
-        if (host.recent_at) take(list, *host.recent_at + quiet + grace);
+    for (const auto until_ms : ends_here) consider(path, end_of(until_ms));
+    for (const auto& [name, znode] : znodes.entries()) {
+        const auto grace = znode->list == path ? milliseconds(0) : agent_has;
+        if (znode->first_end != 0) consider(znode->list, end_of(znode->first_end) + grace);
+        if (!znode->is_list) consider(znode->list, znode->seen_at + quiet + grace);
     }
     return next;
 }
@@ -324,8 +335,7 @@ bool Drains::is_amending() const { return state_->pending.has_value(); }
 
 coord::Task<void> Drains::finish(milliseconds patience) {
     const auto state = state_;
-    const auto here = state->hosts.find(state->path);
-    if (here == state->hosts.end() || !here->second.recent_at) co_return;
+    if (!state->has(recent_path(state->path))) co_return;
     auto& io = state->client.io();
     const auto renewed = std::make_shared<coord::Awaited<bool>>(io, Steady::now() + patience);
     coord::spawn(io, "last drains", [state, renewed]() -> coord::Task<void> {
@@ -354,9 +364,7 @@ coord::Task<Verdict> Drains::set(DrainTarget target, std::optional<Drain> drain)
     co_return Verdict{};
 }
 
-bool Drains::has(const std::string& node) const {
-    return state_->hosts.contains(drained_path(node));
-}
+bool Drains::has(const std::string& node) const { return state_->has(drained_path(node)); }
 
 std::vector<coord::Metric> Drains::metrics() const { return state_->metrics.read(); }
 
