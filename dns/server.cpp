@@ -8,6 +8,7 @@
 #include "dns/gap_filler.hpp"
 #include "dns/names/answer_compiler.hpp"
 #include "dns/names/answer_table.hpp"
+#include "dns/names/compile_backlog.hpp"
 #include "dns/names/gaps.hpp"
 #include "dns/names/grammar.hpp"
 #include "dns/names/zone_draft.hpp"
@@ -24,6 +25,7 @@
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/udp.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <atomic>
@@ -42,8 +44,9 @@ namespace dns {
 namespace {
 
 constexpr int port_tries_max = 16;
-constexpr std::size_t template_matches_max = 256;  // waiting to be matched with templates
-constexpr std::size_t gap_slots = 256;             // in each queue
+constexpr std::size_t template_matches_max = 256;        // waiting to be matched with templates
+constexpr std::size_t gap_slots = 256;                   // in each queue
+constexpr std::chrono::milliseconds between_slices{10};  // for the agent thread's other work
 
 std::uint64_t random_seed() {
     std::random_device device;
@@ -79,7 +82,7 @@ struct Server::Parts {
                     .browse = options.config.browse,
                     .static_names = keys_of(statics),
                     .awaits_dynamic_names = options.updates.has_value(),
-                    .exact_at = options.exact_at,
+                    .exact_at = exact_at(),
                     .draft = transferred()}),
           responder(table, grammar, responder_options()) {
         const auto& config = options.config;
@@ -92,7 +95,10 @@ struct Server::Parts {
             with.unix_seconds = options.unix_seconds;
             transfers.emplace(io, grammar, table, std::move(with));
         }
-        if (options.updates) emplace_updater();
+        if (options.updates) {
+            emplace_updater();
+            next_slice.emplace(options.updates->io);
+        }
         if (!config.tls_listen.empty()) tls = tls_context(io, config);
         metrics.add({coord::MetricKind::gauge, "roster_dns_names", "Names in the answer table."},
                     [this] { return table.names(); });
@@ -107,6 +113,11 @@ struct Server::Parts {
     void bind_tls(const boost::asio::ip::tcp::endpoint& endpoint);
     template <class Publication>
     void apply(const Publication& publication);
+    void work_off_backlog();
+    [[nodiscard]] decltype(ServerOptions::exact_at) exact_at() const {
+        if (!options.exact_at) return {};
+        return [this] { return backlog.is_empty() ? options.exact_at() : std::nullopt; };
+    }
     void emplace_updater();
     [[nodiscard]] TakeUpdate take_update();
     [[nodiscard]] MatchTemplate match_template();
@@ -126,6 +137,11 @@ struct Server::Parts {
     std::vector<StaticName> statics;  // only their keys: the answers have moved to the table
     ZoneDraft draft;
     TsigKeyring keys;
+    CompileBacklog backlog;
+    std::optional<boost::asio::steady_timer> next_slice;  // empty: there are no pauses
+    bool is_pausing = false;                              // between two slices
+    bool is_stopped = false;
+    std::function<void()> compiled;  // waits for the end of the backlog
     AnswerCompiler compiler;
     std::optional<Gaps> gaps;
     Responder responder;
@@ -352,7 +368,8 @@ void Server::restore(const std::shared_ptr<const agent::catalog::Publication>& c
                      const std::shared_ptr<const agent::dns_updates::DynamicPublication>& names) {
     parts_->table.commit(Freshness::stale);
     publish(names);
-    publish(catalog);
+    parts_->apply(*catalog);
+    parts_->backlog.restored();
 }
 
 void Server::start() {
@@ -368,6 +385,8 @@ void Server::start() {
 }
 
 void Server::stop() {
+    parts_->is_stopped = true;
+    if (parts_->next_slice) parts_->next_slice->cancel();
     if (parts_->updater) parts_->updater->stop();
     if (parts_->gap_filler) parts_->gap_filler->stop();
     if (parts_->threads.empty()) return;
@@ -406,8 +425,30 @@ void Server::Parts::apply(const Publication& publication) {
     compile_time.add(std::chrono::steady_clock::now() - begin);
 }
 
+void Server::Parts::work_off_backlog() {
+    while (!next_slice && !backlog.is_empty()) apply(*backlog.next());
+    if (backlog.is_empty()) {
+        if (const auto told = std::exchange(compiled, {})) told();
+        return;
+    }
+    if (std::exchange(is_pausing, true)) return;
+    next_slice->expires_after(between_slices);
+    next_slice->async_wait([this, weak = std::weak_ptr(alive)](const auto& /*cancelled*/) {
+        if (weak.expired() || is_stopped) return;
+        is_pausing = false;
+        if (!backlog.is_empty()) apply(*backlog.next());
+        work_off_backlog();
+    });
+}
+
 void Server::publish(const std::shared_ptr<const agent::catalog::Publication>& publication) {
-    parts_->apply(*publication);
+    parts_->apply(*parts_->backlog.take(publication));
+    parts_->work_off_backlog();
+}
+
+void Server::when_compiled(std::function<void()> told) {
+    parts_->compiled = std::move(told);
+    parts_->work_off_backlog();
 }
 
 void Server::publish(

@@ -3,7 +3,8 @@
 //
 // Fed by:  Catalog, DynamicNames and the prepared queries, through their publications.
 // Read by: DNS clients.
-// Thread:  publish() compiles on the agent thread. Each UDP worker has its own thread; TCP has one.
+// Thread:  publish() compiles on the agent thread; what is large, in slices with pauses. Each UDP
+//          worker has its own thread; TCP has one.
 // Holds:   answers never wait, because workers read an RCU table. Until the catalog has synced
 //          once, every answer in our zones is SERVFAIL.
 // Fails:   the constructor throws std::runtime_error with one line, for example if a port is in use
@@ -84,6 +85,8 @@ public:
     void publish(const std::shared_ptr<const agent::catalog::Publication>& publication);
     void publish(const std::shared_ptr<const agent::dns_updates::DynamicPublication>& publication);
     void publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication);
+    // Calls `told` when all publications are in the answers, usually at once. Replaces an earlier call.
+    void when_compiled(std::function<void()> told);
 
     // The bound ports. ports() has those of DnsConfig::listen, then of DnsConfig::one_listen.
     [[nodiscard]] std::vector<std::uint16_t> ports() const;

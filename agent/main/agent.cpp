@@ -191,7 +191,8 @@ void Agent::list_parts() {
 
     // The agent is ready when every part has the whole catalog.
     catalog_.subscribe([this](const auto& publication) {
-        if (publication->synced && publication->connected && status_.became_ready()) became_ready();
+        if (!publication->synced || !publication->connected) return;
+        dns_ ? dns_->when_compiled([this] { became_ready(); }) : became_ready();
     });
     dynamic_names_.subscribe([this](const auto&) { keeper_.changed(); });
     acl_.subscribe([this](const auto&) { keeper_.changed(); });
@@ -535,6 +536,7 @@ void Agent::on_session_state(coord::SessionState state) {
 }
 
 void Agent::became_ready() {
+    if (!status_.became_ready()) return;
     const auto http = with_ports(config_.http.listen, http_.ports());
     const auto dns = dns_ ? dns_listen() : std::vector<std::string>{"off"};
     coord::logger("agent").info("ready node={} http={} dns={} coord={}",

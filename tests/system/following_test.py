@@ -14,6 +14,7 @@ import subprocess
 import tempfile
 import unittest
 
+from kazoo.client import KazooClient
 from roster import BINARY, ROOT, Agent, free_port, pause, wait_until, zookeeper
 
 DOMAIN = "roster.internal"
@@ -335,6 +336,20 @@ class Faults(Cluster):
 
         self.assertEqual((followed(sparing), sparing.healthy_ports("db")), (2, [80]))
         self.assertEqual(sparing.get("/v1/health/service/db?index=1").status, 429)
+
+
+class LargeCatalog(Cluster):
+    def test_an_agent_that_follows_all_compiles_it_in_slices_and_is_ready_after_the_last(self):
+        client = KazooClient(self.start_server().coord)
+        client.start(20)
+        self.addCleanup(client.stop)
+        for service in range(450):
+            client.create(f"/services/s{service:03}", " ".join(f"127.0.6.1:{port}" for port in range(1, 101)).encode(), makepath=True)
+
+        late = self.member("late")
+
+        self.assertEqual(late.addresses(f"s449.service.{DOMAIN}"), ["127.0.6.1"])
+        self.assertGreaterEqual(metric(late, "roster_dns_compiles_total") - metric(late, "roster_catalog_publications_total"), 3)
 
 
 class OnApacheZooKeeper(Cluster):

@@ -1,0 +1,82 @@
+#include "dns/names/compile_backlog.hpp"
+
+#include <utility>
+
+namespace dns {
+namespace {
+
+std::size_t work_of(const coord::Change<agent::catalog::ServiceView>& service) {
+    return 1 + service.either().instances.size();
+}
+
+agent::catalog::Publication without_changes(const agent::catalog::Publication& publication) {
+    return {.index = publication.index,
+            .synced = publication.synced,
+            .connected = publication.connected,
+            .exact = publication.exact,
+            .age = publication.age,
+            .changed_at = publication.changed_at,
+            .services = {},
+            .nodes = {},
+            .directory = publication.directory};
+}
+
+}  // namespace
+
+std::shared_ptr<const CompileBacklog::Publication>
+CompileBacklog::take(std::shared_ptr<const Publication> publication) {
+    std::size_t work = 0;
+    for (const auto& service : publication->services) work += work_of(service);
+    if (is_empty() && work <= slice_) {
+        is_synced_ = publication->synced;
+        is_connected_ = publication->connected;
+        return publication;
+    }
+
+    auto slice = newest_ = without_changes(*publication);
+    for (const auto& node : publication->nodes) {
+        const auto& name = node.either().record.name;
+        removed_nodes_.erase(name);
+        if (node.after)
+            slice.nodes.push_back(node);
+        else
+            removed_nodes_.emplace(name, node);
+    }
+    work = 0;
+    for (const auto& service : publication->services) {
+        const auto& name = service.either().name;
+        services_.erase(name);
+        if (work < slice_)
+            slice.services.push_back(service);
+        else
+            services_.emplace(name, service);
+        work += work_of(service);
+    }
+    return finish(std::move(slice));
+}
+
+std::shared_ptr<const CompileBacklog::Publication> CompileBacklog::next() {
+    auto slice = newest_;
+    for (std::size_t work = 0; work < slice_ && !is_empty();) {
+        auto service = services_.upper_bound(last_service_);
+        if (service == services_.end()) service = services_.begin();
+        last_service_ = service->first;
+        work += work_of(service->second);
+        slice.services.push_back(std::move(service->second));
+        services_.erase(service);
+    }
+    return finish(std::move(slice));
+}
+
+std::shared_ptr<const CompileBacklog::Publication> CompileBacklog::finish(Publication slice) {
+    if (is_empty()) {
+        for (auto& [name, node] : std::exchange(removed_nodes_, {}))
+            slice.nodes.push_back(std::move(node));
+    }
+    slice.synced = is_synced_ = slice.synced && (is_synced_ || is_empty());
+    slice.connected = is_connected_ = slice.connected && (is_connected_ || is_empty());
+    slice.exact = slice.exact && is_empty();
+    return std::make_shared<const Publication>(std::move(slice));
+}
+
+}  // namespace dns
