@@ -12,7 +12,7 @@ foreach(script ${scripts})
   set_tests_properties(system.${name} PROPERTIES LABELS system TIMEOUT ${hanging} COST 30
     ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-foreach(name dns_names_test consul_clients_test guard_test)
+foreach(name dns_names_test dns_routes_test dns_stranger_test consul_clients_test guard_test)
   add_test(NAME system.asked.${name} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py -v
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(system.asked.${name} PROPERTIES LABELS system TIMEOUT ${hanging} COST 30

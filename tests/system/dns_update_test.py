@@ -26,7 +26,7 @@ import dns.tsig  # noqa: E402
 import dns.update  # noqa: E402
 
 from private_host import is_listening  # noqa: E402
-from roster import Agent, wait_until, zookeeper  # noqa: E402
+from roster import SERVERS, Agent, wait_until, zookeeper  # noqa: E402
 
 DOMAIN = "roster.internal"
 SECRET = "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMw=="
@@ -414,7 +414,7 @@ class Updates(unittest.TestCase):
         for agent in (self.one, self.two):
             wait_until("the others are gone as well", lambda: agent.dig("host.leased." + DOMAIN) == ("NXDOMAIN", [])
                        and agent.dig("short.service." + DOMAIN) == ("NXDOMAIN", []))
-        over = sum(self.metric(agent, "roster_dns_leases_over_total") for agent in (self.one, self.two))
+        over = sum(self.metric(agent, "roster_dns_leases_over_total") for agent in (self.one, self.two, *SERVERS.values()))
         self.assertEqual(over, 3)  # The text, the address and the instance were each removed once, by one of the agents.
 
 

@@ -146,7 +146,7 @@ class Agent:
             connection.request(method, path, body)
             reply = connection.getresponse()
             text = reply.read()
-            if SERVERS and path == "/v1/catalog/nodes" and reply.status == 200:  # Tests do not know of that agent.
+            if SERVERS and method == "GET" and path == "/v1/catalog/nodes" and reply.status == 200:  # Tests do not know of that agent.
                 text = json.dumps([node for node in json.loads(text) if node["Node"] != "zz-server"]).encode()
             return Reply(reply.status, reply.headers, text)
         finally:
