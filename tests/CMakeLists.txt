@@ -8,6 +8,7 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
   set(hanging 1800)
 else()
   set(hanging 600)
+  add_compile_options(-g0)  # GoogleTest names the line that fails. This saves a seventh of the time to compile.
 endif()
 
 find_package(GTest REQUIRED)
@@ -46,10 +47,10 @@ room_test(http_test http http/api http/page USES http)
 room_test(nss_roster_test packaging/nss USES nss_roster_inside)
 
 # Clusters on simulated machines, from seeds; minutes by hand: see its first lines.
-file(GLOB simulation CONFIGURE_DEPENDS coord/simulation/*.cpp)
+in_units(simulation ${CMAKE_CURRENT_SOURCE_DIR}/coord/simulation *.cpp 12)
 add_executable(simulation_test coord/simulation_test.cpp ${simulation})
 target_link_libraries(simulation_test PRIVATE agent coord_server house tests_support GTest::gtest)
-target_precompile_headers(simulation_test REUSE_FROM tests_support)
+compile_in_units(simulation_test tests_support)
 gtest_discover_tests(simulation_test PROPERTIES LABELS cluster TIMEOUT 1800 COST 200 PROCESSORS 2 DISCOVERY_TIMEOUT 60)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/system/CMakeLists.txt)
