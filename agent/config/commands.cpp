@@ -53,7 +53,7 @@ void check_params(TableReader& in, const CommandConfig& command) {
                           "\" must have a name of letters, digits, hyphens and underscores",
                       "params");
         else if (const auto read = Pattern::compile(pattern); !read.value)
-            in.report("the pattern of \"" + name + "\" is no regular expression: " + read.error,
+            in.report("the pattern of \"" + name + "\" is not a regular expression: " + read.error,
                       "params");
         else if (const auto whole = Pattern::compile(as_a_whole(pattern)); !whole.value)
             in.report("the pattern of \"" + name + "\" cannot match a whole text: " + whole.error,

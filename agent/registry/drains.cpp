@@ -101,8 +101,7 @@ struct Drains::State : std::enable_shared_from_this<State> {
     coord::Task<Verdict> set_elsewhere(DrainTarget target, std::optional<Drain> drain);
     coord::Task<bool> add_recent(std::string id, std::optional<Drain> drain);
 
-    // What an agent has to write into a list though nobody asked: drains that have ended, and the
-    // newest changes.
+    // A list that must be written again, because drains have ended or changes wait beside it.
     struct Due {
         std::string path;
         Steady::time_point at;

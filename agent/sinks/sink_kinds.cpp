@@ -18,7 +18,7 @@ std::unique_ptr<Sink> make_sink(boost::asio::io_context& io,
     return std::make_unique<Kind>(io, disk, config);
 }
 
-// With `as_root`, leaves the work to the root helper.
+// For kinds whose whole work the root helper does if the sink has `as_root`.
 template <class Kind>
 std::unique_ptr<Sink> make_with_rights(boost::asio::io_context& io,
                                        boost::asio::thread_pool& disk,

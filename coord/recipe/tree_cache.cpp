@@ -668,7 +668,7 @@ void TreeCache::State::end_chosen() {
     choices_read = chosen.has_wanted() ? std::max(choices_read, choices_in_round) : choices;
 }
 
-// Discards all reads in flight. What they would have found is asked for again.
+// Discards all reads in flight. Their znodes are read again.
 void TreeCache::State::drop_round() {
     ++epoch;
     in_round = false;

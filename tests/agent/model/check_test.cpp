@@ -13,7 +13,10 @@ namespace {
 TEST(CheckKinds, each_has_a_name_and_a_field) {
     std::set<CheckKind> kinds;
     each_field<CheckDefinition>([&](const auto& field) {
-        if (!field.rule.missing.empty()) kinds.insert(field.rule.kind.value());
+        if (field.rule.missing.empty()) return;
+        kinds.insert(field.rule.kind.value());
+        // Files name the kind by this key.
+        EXPECT_EQ(field.keys.toml == "args" ? "script" : field.keys.toml, format(*field.rule.kind));
     });
 
     ASSERT_EQ(kinds.size(), check_kind_names.size());
