@@ -92,7 +92,8 @@ bool ask_bus(std::function<bool(::sd_bus*)> question) {
         answer->set_value(opened && question(bus));
         ::sd_bus_flush_close_unref(bus);
     }).detach();
-    const auto done = is_so.wait_for(std::chrono::seconds(1));
+    constexpr std::chrono::seconds patience{3};  // A busy host must not take a restart for a stop.
+    const auto done = is_so.wait_for(patience);
     return done == std::future_status::ready && is_so.get();
 }
 

@@ -35,7 +35,7 @@ public:
     // Takes these out of the store, and returns when systemd has closed them.
     static void forget_sockets(const std::set<std::string>& names);
     // Whether the agent is stopped in order to be restarted. Returns false if systemd does not
-    // answer within a second.
+    // answer within three seconds.
     [[nodiscard]] static bool is_restart();
     // Whether our unit is always started again after it exits with this code. Likewise.
     [[nodiscard]] static bool restarts_after(int exit_code);
