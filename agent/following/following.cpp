@@ -166,7 +166,9 @@ struct Following::State : std::enable_shared_from_this<State> {
                       "why=\"{}\"",
                       coord::percent_encode(why, [](char c) { return c >= ' ' && c != '"'; }));
         const bool is_coming = subject.kind == Kind::service && want(subject) && is_connected;
-        if (!is_coming || loans.asked_at(subject)) answer(subject, false);
+        // A loan from before a client's write is the last resort: the core has that write.
+        const auto lent_at = loans.asked_at(subject);
+        if (!is_coming || (lent_at && *lent_at > written_at.load())) answer(subject, false);
     }
 
     // ---- loans

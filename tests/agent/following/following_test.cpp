@@ -97,6 +97,25 @@ TEST_F(FollowingTest, after_a_write_the_server_is_asked_again_and_an_old_answer_
     EXPECT_EQ(requests.size(), 3U);
 }
 
+TEST_F(FollowingTest, after_a_write_the_core_beats_an_old_answer) {
+    auto step = support::publication(2);
+    step.directory = following.coverage().lists()->directory;
+    following.publish(step);
+    EXPECT_EQ(know(web), Known::yes);
+    following.note_write();
+    body = "damaged";
+
+    ask(web);
+    ASSERT_TRUE(coord::run_until(io, [&] { return requests.size() == 2; }));
+    io.poll();
+    EXPECT_TRUE(results.empty());
+    step.services.push_back({nullptr, support::make_service("web", {})});
+    following.publish(step);
+
+    ASSERT_TRUE(coord::run_until(io, [&] { return !results.empty(); }));
+    EXPECT_THAT(results, ElementsAre(Known::yes));
+}
+
 TEST_F(FollowingTest, few_requests_are_on_their_way_and_few_questions_wait) {
     for (int i = 0; i < 1010; ++i) ask({Subject::Kind::node, std::to_string(i)});
 
