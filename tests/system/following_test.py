@@ -33,7 +33,7 @@ listen = ["127.0.0.1:0"]
 name = "shop"
 cname = "aliased.service"
 [coord]
-session_timeout = "4s"
+session_timeout = "40s"
 {coord}
 """
 
@@ -198,7 +198,7 @@ class WhatIsFollowed(Cluster):
     def test_a_service_is_followed_from_the_second_question_until_nobody_asks(self):
         for service in "web", "db":
             self.register(self.server, service)
-        sparing = self.sparing('keep = "2s"')
+        sparing = self.sparing('keep = "5s"')
         wait_until("it knows the server", lambda: followed(sparing) == 1)
 
         self.assertEqual(self.addresses(sparing, "db"), ["127.0.6.1"])

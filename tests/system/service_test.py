@@ -16,6 +16,13 @@ WEB = "web.service.roster.internal"
 
 
 class Service(InstalledAgent):
+    def await_journal(self, text, *options):
+        """journald stores a line some time after it was written."""
+        wait_until(f"the journal has {text}", lambda: text in self.host.run("journalctl", "-u", "roster", "-o", "cat", *options).stdout)
+
+    def await_status(self, text):
+        wait_until(f"the status has {text}", lambda: text in self.show("StatusText"))
+
     def test_it_starts_answers_and_stops(self):
         self.host.run("systemctl", "start", "roster")
 
@@ -24,7 +31,7 @@ class Service(InstalledAgent):
         ask = ["dig", "+short", "@127.0.0.1", "-p", "8600", f"{node}.node.roster.internal"]
         wait_until("its node is answered", lambda: self.host.run(*ask).stdout == "127.0.0.1\n")
 
-        wait_until("it serves", lambda: "serving" in self.show("StatusText"))
+        self.await_status("serving")
 
         self.host.run("systemctl", "stop", "roster")
         self.assertEqual(self.show("Result"), "success")
@@ -37,7 +44,7 @@ class Service(InstalledAgent):
         self.host.run("systemctl", "start", "roster", timeout=20)
 
         self.assertEqual(self.show("ActiveState"), "active")
-        wait_until("the status names the missing servers", lambda: "127.0.0.1:2889, 127.0.0.1:2890" in self.show("StatusText"))
+        self.await_status("127.0.0.1:2889, 127.0.0.1:2890")
         self.assertIn("status: SERVFAIL", self.host.run("dig", "@127.0.0.1", "-p", "8600", "web.service.roster.internal").stdout)
         self.assertEqual(self.host.run("curl", "-sf", "localhost:8500/v1/status/leader").stdout, '""')
 
@@ -110,22 +117,24 @@ class Service(InstalledAgent):
         self.assertNotEqual(reloaded.returncode, 0)
         self.host.run("systemctl", "restart", "roster")
 
-        self.assertIn(broken, self.show("StatusText"))
-        self.assertIn(broken, self.host.run("journalctl", "-u", "roster", "-p", "err", "-o", "cat").stdout)
+        self.await_status(broken)
+        self.await_journal(broken, "-p", "err")
         self.assertEqual(self.host.run("curl", "-sf", "-H", "Host: first.example", "localhost:8500").returncode, 0)
 
         self.configure(good)
         self.host.run("systemctl", "reload", "roster")
-        self.assertNotIn(broken, self.show("StatusText"))
+        wait_until("the status is mended", lambda: broken not in self.show("StatusText"))
 
         self.host.run("chmod", "0600", "/etc/roster/roster.toml")
         self.host.run("chown", "root:root", "/etc/roster/roster.toml")
         self.host.run("systemctl", "restart", "roster")
-        self.assertIn("Permission denied", self.show("StatusText"))
+        self.await_status("Permission denied")
 
     def start_beside_another(self):
         """Starts the service with `web`, connected to another agent's core. Returns the other agent's HTTP address."""
         other = "127.0.0.1:9500"
+        # The bus starts on demand here. On a real host, it runs and knows systemd long before a restart.
+        wait_until("systemd is on the bus", lambda: self.host.run("busctl", "status", "org.freedesktop.systemd1", check=False).returncode == 0)
         self.host.run("systemd-run", "--unit=other", "--uid=roster", "/host/usr/local/bin/roster", "agent", "--dev", "--node=other",
                       f"--http-listen={other}", "--dns-listen=127.0.0.1:9600", "--coord-listen=127.0.0.1:9181")
         self.configure("""node = "host1"
@@ -183,26 +192,24 @@ class Service(InstalledAgent):
 
     def test_the_agent_leaves_unless_systemd_reports_a_restart(self):
         other = self.start_beside_another()
-        self.host.run("busctl", "list")  # starts the bus
         self.host.run("systemctl", "kill", "--signal=STOP", "dbus")
 
         self.host.run("systemctl", "restart", "roster")
 
-        log = self.host.run("journalctl", "-u", "roster", "-o", "cat").stdout
-        self.assertIn("leave=true", log)
+        self.await_journal("leave=true")
         wait_until("it is registered again", lambda: self.passing(other).startswith("[{"))
 
     def test_the_agent_starts_with_a_full_disk(self):
         self.host.run("sh", "-c", "mkdir -p /var/lib/roster && mount -t tmpfs -o size=300m,mode=700 tmpfs /var/lib/roster"
                       " && chown roster:roster /var/lib/roster")
         self.host.run("systemctl", "start", "roster")
-        wait_until("it serves", lambda: "serving" in self.show("StatusText"))
+        self.await_status("serving")
         self.host.run("sh", "-c", "cat /dev/zero >/var/lib/roster/filler", check=False)
 
         self.host.run("systemctl", "restart", "roster")
 
-        wait_until("it serves again", lambda: "serving" in self.show("StatusText"))
-        self.assertIn("No space left on device", self.host.run("journalctl", "-u", "roster", "-p", "err", "-o", "cat").stdout)
+        self.await_status("serving")
+        self.await_journal("No space left on device", "-p", "err")
 
     def test_damaged_files_of_an_earlier_run_are_set_aside(self):
         self.host.run("systemctl", "start", "roster")
@@ -211,9 +218,8 @@ class Service(InstalledAgent):
 
         self.crash()
 
-        log = self.host.run("journalctl", "-u", "roster", "-o", "cat").stdout
-        self.assertIn("file=/var/lib/roster/catalog.refused", log)
-        self.assertIn('name="tcp 127.0.0.1 8500"', log)
+        self.await_journal("file=/var/lib/roster/catalog.refused")
+        self.await_journal('name="tcp 127.0.0.1 8500"')
         self.assertNotEqual(self.host.run("curl", "-s", "localhost:8500", check=False).returncode, 0)
 
         for address in ("0.0.0.0", "127.0.0.1"):
