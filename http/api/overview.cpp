@@ -1,5 +1,6 @@
 #include "http/api/overview.hpp"
 
+#include "agent/following/following.hpp"
 #include "agent/overview/host_watch.hpp"
 #include "agent/overview/majority.hpp"
 #include "http/api/api.hpp"
@@ -105,8 +106,18 @@ void admit_partial_sight(const Api& api, overview::Overview& known) {
     known.text = "No server's agent answers. Of what this host follows: " + known.text;
 }
 
+// Leaves out what the agent has only borrowed from a server: nobody keeps that up to date.
+overview::Reader within(const agent::following::Coverage& coverage, overview::Reader reader) {
+    reader.sees_service = [followed = coverage.lists()->services, sees = reader.sees_service](
+                              auto name) { return followed->contains(name) && sees(name); };
+    return reader;
+}
+
 overview::Overview look(Api& api, const Who& who) {
-    auto known = api.picture.look(reader_of(who));
+    auto reader = reader_of(who);
+    if (api.backend.following != nullptr)
+        reader = within(api.backend.following->coverage(), std::move(reader));
+    auto known = api.picture.look(reader);
     if (!api.catalog.synced()) known.text = "This agent has not read the catalog yet.";
     if (api.catalog.directory() != nullptr) admit_partial_sight(api, known);
     // Says how old the picture is.

@@ -304,6 +304,16 @@ class Faults(Cluster):
         self.assertEqual(self.addresses(sparing, "web"), ["127.0.6.1"])
         self.assertIn("web", sparing.get("/v1/catalog/services").json())
 
+    def test_without_a_server_the_status_leaves_out_what_was_only_borrowed(self):
+        sparing = self.sparing()
+        self.server.put("/v1/roster/drain/web-1")
+        wait_until("it is out", lambda: self.addresses(self.server, "web") == [])
+        self.assertEqual(sparing.healthy_ports("web"), [])
+
+        self.server.kill()
+
+        self.assertEqual(sparing.get("/v1/roster/overview").json()["Services"]["All"], 0)
+
     def test_without_a_server_the_core_answers(self):
         """So it is with servers of an earlier release, too."""
         another = self.sparing(node="another")
