@@ -88,7 +88,9 @@ std::string format_counts(const ShownJob& job) {
     std::string ended;
     std::string open;
     for (const auto& [state, count] : job.counts) {
-        const auto part = fmt::format(", {} {}", count, orders::word(state));
+        // "Done" would say that the files of a push are in use.
+        const bool is_staged = job.step == "stage" && state == orders::TurnState::done;
+        const auto part = fmt::format(", {} {}", count, is_staged ? "staged" : orders::word(state));
         if (orders::is_over(state))
             ended += part;
         else

@@ -11,6 +11,9 @@ TEST(JobReply, counts_begin_with_results_and_skipped_hosts_are_no_progress) {
         read_job);
 
     EXPECT_EQ(format_counts(job.value.value()), "2 done, 1 lost, 2 skipped, 1 running, 4 waiting");
+    auto push = *job.value;
+    push.step = "stage";
+    EXPECT_TRUE(format_counts(push).starts_with("2 staged, "));
     EXPECT_EQ(percent_of(*job.value), 30);
 }
 
