@@ -290,6 +290,7 @@ coord::Task<ClusterAnswer> HostMembership::invite(InvitationTerms terms, std::st
 }
 
 coord::Task<ClusterAnswer> HostMembership::list_invitations() {
+    if (!credentials_ && find_hindrance().empty()) co_return ClusterAnswer();  // before the first
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
     auto open = co_await admissions_->invitations();
     if (const auto* refusal = std::get_if<Refusal>(&open)) co_return refuse(refusal->why);

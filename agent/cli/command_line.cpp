@@ -90,7 +90,7 @@ constexpr const char* roster_footer = R"(Exit codes:
   4  no such service, name or id
   5  the version was withdrawn (files)
   6  the version is decided, but hosts fell silent (files)
-  69  no core; for lock and elect, also no agent
+  69  no core (lock, elect, share, barrier, queue); for lock and elect, also no agent
   75  not done within --wait
   76  the lock was lost while the program ran (lock)
   127  cannot start the program (run, lock, elect)

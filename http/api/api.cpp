@@ -5,6 +5,7 @@
 #include "http/cross_origin.hpp"
 
 #include <boost/asio/post.hpp>
+#include <fmt/ranges.h>
 
 #include <utility>
 
@@ -36,12 +37,19 @@ void record(Backend& backend, agent::journal::Entry deed, const Principal& who) 
 }
 
 Response refuse_without_core(const Api& api) {
-    std::string servers;
+    std::vector<std::string> servers;
     for (const auto& [name, node] : api.catalog.nodes())
-        if (!node->record.raft_id.empty()) servers += (servers.empty() ? "" : ", ") + name;
+        if (!node->record.raft_id.empty()) servers.push_back(name);
+    if (servers.empty()) {  // All have stopped, which is when people ask.
+        for (const auto& server : api.picture.bulletins().core.servers)
+            servers.push_back(server.node);
+    }
+    if (servers.empty()) servers = api.options.servers.joined;
     if (servers.empty())
         return plain(501, "this agent has no server of the core: use the tools of the ensemble");
-    return plain(501, "this host has no server of the core. Run this on one that has: " + servers);
+    return plain(501,
+                 fmt::format("this host has no server of the core. Run this on one that has: {}",
+                             fmt::join(servers, ", ")));
 }
 
 coord::Task<void> tell_journal(Api& api, const Request& request, std::string_view what) {

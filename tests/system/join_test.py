@@ -29,6 +29,7 @@ class Joining(BareHosts):
 
     def test_one_token_admits_many_hosts_until_it_is_revoked(self):
         first, second, third, fourth = (host.start() for host in self.hosts)
+        self.assertEqual(json.loads(first.roster("invite", "list", "--json").stdout)["Invitations"], [])
         token = first.invite("--hosts", "500", "--for", "7d")
 
         for host in (second, third):
@@ -40,6 +41,10 @@ class Joining(BareHosts):
         fourth.refusal("join", token)
         first.refusal("invite", "revoke", invitation["ID"])
         self.assertEqual(first.members(), ["host1", "host2", "host3"])
+        self.assertEqual(first.roster("invite", "--for", "0s", fails=True).returncode, 2)
+
+        first.stop()
+        self.assertRegex(second.roster("servers", fails=True).stderr, f"{first.name}|{first.address}")
 
     def test_three_bare_hosts_become_a_cluster_and_a_fourth_joins_it(self):
         first, second, third, fourth = (host.start() for host in self.hosts)

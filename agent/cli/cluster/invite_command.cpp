@@ -123,7 +123,9 @@ void add_invite_command(CLI::App& app, Choice& choice) {
     command->add_option("--for", options->lasts, "How long it lasts, such as 2h or 7d [1d]")
         ->type_name("DURATION")
         ->check([](const std::string& text) {
-            return parse_span(text) ? "" : "must be a duration such as 2h or 7d";
+            const auto lasts = parse_span(text);
+            if (!lasts) return std::string("must be a duration such as 2h or 7d, a year at most");
+            return find_fault(authority::InvitationTerms{.lasts = *lasts});
         });
     add_http_addr(*command, options->http_addr);
     command->require_subcommand(0, 1);
