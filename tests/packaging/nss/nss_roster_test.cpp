@@ -9,6 +9,8 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <climits>
+#include <cstdio>
 #include <ctime>
 #include <fcntl.h>
 #include <filesystem>
@@ -43,7 +45,9 @@ std::atomic<long> nanoseconds;
 extern "C" {
 ssize_t __real_readlink(const char*, char*, std::size_t);
 ssize_t __wrap_readlink(const char* path, char* to, std::size_t size) {
-    return __real_readlink((folder + path).c_str(), to, size);
+    std::array<char, PATH_MAX> whole{};  // not on the heap: see is_found()
+    static_cast<void>(std::snprintf(whole.data(), whole.size(), "%s%s", folder.c_str(), path));
+    return __real_readlink(whole.data(), to, size);
 }
 int __real_clock_gettime(clockid_t, timespec*);
 int __wrap_clock_gettime(clockid_t clock, timespec* time) {
@@ -114,6 +118,18 @@ Reply look_up_both(const std::string& name, Buffer buffer = Buffer()) {
         reply.addresses.push_back(text_of(one->family, &one->addr));
     }
     return reply;
+}
+
+// The same without the heap. A forked child may inherit a lock of ASan's allocator that is held.
+bool is_found(const std::string& name) {
+    std::array<char, 1024> buffer{};
+    gaih_addrtuple* first = nullptr;
+    int error = 0;
+    int h_error = 0;
+    std::int32_t ttl = 0;
+    return _nss_roster_gethostbyname4_r(
+               name.c_str(), &first, buffer.data(), buffer.size(), &error, &h_error, &ttl) ==
+           NSS_STATUS_SUCCESS;
 }
 
 Reply read_host(nss_status status, int error, int h_error, const hostent& host, Buffer& buffer) {
@@ -456,7 +472,7 @@ TEST_F(NssRoster, answers_children_that_are_forked_while_other_threads_look_up) 
     for (int i = 0; i < 20; ++i) {
         const auto child = ::fork();
         ASSERT_GE(child, 0);
-        if (child == 0) _exit(look_up_both(web).status == NSS_STATUS_SUCCESS ? 0 : 1);
+        if (child == 0) _exit(is_found(web) ? 0 : 1);
         int status = -1;
         ASSERT_EQ(::waitpid(child, &status, 0), child);
         EXPECT_EQ(status, 0);
