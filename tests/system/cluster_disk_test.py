@@ -4,14 +4,13 @@
 At the end of each test, all three must have every acknowledged write, and their DNS answers must agree.
 """
 
-import os
 import subprocess
 import unittest
 
 from kazoo.exceptions import SystemZookeeperError
 
 import machines
-from roster import wait_until
+from roster import fill_disk, wait_until
 from three_machines import ThreeMachines
 
 MIB = 1 << 20
@@ -31,9 +30,7 @@ class FullDisks(ThreeMachines):
 
     def fill(self, server, left):
         """Fills the disk except for this number of bytes."""
-        state = os.statvfs(self.data(server))
-        with open(self.data(server) / "filler", "wb") as filler:
-            os.posix_fallocate(filler.fileno(), 0, state.f_bavail * state.f_frsize - left)
+        fill_disk(self.data(server) / "filler", left)
         self.addCleanup(self.make_room, server)
         wait_until("it is noticed", lambda: server.metrics().get("roster_raft_disk_full") == 1)
 

@@ -15,7 +15,7 @@ if os.geteuid() == 0 and __name__ == "__main__" and MOUNTS_ARE_OURS not in os.en
 
 from kazoo.exceptions import SystemZookeeperError  # noqa: E402
 from cluster import Cluster  # noqa: E402
-from roster import BINARY, Agent, wait_until  # noqa: E402
+from roster import BINARY, Agent, fill_disk, wait_until  # noqa: E402
 
 MIB = 1 << 20
 
@@ -37,10 +37,7 @@ class FullDisk(Cluster):
 
     def fill(self, server, left):
         """Fills the disk except for this number of bytes."""
-        data = server.directory / "data"
-        free = os.statvfs(data).f_bavail * os.statvfs(data).f_frsize
-        with open(data / "filler", "wb") as filler:
-            os.posix_fallocate(filler.fileno(), 0, free - left)
+        fill_disk(server.directory / "data/filler", left)
 
     def free(self, server):
         (server.directory / "data/filler").unlink()

@@ -12,7 +12,7 @@ import sys
 import unittest
 
 import machines
-from roster import BINARY, wait_until
+from roster import BINARY, fill_disk, wait_until
 from three_machines import ThreeMachines
 
 PORT = 8080
@@ -152,8 +152,7 @@ class IllMaster(ThreeMachines):
     def fill_at_once(self, server):
         filler = server.directory / "data/filler"
         self.addCleanup(filler.unlink, missing_ok=True)
-        with open(filler, "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - (256 << 10))
+        fill_disk(filler, 256 << 10)
         return filler
 
     def test_the_cluster_goes_on_without_a_leader_and_a_master_whose_disks_fill_at_once(self):

@@ -4,6 +4,7 @@ All ports are 0, all waits have a condition and a deadline, and everything that 
 """
 
 import contextlib
+import errno
 import http.client
 import json
 import os
@@ -221,6 +222,21 @@ class Sample:
     def __exit__(self, *_):
         self.kill()
         self.process.stdout.close()
+
+
+def fill_disk(filler, left):
+    """Makes a file that takes all of its disk but `left` bytes."""
+    def fits():
+        try:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - left)
+        except OSError as error:  # A server has written since the free space was read.
+            if error.errno != errno.ENOSPC:
+                raise
+            file.truncate(0)
+            return False
+        return True
+    with open(filler, "wb") as file:
+        wait_until("the disk is full", fits)
 
 
 def claim(name):
