@@ -106,7 +106,7 @@ void admit_partial_sight(const Api& api, overview::Overview& known) {
     known.text = "No server's agent answers. Of what this host follows: " + known.text;
 }
 
-// Leaves out what the agent has only borrowed from a server: nobody keeps that up to date.
+// Leaves out the services that the agent has only borrowed, because it gets no changes of them.
 overview::Reader within(const agent::following::Coverage& coverage, overview::Reader reader) {
     reader.sees_service = [followed = coverage.lists()->services, sees = reader.sees_service](
                               auto name) { return followed->contains(name) && sees(name); };

@@ -307,7 +307,7 @@ class Faults(Cluster):
     def test_without_a_server_the_status_leaves_out_what_was_only_borrowed(self):
         sparing = self.sparing()
         self.server.put("/v1/roster/drain/web-1")
-        wait_until("it is out", lambda: self.addresses(self.server, "web") == [])
+        wait_until("it is out", lambda: self.server.healthy_ports("web") == [])
         self.assertEqual(sparing.healthy_ports("web"), [])
 
         self.server.kill()
