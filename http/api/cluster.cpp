@@ -59,6 +59,8 @@ coord::Task<Response> get_cluster(Api& api, const Request& request) {
         change =
             co_await api.agent.run<agent::authority::AuthorityChange>(door.change, agent_patience);
     const auto core = api.options.coord_status ? api.options.coord_status() : CoordStatus();
+    const bool is_ready = api.catalog.synced() && api.catalog.connected() &&
+                          api.catalog.find_node(api.options.node) != nullptr;
     json::array servers;
     for (const auto& server : state.servers) servers.emplace_back(server);
     json::object body{{"Cluster", state.cluster},
@@ -66,6 +68,7 @@ coord::Task<Response> get_cluster(Api& api, const Request& request) {
                       {"Address", state.address},
                       {"Servers", std::move(servers)},
                       {"Connected", core.known_leader},
+                      {"Ready", is_ready},
                       {"Process", std::to_string(first_asked_ms)}};
     if (change && change->until_ms != 0) {
         json::array late;

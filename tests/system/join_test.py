@@ -12,6 +12,19 @@ import machines
 from bare_hosts import BareHosts, knock
 from roster import BINARY, wait_until
 
+# Waits as `roster join` does, but without pauses.
+JOIN_AND_ASK_AT_ONCE = """
+import contextlib, json, sys, urllib.request
+def ask(path, body=None):
+    return json.load(urllib.request.urlopen(urllib.request.Request("http://127.0.0.1:8500/v1/" + path, body, method="PUT" if body else "GET")))
+ask("roster/cluster/join", sys.argv[1].encode())
+cluster = {"Cluster": ""}
+while not (cluster["Cluster"] and cluster["Ready"]):
+    with contextlib.suppress(OSError):
+        cluster = ask("roster/cluster")
+print(*sorted(member["Name"] for member in ask("agent/members")))
+"""
+
 
 class Joining(BareHosts):
     def make_dns_name(self, host):
@@ -45,6 +58,12 @@ class Joining(BareHosts):
 
         first.stop()
         self.assertRegex(second.roster("servers", fails=True).stderr, f"{first.name}|{first.address}")
+
+    def test_a_host_knows_all_members_as_soon_as_it_is_ready(self):
+        first, *others = (host.start() for host in self.hosts[:3])
+        for count, (host, role) in enumerate(zip(others, ([], ["--server"])), 2):
+            members = host.run(sys.executable, "-c", JOIN_AND_ASK_AT_ONCE, first.invite(*role), check=True).stdout.split()
+            self.assertEqual(members, [each.name for each in self.hosts[:count]])
 
     def test_three_bare_hosts_become_a_cluster_and_a_fourth_joins_it(self):
         first, second, third, fourth = (host.start() for host in self.hosts)

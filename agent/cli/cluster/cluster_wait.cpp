@@ -29,6 +29,8 @@ std::variant<ClusterState, ApiFailure> read_cluster(const ApiResult& result) {
                             in.text("Role"),
                             in.text("Address"),
                             in.flag("Connected") && !in.text("Cluster").empty(),
+                            in.flag("Ready") ||
+                                !in.has("Ready"),  // An earlier release does not say.
                             in.text("Process")};
     });
 }
@@ -37,7 +39,7 @@ std::optional<ClusterState> await_cluster(const ApiClient& api, const ClusterSta
     for (AgentStart start; start.has_time();) {
         const auto read = read_cluster(api.get("/v1/roster/cluster"));
         const auto* cluster = std::get_if<ClusterState>(&read);
-        if (cluster == nullptr || !cluster->is_connected) continue;
+        if (cluster == nullptr || !cluster->is_connected || !cluster->is_ready) continue;
         const bool is_another = cluster->name != before.name || !before.is_connected;
         if (is_another || cluster->process != before.process) return *cluster;
     }

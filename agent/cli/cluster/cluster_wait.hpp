@@ -39,10 +39,12 @@ struct ClusterState {
     std::string role;
     std::string address;
     bool is_connected = false;
-    std::string process;  // another one after a restart; empty: an earlier release
+    bool is_ready = false;  // the agent has read the catalog, and the host is a member
+    std::string process;    // another one after a restart; empty: an earlier release
 };
 std::variant<ClusterState, ApiFailure> read_cluster(const ApiResult& result);
-// Waits until the restarted agent is connected to its cluster. Returns nothing if that takes too long.
+// Waits until the restarted agent is a member of its cluster and has read the catalog, so that the next
+// command finds both. Returns nothing if that takes too long.
 std::optional<ClusterState> await_cluster(const ApiClient& api, const ClusterState& before);
 
 }  // namespace agent::cli
