@@ -95,13 +95,13 @@ class Pages(unittest.TestCase):
     def paste_on(self, host: InstalledHost, block: str) -> str:
         script = f"exec 2>&1; PATH=/host/usr/local/bin:$PATH\n{block}".replace("/usr/share/roster", "/host/usr/local/share/roster")
         deadline = time.monotonic() + 15 * PATIENCE
-        while True:
-            done = host.run("bash", "-ec", script, check=False)
-            if done.returncode == 0 and keeps_promises(block, done.stdout):
-                return done.stdout
+        first = done = host.run("bash", "-ec", script, check=False)
+        while done.returncode != 0 or not keeps_promises(block, done.stdout):
             # A reader is slower than the news of another host.
             if "#=>" not in block or time.monotonic() > deadline:
-                self.fail(f"{host.name}, exit code {done.returncode}: {block}\n{done.stdout}")
+                self.fail(f"{host.name}, exit code {done.returncode}: {block}\n{done.stdout}\nThe first time: {first.stdout}")
+            done = host.run("bash", "-ec", script, check=False)
+        return done.stdout
 
     def validate(self, page: pathlib.Path) -> None:
         for number, block in enumerate(blocks(page, "toml")):
