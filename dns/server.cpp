@@ -29,6 +29,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cassert>
 #include <chrono>
 #include <limits>
 #include <optional>
@@ -95,10 +96,9 @@ struct Server::Parts {
             with.unix_seconds = options.unix_seconds;
             transfers.emplace(io, grammar, table, std::move(with));
         }
-        if (options.updates) {
-            emplace_updater();
-            next_slice.emplace(options.updates->io);
-        }
+        assert(options.agent_io != nullptr || (!options.updates && options.following == nullptr));
+        if (options.updates) emplace_updater();
+        if (options.agent_io != nullptr) next_slice.emplace(*options.agent_io);
         if (!config.tls_listen.empty()) tls = tls_context(io, config);
         metrics.add({coord::MetricKind::gauge, "roster_dns_names", "Names in the answer table."},
                     [this] { return table.names(); });
@@ -173,7 +173,7 @@ struct Server::Parts {
 
 ResponderOptions Server::Parts::responder_options() {
     auto with = responder_settings(options.config, options.node, options.version, keys);
-    if (options.following) with.gaps = &gaps.emplace(options.following->following.coverage());
+    if (options.following != nullptr) with.gaps = &gaps.emplace(options.following->coverage());
     return with;
 }
 
@@ -206,7 +206,7 @@ void Server::Parts::emplace_updater() {
             return std::int64_t{seconds()} * 1000;
         };
     updater.emplace(
-        options.updates->io,
+        *options.agent_io,
         options.updates->entries,
         grammar,
         std::move(with),
@@ -227,18 +227,18 @@ TakeUpdate Server::Parts::take_update() {
 
 MatchTemplate Server::Parts::match_template() {
     if (!options.updates) return {};
-    return [this, &agent_io = options.updates->io, weak = std::weak_ptr(alive)](
-               Labels key, std::function<void()> done) {
+    return [this, weak = std::weak_ptr(alive)](Labels key, std::function<void()> done) {
         if (template_matches.fetch_add(1) >= template_matches_max) {
             template_matches.fetch_sub(1);
             return false;
         }
-        boost::asio::post(agent_io, [this, weak, key = std::move(key), done = std::move(done)] {
-            if (weak.expired()) return;
-            compiler.match_template(key);
-            template_matches.fetch_sub(1);
-            done();
-        });
+        boost::asio::post(*options.agent_io,
+                          [this, weak, key = std::move(key), done = std::move(done)] {
+                              if (weak.expired()) return;
+                              compiler.match_template(key);
+                              template_matches.fetch_sub(1);
+                              done();
+                          });
         return true;
     };
 }
@@ -328,7 +328,7 @@ void Server::Parts::build_forwarder() {
 }
 
 void Server::Parts::build_gap_filler() {
-    auto& following = options.following->following;
+    auto& following = *options.following;
     GapFillerOptions with{[&following](auto subject) {
                               return following.know(std::move(subject),
                                                     agent::following::Keep::cached);
@@ -336,7 +336,7 @@ void Server::Parts::build_gap_filler() {
                           [this](const auto& key) { return compiler.service_of_query(key); },
                           inbox ? &inbox->attach() : nullptr,
                           random_seed()};
-    gap_filler.emplace(options.following->io, *gap_inbox, responder, std::move(with));
+    gap_filler.emplace(*options.agent_io, *gap_inbox, responder, std::move(with));
 }
 
 Server::Server(ServerOptions options) : parts_(std::make_unique<Parts>(std::move(options))) {

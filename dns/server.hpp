@@ -35,15 +35,8 @@ namespace dns {
 
 // The agent's side of DNS UPDATE.
 struct UpdateBackend {
-    boost::asio::io_context& io;  // the agent's
     agent::dns_updates::DynamicEntries& entries;
     std::function<std::int64_t()> clock_ms;  // milliseconds since 1970
-};
-
-// Where the names come from that the catalog does not follow.
-struct FollowingBackend {
-    boost::asio::io_context& io;  // the agent's
-    agent::following::Following& following;
 };
 
 struct ServerOptions {
@@ -55,13 +48,17 @@ struct ServerOptions {
     std::string address;       // of ns.<domain> until the catalog has the node
     std::string version = {};  // for CH TXT version.bind
     std::function<std::uint32_t()> unix_seconds = {};  // for cookies; empty: the time is always 0
+    // The thread that publishes; `updates` and `following` need it. Null: a large publication is
+    // compiled at once, not in slices.
+    boost::asio::io_context* agent_io = nullptr;
     std::optional<UpdateBackend> updates = {};  // If set, the server also waits for dynamic names.
     // Returns the transaction whose state all publications so far show exactly; nothing while more
     // are pending. If empty, each publication has its own value.
     std::function<std::optional<agent::catalog::CatalogIndex>()> exact_at = {};
     // Keeps the sockets open during a restart. Null: they are closed.
     agent::net::KeptSockets* sockets = nullptr;
-    std::optional<FollowingBackend> following = {};  // empty: the catalog has everything
+    // Where the names come from that the catalog does not follow. Null: the catalog has everything.
+    agent::following::Following* following = nullptr;
 };
 
 class Server {

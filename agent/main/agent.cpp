@@ -231,11 +231,12 @@ catalog::CatalogKeeperOptions Agent::keeper_options() {
 std::shared_ptr<const catalog::Publication> Agent::answer_from_file() {
     if (config_.dns.enabled) {
         auto options = dns_options(config_);
+        options.agent_io = &io_;
         options.updates.emplace(
-            dns::UpdateBackend{io_, dynamic_entries_, [this] { return clock_.now_ms(); }});
+            dns::UpdateBackend{dynamic_entries_, [this] { return clock_.now_ms(); }});
         options.exact_at = [this] { return exact_at(); };
         options.sockets = sockets_.get();
-        if (following_) options.following.emplace(dns::FollowingBackend{io_, *following_});
+        if (following_) options.following = &*following_;
         dns_.emplace(std::move(options));
         dns_->receive();
     }
