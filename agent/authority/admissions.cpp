@@ -212,7 +212,7 @@ coord::Task<std::variant<std::monostate, Refusal>> Admissions::revoke_invitation
         return invitation_id(hash) == id;
     });
     if (name == all->names.end())
-        co_return Refusal{"there is no such invitation: see 'roster invite list'"};
+        co_return Refusal{"there is no such invitation: see 'roster invite list'", true};
     const auto removed = co_await client_.remove(path("invitations/" + *name));
     if (!removed && removed.error() != Errc::no_node) co_return Refusal{std::string(no_answer)};
     co_return std::monostate();

@@ -199,11 +199,11 @@ void HostMembership::publish_state() {
 
 ClusterDoor HostMembership::door() {
     return {
-        .create = [this] { return create(); },
+        .create = [this] { return refuse_if_thrown(create()); },
         .replace = [this] { return answer_first(replace()); },
         .invite =
             [this](InvitationTerms terms, std::string address) {
-                return invite(std::move(terms), std::move(address));
+                return refuse_if_thrown(invite(std::move(terms), std::move(address)));
             },
         .list_invitations = [this] { return list_invitations(); },
         .revoke_invitation = [this](std::string id) { return revoke_invitation(std::move(id)); },
@@ -301,13 +301,14 @@ coord::Task<ClusterAnswer> HostMembership::revoke_invitation(std::string id) {
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
     const auto done = co_await admissions_->revoke_invitation(std::move(id));
     const auto* const refusal = std::get_if<Refusal>(&done);
-    co_return refusal == nullptr ? ClusterAnswer() : refuse(refusal->why);
+    if (refusal == nullptr) co_return ClusterAnswer();
+    co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
 }
 
 // A new authority restarts this agent. The caller gets the response first.
 coord::Task<ClusterAnswer> HostMembership::answer_first(coord::Task<ClusterAnswer> change) {
     ++changes_;
-    auto answer = co_await std::move(change);
+    auto answer = co_await refuse_if_thrown(std::move(change));
     --changes_;
     if (!why_restart_.empty()) here_->restart(std::exchange(why_restart_, {}));
     co_return answer;

@@ -53,12 +53,7 @@ coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
                              (host_.data_dir / "coord.replaced").string());
     }
     is_joining_ = true;
-    ClusterAnswer answer;
-    try {
-        answer = co_await join_with(*token);
-    } catch (const std::exception& failure) {  // the disk
-        answer = refuse(failure.what());
-    }
+    auto answer = co_await refuse_if_thrown(join_with(*token));
     is_joining_ = false;
     co_return answer;
 }

@@ -11,6 +11,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include <cstdint>
+#include <exception>
 #include <filesystem>
 #include <functional>
 #include <string>
@@ -32,5 +33,14 @@ struct ThisHost {
 };
 
 inline ClusterAnswer refuse(std::string why) { return {.refusal = std::move(why)}; }
+
+// Credentials are saved by functions that throw if the disk fails. The operator gets the cause.
+inline coord::Task<ClusterAnswer> refuse_if_thrown(coord::Task<ClusterAnswer> work) {
+    try {
+        co_return co_await std::move(work);
+    } catch (const std::exception& failure) {
+        co_return refuse(failure.what());
+    }
+}
 
 }  // namespace agent::authority

@@ -32,7 +32,7 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
         co_return plain(403, "Only processes on the agent's own host can do this");
     const auto answer = co_await api.agent.run<ClusterAnswer>(std::move(work), agent_patience);
     if (!answer) co_return refuse_late();
-    if (!answer->refusal.empty()) co_return plain(409, answer->refusal);
+    if (!answer->refusal.empty()) co_return plain(answer->is_unknown ? 404 : 409, answer->refusal);
     json::object body{{"Restarts", answer->restarts}};
     if (!answer->token.empty()) body["Token"] = answer->token;
     if (request.method == "GET") body = {{"Invitations", encode_invitations(answer->invitations)}};

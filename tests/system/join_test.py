@@ -1,7 +1,9 @@
 """Joining a host with one command: freshly installed hosts form a cluster, and hosts without an invitation cannot join."""
 
 import base64
+import errno
 import json
+import os
 import pathlib
 import subprocess
 import sys
@@ -10,7 +12,7 @@ import unittest
 
 import machines
 from bare_hosts import BareHosts, knock
-from roster import BINARY, wait_until
+from roster import BINARY, fill_disk, wait_until
 
 # Waits as `roster join` does, but without pauses.
 JOIN_AND_ASK_AT_ONCE = """
@@ -52,12 +54,30 @@ class Joining(BareHosts):
 
         first.roster("invite", "revoke", token)
         fourth.refusal("join", token)
-        first.refusal("invite", "revoke", invitation["ID"])
+        self.assertEqual(first.roster("invite", "revoke", invitation["ID"], fails=True).returncode, 4)
         self.assertEqual(first.members(), ["host1", "host2", "host3"])
         self.assertEqual(first.roster("invite", "--for", "0s", fails=True).returncode, 2)
 
         first.stop()
         self.assertRegex(second.roster("servers", fails=True).stderr, f"{first.name}|{first.address}")
+
+    def test_the_first_invitation_on_a_full_disk_says_so_and_works_once_there_is_room(self):
+        first, second = self.hosts[:2]
+        pathlib.Path(first.data).mkdir()
+        machines.run("mount", "-t", "tmpfs", "-o", "size=96m,mode=700", "none", first.data)
+        self.addCleanup(machines.run, "umount", "-l", first.data)
+        first.start()
+        filler, rest = pathlib.Path(first.data, "filler"), pathlib.Path(first.data, "rest")
+        fill_disk(filler, 256 << 10)
+        wait_until("the core has noticed", lambda: first.roster("kv", "put", "key", "value", fails=None).returncode != 0)
+        subprocess.run(["dd", "if=/dev/zero", f"of={rest}", "bs=4k"], capture_output=True, check=False)
+
+        self.assertIn(os.strerror(errno.ENOSPC), first.refusal("invite"))
+
+        filler.unlink()
+        wait_until("the core writes again", lambda: first.roster("kv", "put", "key", "value", fails=None).returncode == 0)
+        second.start().roster("join", first.invite())
+        self.assertEqual(second.members(), ["host1", "host2"])
 
     def test_a_host_knows_all_members_as_soon_as_it_is_ready(self):
         first, *others = (host.start() for host in self.hosts[:3])
