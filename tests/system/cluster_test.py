@@ -220,12 +220,13 @@ class OnLoopback(Cluster):
     def test_different_lists_of_servers_are_reported(self):
         one, other = self.make(2)
         text = other.config.read_text()
-        other.config.write_text(text.replace("servers = [", "servers = ['127.99.0.9:1', "))
+        third = f"{self.network}.9:1"
+        other.config.write_text(text.replace("servers = [", f"servers = ['{third}', "))
         one.start()
         other.start()
 
         wait_until("both lists are in the log", lambda: f"[{one.peer_address}, {other.peer_address}]" in one.log()
-                   and f"[{one.peer_address}, {other.peer_address}, 127.99.0.9:1]" in one.log())
+                   and f"[{one.peer_address}, {other.peer_address}, {third}]" in one.log())
         self.assertIsNone(one.cluster())
 
     def test_garbage_on_the_peer_port_is_counted_and_harmless(self):

@@ -160,8 +160,14 @@ class KazooCases:
         session = self.client.client_id
         other = KazooClient(self.address, client_id=session)
         self.addCleanup(self.disconnect, other)
-        lost = threading.Event()
-        self.client.add_listener(lambda state: state == KazooState.SUSPENDED and lost.set())
+        lost, checked = threading.Event(), threading.Event()
+        self.addCleanup(checked.set)
+
+        def stay_away(state):  # Otherwise kazoo reconnects at once, and takes the session back.
+            if state == KazooState.SUSPENDED:
+                lost.set()
+                checked.wait()
+        self.client.add_listener(stay_away)
         other.start(PATIENCE)
         self.assertTrue(lost.wait(PATIENCE))
         self.assertEqual(other.client_id, session)
