@@ -19,5 +19,5 @@ foreach(name dns_names_test dns_routes_test dns_stranger_test consul_clients_tes
     ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;PYTHONDONTWRITEBYTECODE=1;TEST_FOLLOW=asked")
 endforeach()
 set_tests_properties(system.sinks_test PROPERTIES COST 200)
-set_tests_properties(system.readme_test PROPERTIES COST 100)
+set_tests_properties(system.readme_test system.rolling_test system.standby_test PROPERTIES COST 100)
 set_tests_properties(system.repair_test PROPERTIES COST 150)

@@ -33,3 +33,4 @@ if(TARGET c_client_test)
 endif()
 set_tests_properties(${tests} PROPERTIES
   LABELS system TIMEOUT ${hanging} COST 20 ENVIRONMENT "${core_env}")
+set_tests_properties(core_differential PROPERTIES COST 120)
