@@ -8,6 +8,7 @@
 #include "tests/support/dns_messages.hpp"
 #include "tests/support/dns_reply.hpp"
 #include "tests/support/publications.hpp"
+#include "tests/support/seed.hpp"
 
 #include <algorithm>
 #include <cstdint>

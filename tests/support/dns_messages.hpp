@@ -3,23 +3,12 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
-#include <iostream>
 #include <random>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace support {
-
-// Returns the seed of a random test and prints it. SEED in the environment overrides it.
-inline unsigned seed() {
-    const char* given = std::getenv("SEED");
-    const unsigned seed =
-        given != nullptr ? static_cast<unsigned>(std::stoul(given)) : std::random_device()();
-    std::cout << "SEED=" << seed << "\n";
-    return seed;
-}
 
 struct Message {
     std::vector<std::uint8_t> bytes;

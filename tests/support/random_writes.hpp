@@ -1,21 +1,15 @@
 #pragma once
-// Random writes of every kind to a few paths. The seed is printed, and can be set with SEED=….
+// Random writes of every kind to a few paths.
 
 #include "tests/support/tree_machine.hpp"
 
 #include <cstdint>
-#include <cstdlib>
 #include <random>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace coord {
-
-inline std::uint64_t seed_of_this_run() {
-    const auto* given = std::getenv("SEED");
-    return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
-}
 
 class RandomWrites {
 public:

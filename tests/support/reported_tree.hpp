@@ -6,8 +6,6 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <cstdlib>
-#include <iostream>
 #include <map>
 #include <random>
 #include <string>
@@ -119,13 +117,5 @@ private:
     std::string root_;
     std::mt19937_64 random_;
 };
-
-inline std::uint64_t seed() {
-    const auto* given = std::getenv("SEED");
-    const auto chosen =
-        given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
-    std::cout << "SEED=" << chosen << "\n";
-    return chosen;
-}
 
 }  // namespace coord

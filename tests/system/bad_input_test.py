@@ -254,7 +254,7 @@ class Hostile(unittest.TestCase):
         wait_until("it is in the catalog", lambda: "under_score.dot" in self.agent.get("/v1/catalog/services").json())
 
     def test_garbage_on_any_port_does_no_harm(self):
-        seed = random.randrange(2**32)
+        seed = int(os.environ.get("SEED", "1"))
         print("seed", seed)
         noise = random.Random(seed)
         ports = [self.agent.http_port, self.agent.dns_port, int(self.agent.coord.rsplit(":", 1)[1])]

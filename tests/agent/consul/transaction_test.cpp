@@ -2,6 +2,7 @@
 
 #include "agent/catalog/kv_generations.hpp"
 #include "tests/agent/consul/records.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gtest/gtest.h>
 
@@ -416,9 +417,7 @@ TEST(SessionLocks, a_stale_view_changes_no_key_that_was_deleted_and_locked_again
 }
 
 TEST(SessionLocks, never_pass_from_a_living_session_to_another) {
-    const auto seed = std::random_device{}();
-    SCOPED_TRACE("seed " + std::to_string(seed));
-    RandomLocks locks(seed);
+    RandomLocks locks(support::seed());
 
     for (int i = 0; i < 2'000 && !testing::Test::HasFailure(); ++i) locks.step();
 

@@ -2,11 +2,11 @@
 
 #include "coord/proto/error.hpp"
 #include "coord/proto/requests.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <cstdlib>
 #include <functional>
 #include <limits>
 #include <optional>
@@ -170,11 +170,6 @@ TEST(Frame, begins_with_the_length_of_its_content) {
     EXPECT_EQ(out, "before\0\0\0\4body"s);
 }
 
-std::uint64_t seed_of_this_run() {
-    const auto* given = std::getenv("SEED");
-    return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
-}
-
 void copy_handshake(std::string_view bytes) {
     const auto request = ConnectRequest::decode(bytes);
     if (!request) return;
@@ -183,8 +178,7 @@ void copy_handshake(std::string_view bytes) {
 }
 
 TEST(Decoder, survives_random_bytes_in_every_record) {
-    const auto seed = seed_of_this_run();
-    SCOPED_TRACE("SEED=" + std::to_string(seed));
+    const auto seed = support::seed();
     std::mt19937_64 random(seed);
     for (int round = 0; round < 20000; ++round) {
         std::string bytes(random() % 64, '\0');

@@ -4,6 +4,7 @@
 #include "tests/support/reported_tree.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/running_core.hpp"
+#include "tests/support/seed.hpp"
 #include "tests/support/zookeeper_process.hpp"
 
 #include <gmock/gmock.h>
@@ -158,7 +159,7 @@ TEST_P(ChosenTest, reports_all_names_and_only_the_children_that_are_chosen) {
 }
 
 TEST_P(ChosenTest, equals_the_tree_after_churn_new_choices_and_broken_links) {
-    Churn churn(*writer, "/s", seed());
+    Churn churn(*writer, "/s", support::seed());
     std::map<std::string, std::string> copy;
     Names chosen{"0", "1"};
     TreeCacheCallbacks callbacks;

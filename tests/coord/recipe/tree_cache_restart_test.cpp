@@ -4,6 +4,7 @@
 #include "tests/support/reported_tree.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/running_core.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -66,7 +67,7 @@ TEST_F(TreeCacheRestartTest, reads_everything_if_the_server_has_forgotten_what_c
 TEST_F(TreeCacheRestartTest, equals_the_tree_however_often_its_server_restarts) {
     TreeCache cache(watcher, "/a", 2, reported.callbacks());
     cache.start();
-    const auto chosen = seed();
+    const auto chosen = support::seed();
     std::mt19937_64 random(chosen);
     Churn churn(writer, "/a", chosen);
 

@@ -4,6 +4,7 @@
 #include "tests/support/reported_tree.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/scripted_server.hpp"
+#include "tests/support/seed.hpp"
 #include "tests/support/test_ensemble.hpp"
 
 #include <gmock/gmock.h>
@@ -379,7 +380,7 @@ TEST_P(TreeCacheTest, may_be_destroyed_while_it_reads) {
 
 TEST_P(TreeCacheTest, equals_the_tree_after_churn_over_a_link_that_breaks) {
     create("");
-    Churn churn(*writer, root, seed());
+    Churn churn(*writer, root, support::seed());
     follow(2);
 
     spawn(io, "churn", churn.run(1000));

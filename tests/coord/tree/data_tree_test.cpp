@@ -1,6 +1,7 @@
 #include "coord/tree/data_tree.hpp"
 
 #include "tests/support/random_writes.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gtest/gtest.h>
 
@@ -114,8 +115,7 @@ TEST(DataTree, rolling_back_leaves_no_trace) {
 }
 
 TEST(DataTree, a_failed_multi_changes_nothing_in_random_histories) {
-    const auto seed = seed_of_this_run();
-    SCOPED_TRACE("SEED=" + std::to_string(seed));
+    const auto seed = support::seed();
     RandomWrites writes(seed);
     RandomWrites same_writes(seed);
     RandomWrites extra(seed + 1);

@@ -2,6 +2,7 @@
 
 #include "coord/tree/data_tree.hpp"
 #include "tests/support/random_writes.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gtest/gtest.h>
 
@@ -12,8 +13,7 @@ namespace coord {
 namespace {
 
 TEST(SnapshotCut, visits_the_tree_as_it_was_at_the_cut) {
-    const auto seed = seed_of_this_run();
-    SCOPED_TRACE("SEED=" + std::to_string(seed));
+    const auto seed = support::seed();
     RandomWrites writes(seed);
     for (int round = 0; round < 60; ++round) {
         Machine machine;
@@ -34,8 +34,7 @@ TEST(SnapshotCut, visits_the_tree_as_it_was_at_the_cut) {
 }
 
 TEST(SnapshotCut, leaves_no_trace_if_it_is_dropped_halfway) {
-    const auto seed = seed_of_this_run();
-    SCOPED_TRACE("SEED=" + std::to_string(seed));
+    const auto seed = support::seed();
     RandomWrites writes(seed);
     RandomWrites same_writes(seed);
     Machine cut_often;

@@ -2,6 +2,7 @@
 
 #include "coord/proto/error.hpp"
 #include "tests/support/random_writes.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gtest/gtest.h>
 
@@ -71,8 +72,7 @@ TEST(SnapshotReader, refuses_bytes_after_the_end) {
 }
 
 TEST(SnapshotReader, refuses_a_damaged_snapshot_or_restores_a_consistent_tree) {
-    const auto seed = seed_of_this_run();
-    SCOPED_TRACE("SEED=" + std::to_string(seed));
+    const auto seed = support::seed();
     RandomWrites writes(seed);
     auto machine = some_history();
     const auto bytes = machine.snapshot();
@@ -189,8 +189,7 @@ TEST(SnapshotReader, refuses_inconsistent_trees) {
 }
 
 TEST(SnapshotReader, refuses_random_bytes) {
-    const auto seed = seed_of_this_run();
-    SCOPED_TRACE("SEED=" + std::to_string(seed));
+    const auto seed = support::seed();
     RandomWrites random(seed);
     for (int round = 0; round < 1000; ++round) {
         std::string bytes("ROSTERSM\0\0\0\1", 12);

@@ -2,6 +2,7 @@
 
 #include "dns/names/zone_serial.hpp"
 #include "tests/support/dns_face.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gtest/gtest.h>
 

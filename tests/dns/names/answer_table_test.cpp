@@ -1,6 +1,7 @@
 #include "dns/names/answer_table.hpp"
 
 #include "tests/support/dns_messages.hpp"
+#include "tests/support/seed.hpp"
 
 #include <gtest/gtest.h>
 

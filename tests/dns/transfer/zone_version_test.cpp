@@ -1,6 +1,7 @@
 #include "dns/transfer/zone_version.hpp"
 
 #include "tests/support/dns_messages.hpp"
+#include "tests/support/seed.hpp"
 #include "tests/support/stored_records.hpp"
 
 #include <gtest/gtest.h>

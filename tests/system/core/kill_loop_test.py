@@ -65,7 +65,7 @@ def check(client, writer):
 
 
 def main():
-    seed = int(os.environ.get("SEED", str(time.time_ns() % 1_000_000)))
+    seed = int(os.environ.get("SEED", "1"))
     print(f"SEED={seed}")
     chance = random.Random(seed)
     retry = KazooRetry(max_tries=-1, delay=0.01, backoff=1, max_delay=0.02)
