@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 """Measures a push of ten files: until it is active everywhere, the spread between the first and the last host, and the servers' CPU.
 
-usage: tests/bench/files_bench.py [--binary build/release/roster] [--consul-template PROGRAM] [--simulated 1000]
+usage: tests/bench/files_bench.py [--binary build/release/roster] [--consul-template PROGRAM] [--confd PROGRAM] [--simulated 1000]
 
 Ten agents in network namespaces, three of them servers, write real files; their reload command notes the time. consul-template
-follows ten keys through the same agents, which one transaction changes. Simulated hosts have a session each with one server, and
-read and write the same znodes as an agent, but no disk. Needs root.
+and confd follow ten keys through the same agents, which one transaction changes. Simulated hosts have a session each with one
+server, and read and write the same znodes as an agent, but no disk. Needs root.
 """
 
 import argparse
@@ -28,6 +28,7 @@ from collections.abc import Callable
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("--binary", type=pathlib.Path, default="build/release/roster")
 parser.add_argument("--consul-template", type=pathlib.Path)
+parser.add_argument("--confd", type=pathlib.Path)
 parser.add_argument("--simulated", type=int, default=1000)
 parser.add_argument("--pushes", type=int, default=10)
 arguments = parser.parse_args()
@@ -121,6 +122,16 @@ class TenAgents:
             f'template {{\n contents = "{{{{ key \\"web/{name}\\" }}}}"\n destination = "{folder}/{name}"\n command = "{self.note(host)}"\n}}\n'
             for name in NAMES))
         return [str(arguments.consul_template), "-config", f"{folder}/config.hcl"]
+
+    def confd(self, host: Host) -> list[str]:
+        folder = host.directory / "confd"
+        (folder / "conf.d").mkdir()
+        (folder / "templates").mkdir()
+        for name in NAMES:
+            (folder / "templates" / name).write_text(f'{{{{getv "/{name}"}}}}')
+            (folder / "conf.d" / f"{name}.toml").write_text(
+                f'[template]\nsrc = "{name}"\ndest = "{folder}/{name}"\nprefix = "/web"\nkeys = ["/{name}"]\nreload_cmd = "{self.note(host)}"\n')
+        return [str(arguments.confd), "-backend", "consul", "-node", "127.0.0.1:8500", "-watch", "-confdir", str(folder)]
 
 
 def packed(text: str) -> bytes:
@@ -225,5 +236,7 @@ if __name__ == "__main__":
         measure("roster, 10 hosts", ten.servers, lambda: ten.put("/v1/roster/files/web", push_body()))
         if arguments.consul_template:
             ten.measure_other("consul-template", ten.consul_template)
+        if arguments.confd:
+            ten.measure_other("confd", ten.confd)
     if arguments.simulated:
         measure_simulated()
