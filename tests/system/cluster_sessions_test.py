@@ -4,6 +4,7 @@
 import contextlib
 import json
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -210,9 +211,9 @@ class Master(ThreeServers):
         other = next(server for server in self.servers if server.name != name)
         wait_until("it says so", lambda: master.metrics().get("roster_master") == 1)
         self.assertEqual(other.metrics()["roster_master"], 0)
-        members = subprocess.run([BINARY, "members", "--http-addr", f"http://{other.host}:{other.http_port}"],
-                                 capture_output=True, text=True, timeout=60).stdout
-        self.assertRegex(members, rf"\n{name} .*, master ")
+        members = [BINARY, "members", "--http-addr", f"http://{other.host}:{other.http_port}"]
+        wait_until("another server lists it as the master", lambda: re.search(
+            rf"\n{name} .*, master ", subprocess.run(members, capture_output=True, text=True, timeout=60).stdout))
         self.lock(master, "its-own")
         kept = self.lock(master, "kept", Checks=[])
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Load balancers follow the catalog: nginx and Envoy through a template, HAProxy through its socket and a file."""
 
+import concurrent.futures
 import contextlib
 import csv
 import http.client
@@ -28,6 +29,7 @@ from roster import BINARY, ROOT, Agent, free_port, wait_until  # noqa: E402
 ENVOY = pathlib.Path("/usr/local/lib/roster-tests/envoy/envoy/_bin/envoy")
 # docs/balancers.md recommends these lines for HAProxy's backends.
 REPEAT_GET = ["retry-on conn-failure empty-response response-timeout", "http-request disable-l7-retry unless METH_GET"]
+HELD_SECONDS = 60  # A held request must outlast a reload and a drain, also on a busy machine.
 AGENT = """
 data_dir = "{folder}/data"
 http.listen = ["127.0.0.1:0"]
@@ -48,7 +50,7 @@ class Instance:
             def do_GET(self):
                 if self.path == "/held":
                     holds.set()
-                    let_go.wait(30)
+                    let_go.wait(HELD_SECONDS)
                 body = str(self.server.server_port).encode()
                 self.send_response(200)
                 self.send_header("Content-Length", str(len(body)))
@@ -101,9 +103,9 @@ class Load:
             thread.join()
 
 
-def fetch(port, path="/"):
+def fetch(port, path="/", timeout=10):
     """Returns the body of a response with status 200, or else the status line."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
     with contextlib.closing(connection):
         connection.request("GET", path, headers={"Connection": "close"})
         reply = connection.getresponse()
@@ -158,6 +160,15 @@ class SinkTest(unittest.TestCase):
         self.addCleanup(process.wait, 10)
         self.addCleanup(process.kill)
         return process, int(process.stdout.readline())
+
+    def hold_request(self, *instances):
+        """Sends a request through the balancer, which one of the instances holds until it is let go. Returns its future."""
+        client = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        for instance in instances:
+            self.addCleanup(instance.let_go.set)
+        request = client.submit(fetch, self.port, "/held", HELD_SECONDS)
+        wait_until("an instance has the request", lambda: any(instance.holds.is_set() for instance in instances))
+        return request
 
     def drain(self, host, port, wait):
         """Runs `roster drain --wait` on the host. Returns its exit code and output."""
@@ -315,18 +326,16 @@ class Nginx(SinkTest):
         first, second = self.instances(2)
         self.register(first)
         self.expect_answers(first)
-        client = threading.Thread(target=fetch, args=(self.port, "/held"))
-        client.start()
-        self.addCleanup(client.join)
-        self.addCleanup(first.let_go.set)
-        self.assertTrue(first.holds.wait(10))
+        request = self.hold_request(first)
         self.register(second)
 
         code, said = self.drain(self.agent, first.port, "5s")
+        self.assertFalse(request.done())
         self.assertEqual(code, 75, said)
         self.assertIn('sink "edge"', said)
         first.let_go.set()
         self.assertEqual(self.drain(self.agent, first.port, "30s")[0], 0)
+        self.assertEqual(request.result(), str(first.port))
 
     def test_a_broken_template_does_not_replace_the_last_valid_file(self):
         first, second = self.instances(2)
@@ -413,17 +422,13 @@ class Envoy(SinkTest):
         self.agent.put(f"/v1/roster/drain/web-{first.port}")
         self.expect_answers(second, third)
 
-        answers = []
-        client = threading.Thread(target=lambda: answers.append(fetch(self.port, "/held")))
-        client.start()
-        wait_until("an instance has the request", lambda: second.holds.is_set() or third.holds.is_set())
+        request = self.hold_request(second, third)
         for instance in second, third:
             self.agent.put(f"/v1/roster/drain/web-{instance.port}")
         wait_until("nobody is left", lambda: self.answering() == {"503 Service Unavailable"})
         for instance in second, third:
             instance.let_go.set()
-        client.join()
-        self.assertIn(answers, [[str(second.port)], [str(third.port)]])
+        self.assertIn(request.result(), [str(second.port), str(third.port)])
 
     def expect_no_lost_request(self, bootstrap):
         """Replaces an instance with another one under load. Returns the new one."""
@@ -468,12 +473,12 @@ class Haproxy(SinkTest):
         (self.folder / "haproxy.cfg").write_text(f"""
 global
     stats socket {self.socket} level admin
-    hard-stop-after 10s
+    hard-stop-after {HELD_SECONDS}s
 defaults
     mode http
     timeout connect 2s
-    timeout client 10s
-    timeout server 10s
+    timeout client {HELD_SECONDS}s
+    timeout server {HELD_SECONDS}s
 frontend web
     bind 127.0.0.1:{self.port}
     default_backend web
@@ -732,12 +737,7 @@ frontend web
         with Agent("--node", "other", connect=self.agent.coord) as other:
             other.put("/v1/agent/service/register", {"Name": "web", "ID": f"web-{first.port}", "Address": "127.0.0.1", "Port": first.port})
             self.expect_answers(first)
-            answers = []
-            client = threading.Thread(target=lambda: answers.append(fetch(self.port, "/held")))
-            client.start()
-            self.addCleanup(client.join)
-            self.addCleanup(first.let_go.set)
-            self.assertTrue(first.holds.wait(10))
+            request = self.hold_request(first)
             self.register(second)
 
             code, said = self.drain(other, first.port, "5s")
@@ -745,7 +745,7 @@ frontend web
             self.assertIn(f'sink "edge" on host "{self.agent.node}"', said)
             first.let_go.set()
             self.assertEqual(self.drain(other, first.port, "30s")[0], 0)
-            self.assertEqual(answers, [str(first.port)])
+            self.assertEqual(request.result(), str(first.port))
 
     def test_haproxy_has_the_same_servers_after_a_reload_and_a_restart(self):
         first, second = self.instances(2)
@@ -891,19 +891,17 @@ frontend web
         first, second = self.instances(2)
         self.register(first)
         self.expect_answers(first)
-        client = threading.Thread(target=fetch, args=(self.port, "/held"))
-        client.start()
-        self.addCleanup(client.join)
-        self.addCleanup(first.let_go.set)
-        self.assertTrue(first.holds.wait(10))
+        request = self.hold_request(first)
         self.register(second)
         self.reload_haproxy()
 
         code, said = self.drain(self.agent, first.port, "3s")
+        self.assertFalse(request.done())
         self.assertEqual(code, 75, said)
         self.assertIn('sink "edge"', said)
         first.let_go.set()
         self.assertEqual(self.drain(self.agent, first.port, "30s")[0], 0)
+        self.assertEqual(request.result(), str(first.port))
 
 
 if __name__ == "__main__":
