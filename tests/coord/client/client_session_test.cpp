@@ -112,11 +112,11 @@ TEST_F(ClientSessionTest, a_path_with_the_chroot_as_a_mere_prefix_is_not_below_i
 }
 
 TEST_F(ClientSessionTest, limits_the_rate_of_pings_with_a_short_timeout) {
+    const auto begun = std::chrono::steady_clock::now();
     open(options());
     server.await_connect();
     server.accept_session(session_id, 1);
     await_state(SessionState::connected);
-    const auto begun = std::chrono::steady_clock::now();
 
     EXPECT_EQ(server.await_request().op, OpCode::ping);
 
@@ -342,8 +342,8 @@ TEST_F(ClientSessionTest, restores_its_watches_before_anything_else) {
 }
 
 TEST_F(ClientSessionTest, pings_after_a_third_and_disconnects_after_two_thirds_of_the_timeout) {
+    const auto begun = std::chrono::steady_clock::now();  // before the client's timers start
     connect(options(milliseconds(300)));
-    const auto begun = std::chrono::steady_clock::now();
 
     const auto ping = server.await_request();
 
