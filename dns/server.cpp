@@ -141,7 +141,7 @@ struct Server::Parts {
     std::optional<boost::asio::steady_timer> next_slice;  // empty: there are no pauses
     bool is_pausing = false;                              // between two slices
     bool is_stopped = false;
-    std::function<void()> compiled;  // waits for the end of the backlog
+    std::function<void()> compiled;  // see when_compiled()
     AnswerCompiler compiler;
     std::optional<Gaps> gaps;
     Responder responder;
@@ -428,6 +428,7 @@ void Server::Parts::apply(const Publication& publication) {
 void Server::Parts::work_off_backlog() {
     while (!next_slice && !backlog.is_empty()) apply(*backlog.next());
     if (backlog.is_empty()) {
+        if (compiler.lacks_dynamic_names()) return;
         if (const auto told = std::exchange(compiled, {})) told();
         return;
     }
@@ -454,6 +455,7 @@ void Server::when_compiled(std::function<void()> told) {
 void Server::publish(
     const std::shared_ptr<const agent::dns_updates::DynamicPublication>& publication) {
     parts_->apply(*publication);
+    parts_->work_off_backlog();
 }
 
 void Server::publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication) {

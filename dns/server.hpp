@@ -82,7 +82,8 @@ public:
     void publish(const std::shared_ptr<const agent::catalog::Publication>& publication);
     void publish(const std::shared_ptr<const agent::dns_updates::DynamicPublication>& publication);
     void publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication);
-    // Calls `told` when all publications are in the answers, usually at once. Replaces an earlier call.
+    // Calls `told` when all publications are in the answers, usually at once. With DNS UPDATE, it
+    // also waits for the first publication of those names. Replaces an earlier call.
     void when_compiled(std::function<void()> told);
 
     // The bound ports. ports() has those of DnsConfig::listen, then of DnsConfig::one_listen.

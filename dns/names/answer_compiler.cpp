@@ -65,7 +65,7 @@ void AnswerCompiler::publish_pointers() {
 void AnswerCompiler::commit(std::optional<agent::catalog::CatalogIndex> published) {
     const auto& ask = compilation_.options.exact_at;
     exact_at_ = ask ? ask() : published;
-    const bool is_whole = knows_dynamic_names_ || !compilation_.options.awaits_dynamic_names;
+    const bool is_whole = !lacks_dynamic_names();
     if (freshness_ == Freshness::unsynced || !is_whole) exact_at_.reset();
     if (exact_at_) index_ = std::max(index_, *exact_at_);
     compilation_.table.commit(exact_at_ ? std::optional(serial_of(index_)) : std::nullopt,

@@ -39,6 +39,10 @@ public:
     }
     // The transaction whose state the table shows exactly. None while changes are pending.
     [[nodiscard]] std::optional<agent::catalog::CatalogIndex> exact_at() const { return exact_at_; }
+    // While this is true, the table is unsynced, whatever the catalog says.
+    [[nodiscard]] bool lacks_dynamic_names() const {
+        return compilation_.options.awaits_dynamic_names && !knows_dynamic_names_;
+    }
     [[nodiscard]] const CompilerCounters& counters() const { return compilation_.counters; }
 
 private:

@@ -3,6 +3,7 @@
 #include "tests/support/certificate.hpp"
 #include "tests/support/dns_messages.hpp"
 #include "tests/support/publications.hpp"
+#include "tests/support/running_agent.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <boost/asio/connect.hpp>
@@ -542,6 +543,36 @@ TEST_F(DnsServer, counts_queries_and_names_in_its_metrics) {
     EXPECT_GT(sums["roster_dns_names"], 5);
     EXPECT_EQ(sums["roster_dns_compiles_total"], 1);
     EXPECT_GT(sums["roster_dns_compile_seconds_total"], 0);
+}
+
+TEST_F(DnsServer, is_not_compiled_before_it_knows_the_dynamic_names) {
+    using agent::dns_updates::DynamicEntries;
+    using agent::dns_updates::DynamicNames;
+    using agent::dns_updates::DynamicPublication;
+    agent::RunningAgent idle(io, {.connect = "127.0.0.1:1"});  // never started
+    DynamicNames names(idle.client());
+    DynamicEntries entries(idle.client(), idle.catalog(), names);
+    ServerOptions options{.config = {},
+                          .domain = "roster.internal",
+                          .datacenter = "dc1",
+                          .node = "host1",
+                          .address = "127.0.0.1",
+                          .agent_io = &io};
+    options.config.listen = {"127.0.0.1:0"};
+    options.updates.emplace(UpdateBackend{entries, [] { return std::int64_t{0}; }});
+    server = std::make_unique<Server>(std::move(options));
+    server->start();
+    bool is_compiled = false;
+
+    publish(web());
+    server->when_compiled([&] { is_compiled = true; });
+    EXPECT_FALSE(is_compiled);
+    EXPECT_EQ(dig("no.service.roster.internal A").status, "SERVFAIL");
+
+    server->publish(std::make_shared<const DynamicPublication>());
+    EXPECT_TRUE(is_compiled);
+    EXPECT_EQ(dig("no.service.roster.internal A").status, "NXDOMAIN");
+    server.reset();  // It refers to `entries`.
 }
 
 }  // namespace
