@@ -14,8 +14,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// The time in which this program ends, and systemd notices.
-constexpr milliseconds margin_max{1000};
+// The time in which this program starts and ends, and systemd notices.
+constexpr milliseconds margin_min{1000};
+constexpr milliseconds margin_max{5000};
 
 // Hosts with both versions of control groups name the service in one of them, or in both.
 OwnUnit own_unit() {
@@ -66,6 +67,10 @@ std::optional<milliseconds> parse_time_span(std::string_view text) {
     return milliseconds(static_cast<milliseconds::rep>(sum));
 }
 
+milliseconds without_margin(milliseconds timeout) {
+    return timeout - std::min(std::clamp(timeout / 5, margin_min, margin_max), timeout / 2);
+}
+
 std::optional<milliseconds> find_stop_limit() {
     if (std::getenv("SERVICE_RESULT") == nullptr) return std::nullopt;
     const auto unit = own_unit();
@@ -74,7 +79,7 @@ std::optional<milliseconds> find_stop_limit() {
     if (unit.is_of_user) ask.insert(ask.begin() + 1, "--user");
     const auto limit = parse_time_span(run_to_end(ask).output);
     if (!limit) return std::nullopt;
-    return *limit - std::min(margin_max, *limit / 2);
+    return without_margin(*limit);
 }
 
 }  // namespace agent::cli

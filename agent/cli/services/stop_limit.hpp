@@ -14,6 +14,8 @@ namespace agent::cli {
 
 // The time for waiting; nullopt if this process is not in an ExecStop=, or if its unit has no limit.
 std::optional<std::chrono::milliseconds> find_stop_limit();
+// The part of a unit's TimeoutStopSec= that can be spent waiting.
+std::chrono::milliseconds without_margin(std::chrono::milliseconds timeout);
 
 struct OwnUnit {
     std::string name;         // empty: the group does not belong to a service

@@ -29,6 +29,16 @@ TEST(StopLimit, finds_the_unit_of_a_control_group) {
     EXPECT_EQ(unit("/user.slice/user-1000.slice/session-3.scope"), "");
 }
 
+TEST(StopLimit, leaves_a_margin_that_grows_with_the_timeout) {
+    using std::chrono_literals::operator""ms;
+    using std::chrono_literals::operator""s;
+    EXPECT_EQ(without_margin(1s), 500ms);
+    EXPECT_EQ(without_margin(3s), 2s);
+    EXPECT_EQ(without_margin(5s), 4s);
+    EXPECT_EQ(without_margin(15s), 12s);
+    EXPECT_EQ(without_margin(90s), 85s);
+}
+
 TEST(StopLimit, outside_of_systemd_there_is_none) { EXPECT_EQ(find_stop_limit(), std::nullopt); }
 
 }  // namespace
