@@ -142,7 +142,11 @@ public final class ValueCases extends Cases {
         int put = 0;
         for (String item : all) {
             producer.put(item);
-            if (++put == 30) interrupt(fragile);
+            if (++put != 30) continue;
+            // Not while it takes an item. If the reply to a lock's creation is lost, Curator takes its own lock for
+            // another's, and the item stays until that session ends.
+            waitUntil("the first half was taken", () -> taken.size() == 30);
+            interrupt(fragile);
         }
         waitUntil("all were taken", () -> taken.equals(all));
         check(twice.isEmpty(), "none twice, but " + twice);
