@@ -43,7 +43,6 @@ class FullDisks(ThreeMachines):
         with self.load() as load:
             self.fill(full, 8 * MIB)
             self.wait_for_writes(load, 300, writers=[load.writers[self.servers.index(server)] for server in (leader, other)])
-            self.assertTrue(leader.metric("roster_raft_leader"))
             self.make_room(full)
 
     def test_a_leader_with_a_full_disk_hands_over(self):

@@ -21,7 +21,6 @@ class Death(ThreeMachines):
         with self.load() as load:
             victim.kill()
             self.wait_for_writes(load, 300)
-            self.assertTrue(leader.metric("roster_raft_leader"))
             victim.start()
 
     def test_the_leader_is_killed(self):
@@ -69,7 +68,6 @@ class Standstill(ThreeMachines):
         with self.load() as load:
             self.stop(victim)
             self.wait_for_writes(load, 300, writers=[load.writers[self.servers.index(other)] for other in self.others(victim)])
-            self.assertTrue(leader.metric("roster_raft_leader"))
             self.go_on(victim)
 
 

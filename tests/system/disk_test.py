@@ -163,7 +163,6 @@ class FullDisk(Cluster):
 
         self.assertLess(full.metric("roster_raft_applied_index"), leader.metric("roster_raft_applied_index"))
         self.assertGreater(full.metric("roster_raft_put_off_total"), 0)
-        self.assertTrue(leader.metric("roster_raft_leader"))
         self.free(full)
         wait_until("it has caught up", lambda: full.metrics().get("roster_raft_applied_index", 0)
                    >= leader.metric("roster_raft_applied_index"))

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -145,6 +146,35 @@ TEST(Driver, a_majority_replaces_a_lost_leader_which_follows_when_it_returns) {
     EXPECT_THAT(cluster.at(old).applied, ElementsAre("a", "b"));
     EXPECT_EQ(cluster.at(old).roles.back(), Role::follower);
     EXPECT_GT(cluster.at(young).driver->term(), Term{2});
+}
+
+TEST(Driver, a_follower_that_fails_and_returns_does_not_disturb_the_leader) {
+    using Step = std::function<void(DriverCluster&, MemberId)>;
+    const std::vector<std::pair<Step, Step>> faults{
+        {[](auto& all, auto id) { all.crash(id); }, [](auto& all, auto id) { all.start(id); }},
+        {[](auto& all, auto id) { all.cut(id); }, [](auto& all, auto) { all.heal(); }},
+        {[](auto& all, auto id) { all.stall_disk(id, true); },
+         [](auto& all, auto id) { all.stall_disk(id, false); }}};
+    for (const auto& [fail, mend] : faults) {
+        DriverCluster cluster(3);
+        const auto leader = cluster.elect();
+        const auto term = cluster.at(leader).driver->term();
+        const auto victim = leader == one ? MemberId{2} : one;
+        const auto pass_five_seconds = [&] {
+            for (int i = 0; i < 5000; ++i) cluster.tick();
+        };
+
+        fail(cluster, victim);
+        cluster.propose(leader, "a");
+        pass_five_seconds();
+        EXPECT_THAT(cluster.at(leader).applied, ElementsAre("a"));
+        mend(cluster, victim);
+        pass_five_seconds();
+
+        EXPECT_THAT(cluster.at(victim).applied, ElementsAre("a"));
+        EXPECT_EQ(cluster.leader(), leader);
+        EXPECT_EQ(cluster.at(leader).driver->term(), term);
+    }
 }
 
 TEST(Driver, members_adapt_to_round_trips_longer_than_their_timeout) {
