@@ -3,6 +3,7 @@
 
 import json
 import re
+import subprocess
 import time
 import unittest
 
@@ -38,6 +39,10 @@ class Units(InstalledAgent):
     def log(self):
         return self.host.run("journalctl", "-u", "roster", "-o", "cat").stdout
 
+    def changes(self):
+        entries = wait_until("the journal knows web", lambda: self.get("/v1/roster/journal?name=web"))
+        return [entry["Change"] for entry in entries]
+
     def test_a_unit_is_registered_while_it_is_active(self):
         self.unit("web.service", roster="Port=8080")
         self.systemctl("start", "roster", "web")
@@ -45,11 +50,15 @@ class Units(InstalledAgent):
         answer = self.host.run("dig", "+short", "@127.0.0.1", "-p", "8600", "web.service.roster.internal").stdout
         self.assertEqual(answer, "127.0.0.1\n")
 
-        with self.subTest("restarts"):
-            for service in ("web", "dbus", "web", "roster"):
+        with self.subTest("it stays while the bus and the agent restart"):
+            for service in ("dbus", "roster"):
                 self.systemctl("restart", service)
                 self.expect({"web": 8080})
-            self.assertNotIn("deregistered", self.log())
+            self.assertNotIn("gone", self.changes())
+        with self.subTest("it is back after its own restart"):
+            for service in ("web", "dbus", "web"):
+                self.systemctl("restart", service)
+                self.expect({"web": 8080})
         with self.subTest("a failure"):
             self.systemctl("kill", "--signal=KILL", "web")
             self.expect({"web": "failed: signal 9"})
@@ -70,12 +79,13 @@ class Units(InstalledAgent):
         return next(((line["Finding"], line["Why"]) for line in status["Wrong"] if line["Name"] == service), None)
 
     def test_the_status_says_how_a_process_has_ended(self):
-        program = 'import os, socket, time; s = socket.create_server(("127.0.0.1", 8081)); time.sleep(3); os._exit(3)'
         self.unit("web.service", roster="Port=8080")
-        self.unit("exits.service", f"/usr/bin/python3 -c '{program}'", roster="Port=8081")
+        self.unit("exits.service", "/bin/sh -c 'until [ -e /run/go ]; do sleep 0.1; done; exit 3'", roster="Port=8081")
         self.systemctl("start", "roster", "web", "exits")
         self.expect({"web": 8080})
+        self.expect({"exits": 8081}, "exits")
         self.systemctl("kill", "--signal=KILL", "web")
+        self.host.run("touch", "/run/go")
 
         for service, end in {"web": "killed by signal 9", "exits": "exit code 3"}.items():
             wait_until(f"{service}: {end}", lambda service=service, end=end: self.finding(service) == (
@@ -94,7 +104,7 @@ class Units(InstalledAgent):
 
         self.assertLess(asked.count("Member=UnitNew"), 5, "one query must not cause another")
         self.expect({"web": 8080})
-        self.assertNotIn("deregistered", self.log())
+        self.assertNotIn("gone", self.changes())
 
     def test_instances_of_a_template_are_found_with_their_ports(self):
         self.unit("web@.service", f"{SERVER} %i")
@@ -176,18 +186,22 @@ class Units(InstalledAgent):
 
     def test_clients_come_back_if_the_host_stays_up(self):
         """A reboot that fails: its target is masked while another program still delays it."""
+        self.host.write("/etc/systemd/logind.conf.d/test.conf", "[Login]\nInhibitDelayMaxSec=60\n")
+        self.systemctl("try-restart", "systemd-logind")
         self.unit("web.service", roster="Port=8080")
         self.systemctl("start", "roster", "web")
         self.expect({"web": 8080})
         ask = ["dig", "+short", "@127.0.0.1", "-p", "8600", "web.service.roster.internal"]
         wait_until("the agent may delay a shutdown", lambda: "Roster" in self.host.run("systemd-inhibit", "--list").stdout)
-        others = self.host.popen("systemd-inhibit", "--what=shutdown", "--mode=delay", "sleep", "3")
+        others = self.host.popen("systemd-inhibit", "--what=shutdown", "--mode=delay", "--who=others", "cat", stdin=subprocess.PIPE)
         self.addCleanup(others.wait)
-        wait_until("others may, too", lambda: "sleep" in self.host.run("systemd-inhibit", "--list").stdout)
+        self.addCleanup(others.stdin.close)
+        wait_until("others may, too", lambda: "others" in self.host.run("systemd-inhibit", "--list").stdout)
 
         self.systemctl("reboot")
         wait_until("clients leave", lambda: self.host.run(*ask).stdout == "")
         self.systemctl("mask", "--runtime", "reboot.target")
+        others.stdin.close()
 
         wait_until("clients are back", lambda: self.host.run(*ask).stdout == "127.0.0.1\n", 30)
 
