@@ -143,7 +143,7 @@ class Crippled(unittest.TestCase):
         with Agent(data_dir=directory) as agent:
             agent.put("/v1/agent/service/register", {"Name": "web", "Port": 80})
             self.assertEqual(agent.healthy_ports("web"), [80])
-            self.assertRegex(agent.log(), r"error \[agent\] session .*why=")
+            wait_until("it is logged", lambda: re.search(r"error \[agent\] session .*why=", agent.log()))
 
     def test_an_unreachable_ensemble_is_logged(self):
         agent = Agent(connect="127.0.0.1:1").start(wait=False)

@@ -17,6 +17,9 @@ class Clones(BareHosts):
         nodes = json.loads(host.run("curl", "-s", "http://127.0.0.1:8500/v1/catalog/nodes").stdout)
         return {node["Node"]: node["ID"] for node in nodes}
 
+    def own_id(self, host):
+        return wait_until("its node is registered", lambda: self.node_ids(host).get(host.name))
+
     def metric(self, host, name):
         lines = host.run("curl", "-s", "http://127.0.0.1:8500/metrics").stdout.splitlines()
         return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
@@ -24,12 +27,12 @@ class Clones(BareHosts):
     def test_a_copy_of_a_joined_host_cannot_register_until_the_original_stops(self):
         first, second, copy = self.hosts
         first.start()
-        template = self.node_ids(first)[first.name]
+        template = self.own_id(first)
         data = pathlib.Path(second.data)
         data.mkdir(0o700)
         (data / "node-id").write_text(template + "\n")
         second.start()
-        self.assertEqual(self.node_ids(second)[second.name], template)
+        self.assertEqual(self.own_id(second), template)
         second.roster("join", first.invite())
         wait_until("it has joined", lambda: first.members() == [first.name, second.name])
         ids = self.node_ids(first)

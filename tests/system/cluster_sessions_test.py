@@ -216,6 +216,7 @@ class Master(ThreeServers):
             rf"\n{name} .*, master ", subprocess.run(members, capture_output=True, text=True, timeout=60).stdout))
         self.lock(master, "its-own")
         kept = self.lock(master, "kept", Checks=[])
+        wait_until("the other has both locks", lambda: other.request("GET", "/v1/kv/kept").status == 200)
 
         master.kill()
 

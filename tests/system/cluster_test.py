@@ -58,7 +58,7 @@ class OnLoopback(Cluster):
         for server in self.make():
             server.start()
         self.create(self.wait_for_leader(self.servers), "/kept")
-        cluster = self.servers[0].cluster()
+        cluster = wait_until("the first has joined", self.servers[0].cluster)
         for server in self.servers:
             server.kill()
         for server in reversed(self.servers):
@@ -135,8 +135,8 @@ class OnLoopback(Cluster):
         first, _, strange = self.make(more=lambda host: self.certificate("another" if host.endswith(".3") else "ours", host))
         for server in self.servers:
             server.start()
-        wait_until("the stranger is refused", lambda: first.metrics() and first.refused("certificate") > 0
-                   and strange.refused("certificate") > 0)
+        wait_until("the stranger is refused", lambda: all(
+            server.metrics() and server.refused("certificate") > 0 for server in (first, strange)))
         self.assertTrue(all(server.cluster() is None for server in self.servers))
 
         strange.kill()

@@ -396,8 +396,8 @@ class Updates(unittest.TestCase):
     def test_a_lease_expires_unless_it_is_renewed(self):
         key = ("hmac-sha512", "backup")
         lines = [f"update add {at('short.service')} 1 A 10.9.0.1", f"update add {at('host.leased')} 1 A 10.9.0.2"]
-        self.assertEqual(nsupdate(self.one, *lines, f"update add {at('host.leased')} 1 TXT once", key=key), "NOERROR")
         begun = time.monotonic()
+        self.assertEqual(nsupdate(self.one, *lines, f"update add {at('host.leased')} 1 TXT once", key=key), "NOERROR")
         renewals = 0
 
         def text_is_gone():
@@ -414,8 +414,9 @@ class Updates(unittest.TestCase):
         for agent in (self.one, self.two):
             wait_until("the others are gone as well", lambda: agent.dig("host.leased." + DOMAIN) == ("NXDOMAIN", [])
                        and agent.dig("short.service." + DOMAIN) == ("NXDOMAIN", []))
-        over = sum(self.metric(agent, "roster_dns_leases_over_total") for agent in (self.one, self.two, *SERVERS.values()))
-        self.assertEqual(over, 3)  # The text, the address and the instance were each removed once, by one of the agents.
+        # The text, the address and the instance were each removed once, by one of the agents.
+        wait_until("three leases are over", lambda: sum(
+            self.metric(agent, "roster_dns_leases_over_total") for agent in (self.one, self.two, *SERVERS.values())) == 3)
 
 
     def test_a_requested_lease_is_granted(self):

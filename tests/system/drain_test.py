@@ -107,6 +107,7 @@ class Drain(unittest.TestCase):
 
     def test_an_invalid_znode_is_ignored(self):
         self.roster(0, "drain", "web-82", "--wait", "0s")
+        self.expect_answered([81])
         client = KazooClient(self.near.coord)
         client.start()
         self.addCleanup(client.stop)

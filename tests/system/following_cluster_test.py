@@ -36,7 +36,7 @@ class JoinedHosts(BareHosts):
 
         wait_until("it knows all hosts", lambda: len(sparing.members()) == 5)
         wait_until("it answers", lambda: sparing.addresses("web") == [full.address])
-        self.assertEqual(full.addresses("own"), [sparing.address])
+        wait_until("the other answers", lambda: full.addresses("own") == [sparing.address])
         wait_until("all is well", lambda: sparing.roster("status", fails=None).returncode == 0)
         self.assertEqual(json.loads(sparing.roster("status", "--json").stdout)["Services"]["All"], 5)
         self.assertIn("cache", sparing.roster("journal").stdout)

@@ -359,7 +359,8 @@ class LargeCatalog(Cluster):
         late = self.member("late")
 
         self.assertEqual(late.addresses(f"s449.service.{DOMAIN}"), ["127.0.6.1"])
-        self.assertGreaterEqual(metric(late, "roster_dns_compiles_total") - metric(late, "roster_catalog_publications_total"), 3)
+        publications = metric(late, "roster_catalog_publications_total")  # First: each further one is compiled too.
+        self.assertGreaterEqual(metric(late, "roster_dns_compiles_total") - publications, 3)
 
 
 class OnApacheZooKeeper(Cluster):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """HAProxy follows a service of 40 instances by SRV over UDP, with the configuration in examples/."""
 
+import contextlib
 import csv
 import io
 import pathlib
@@ -41,7 +42,7 @@ class Instances:
         while True:
             for key, _ in self.selector.select():
                 connection, _ = key.fileobj.accept()
-                with connection:
+                with connection, contextlib.suppress(ConnectionError):  # HAProxy resets the connections of its checks.
                     connection.sendall(key.data)
 
 

@@ -7,7 +7,7 @@ import unittest
 
 import machines
 from bare_hosts import BareHosts
-from roster import wait_until
+from roster import pause, wait_until
 
 
 class HostFacts(BareHosts):
@@ -20,7 +20,7 @@ class HostFacts(BareHosts):
 
     def test_servers_and_plain_members_ask_everybody(self):
         first, server, member = (host.start() for host in self.hosts)
-        self.assertEqual(list(self.facts(first, "host1")), ["host1"], "a host alone speaks for itself")
+        wait_until("a host alone speaks for itself", lambda: list(self.facts(first, "host1")) == ["host1"])
         server.roster("join", first.invite("--server"))
         member.roster("join", first.invite())
         names = ["host1", "host2", "host3"]
@@ -35,7 +35,7 @@ class HostFacts(BareHosts):
                 self.assertGreater(facts["UptimeSeconds"], 0)
         self.assertIn("host2", first.roster("members", "host2").stdout)
 
-        member.process.send_signal(signal.SIGSTOP)  # It is still a member, but says nothing.
+        pause(member.process)  # It is still a member, but says nothing.
         self.assertIn("no answer", first.refusal("members", "host3"))
         member.process.send_signal(signal.SIGCONT)
         self.assertIn("No agent runs", first.refusal("members", "host7"))

@@ -167,6 +167,7 @@ class ResolvConfAlone(unittest.TestCase):
         agent = private_host.agent(self.directory, listen, more)
         agent.start()
         self.addCleanup(agent.stop)
+        agent.wait_for_node()
         return agent
 
     def setup_fails(self, *arguments):
@@ -290,7 +291,7 @@ class Containers(unittest.TestCase):
         # The agent starts before Docker creates its bridge, as it does at boot.
         agent = private_host.agent(self.directory, ["127.0.0.1:8600", "172.17.0.1:53"], FORWARD)
         self.addCleanup(agent.stop)
-        agent.start()
+        agent.start().wait_for_node()
         self.make_bridge()
 
         done = roster("resolver", "setup", "--for", "docker")

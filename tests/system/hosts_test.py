@@ -143,7 +143,7 @@ class AbsentHosts(BareHosts):
             host.machine.heal()
 
         self.await_states(hosts, states)
-        self.assertIs(self.find_master(master), successor)
+        wait_until("the old master knows its successor", lambda: self.find_master(master) is successor)
 
 
 if __name__ == "__main__":

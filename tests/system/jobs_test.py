@@ -88,11 +88,11 @@ class Jobs(BareHosts):
 
         self.assertEqual(self.states(self.order("word", "word=a; rm -rf /", "--on", "host1")), ["refused"])
         self.assertEqual(self.states(self.order("only-here", "--on", "host1,host2")), ["refused", "done"])
-        before = len(self.ask("jobs")["Jobs"])
+        before = len(self.ask("jobs", host=self.first)["Jobs"])
         for words, code in ((["sey", "--on", "all"], 4), (["count", "--on", "service=none"], 1), (["count", "--on", "host9"], 1),
                             (["count", "--on", "all", "--batch", "0"], 1), (["count", "--on", "all", "--dry-run"], 0)):
             self.assertEqual(self.first.roster("jobs", "run", *words, fails=None).returncode, code, words)
-        self.assertEqual(len(self.ask("jobs")["Jobs"]), before)
+        self.assertEqual(len(self.ask("jobs", host=self.first)["Jobs"]), before)
 
         number = self.order("boot", "--on", "all", "--wait", "0s")["ID"]
         wait_until("one server and the member wait for their reboot",
@@ -116,7 +116,7 @@ class Jobs(BareHosts):
                               text=True) as caller:
             self.assertIn("host1 | deaf\n", iter(caller.stdout.readline, ""))
             caller.kill()
-        self.assertEqual(self.states(self.job(1)), ["running", "waiting", "waiting", "waiting"])
+        wait_until("the first host runs", lambda: self.states(self.job(1)) == ["running", "waiting", "waiting", "waiting"])
 
         self.member.roster("jobs", "cancel", "1", fails=True)
         self.hosts[1].roster("jobs", "cancel", "1")
@@ -165,7 +165,7 @@ class Jobs(BareHosts):
 
     def test_progress(self):
         number = self.order("gate", "--on", "host4", "--wait", "0s")["ID"]
-        wait_until("the job's progress", lambda: [(turn.get("Percent"), turn["Output"]) for turn in self.job(number)["Turns"]] == [(40, "at the gate\n")])
+        wait_until("the job's progress", lambda: [(turn.get("Percent"), turn["Output"]) for turn in self.job(number).get("Turns", [])] == [(40, "at the gate\n")])
 
         def script(*before, text):
             return subprocess.Popen([*self.member.inside, *before, "sh", "-c", f"{BINARY} jobs progress {text}; read code; exit $code"],

@@ -24,6 +24,8 @@ class Journal(unittest.TestCase):
         self.near = self.enterContext(Agent("--node", "near", data_dir=self.folder / "near"))
         self.far = self.enterContext(
             Agent("--node", "far", data_dir=self.folder / "far", connect=self.near.coord, session_timeout="30s"))
+        for agent in self.near, self.far:
+            agent.wait_for_node("far")
 
     def roster(self, *arguments, code=0, agent=None):
         env = {**os.environ, "ROSTER_HTTP_ADDR": f"http://127.0.0.1:{(agent or self.near).http_port}"}
@@ -41,12 +43,20 @@ class Journal(unittest.TestCase):
         now = time.strftime("%H:%M:%S")
         return wait_until("a second has passed", lambda: (lambda later: later if later != now else None)(time.strftime("%H:%M:%S")))
 
+    def wait_for_entry(self, name, to):
+        """An agent that reads two changes of a znode at once has one entry for them."""
+        wait_until(f"both know that {name} is {to}", lambda: all(
+            any(entry["To"] == to for entry in self.entries(agent, name)) for agent in (self.near, self.far)))
+
     def change_things(self):
         self.roster("register", "--name", "web", "--port", "80")
+        self.wait_for_entry("web", "passing")
         self.roster("kv", "put", "app/flag", "on")
         self.roster("kv", "put", "app/flag", "off!")
         self.roster("drain", "--node", "far", "--reason", "new disk")
+        self.wait_for_entry("far", "draining")
         self.roster("undrain", "--node", "far")
+        self.wait_for_entry("far", "in service")
         self.roster("deregister", "web")
 
     def test_all_agents_have_the_same_entries_with_authors_also_after_a_restart(self):
@@ -135,6 +145,7 @@ class Journal(unittest.TestCase):
         wait_until("the first picture", lambda: lines and pictures)
 
         self.near.put("/v1/agent/service/register", {"Name": "web", "Check": {"TTL": "1h", "Status": "passing"}})
+        self.wait_for_entry("web", "passing")
         self.near.put("/v1/agent/check/update/service:web", {"Status": "critical", "Output": "bad\x1b]0;title\x07\r\n\ndata: \x9b2Jend"})
 
         for shown in (lines, changes):

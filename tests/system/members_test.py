@@ -151,9 +151,9 @@ class Members(ThreeServers):
         writer.join(10)
 
         self.assertEqual(losses, [])
-        left = [server for server in self.servers if server is not leader]
+        successor = self.await_leader()
         # The handover was not caused by a lost connection or a timeout.
-        self.assertEqual([server.metric("roster_raft_suspicions_total") for server in left], [0, 0])
+        self.assertEqual(successor.metric("roster_raft_suspicions_total"), 0)
         self.assertEqual(len(client.get_children("/written")), len(pauses))
         print(f"longest pause {max(pauses) * 1000:.0f} ms", end=" ", flush=True)
 

@@ -2,6 +2,7 @@
 """The links for libnss-roster have the same addresses as DNS, whatever happens to instances, the agent and its disk."""
 
 import collections
+import contextlib
 import os
 import pathlib
 import re
@@ -37,9 +38,12 @@ def links():
     """Returns the addresses in each link and how often they are repeated, except for the service "consul"."""
     found = {}
     for path in NAMES.iterdir() if NAMES.is_dir() else ():
-        deadline, *addresses = os.readlink(path).split(" ")
-        assert path.name.endswith(SUFFIX) and int(deadline) > 0, path
-        found[path.name.removesuffix(SUFFIX)] = dict(collections.Counter(addresses))
+        if path.name == ".new":  # A link before it is renamed.
+            continue
+        with contextlib.suppress(FileNotFoundError):  # It has just been removed.
+            deadline, *addresses = os.readlink(path).split(" ")
+            assert path.name.endswith(SUFFIX) and int(deadline) > 0, path
+            found[path.name.removesuffix(SUFFIX)] = dict(collections.Counter(addresses))
     found.pop("consul", None)
     return found
 
@@ -159,6 +163,7 @@ class NameLinks(unittest.TestCase):
         subprocess.run(["mount", "-t", "tmpfs", "tmpfs", libraries], check=True)
         self.addCleanup(subprocess.run, ["umount", "-l", libraries], check=True)
         agent = self.make_agent(dns="")
+        wait_until("the links of earlier agents are gone", lambda: links() == {})
         self.register(agent, "web", "10.0.0.1")
         wait_until("DNS has it", lambda: agent.addresses(f"web{SUFFIX}") == ["10.0.0.1"])
         self.assertEqual(links(), {})

@@ -68,7 +68,7 @@ class Pages(unittest.TestCase):
         self.addCleanup(agent.wait)
         self.addCleanup(agent.kill)
         wait_until("the agent answers", lambda: subprocess.run(
-            ["curl", "-sf", "localhost:8500/v1/status/leader"], capture_output=True).returncode == 0)
+            ["curl", "-sf", "localhost:8500/v1/catalog/services"], capture_output=True).returncode == 0)
         pasted = [block for block in blocks(page, "sh") if not host_of(block)]
         script = "".join(f"{block}\necho {END_OF_BLOCK}\n" for block in pasted)
 

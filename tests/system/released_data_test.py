@@ -53,7 +53,7 @@ class Released:
             Agent(config="roster.toml", data_dir=self.folder / "data", prefix=("env", "-C", self.folder)))
         known = agent.get("/v1/agent/services").json().keys()
         wait_until("the core has all services of the host",
-                   lambda: known <= agent.get("/v1/catalog/node/host1").json()["Services"].keys())
+                   lambda: known <= (agent.get("/v1/catalog/node/host1").json() or {}).get("Services", {}).keys())
         return agent
 
     def test_the_data_directory_is_complete(self):

@@ -3,6 +3,7 @@
 
 import unittest
 
+from roster import wait_until
 from systemd_host import InstalledAgent
 
 ROSTER = "/host/usr/local/bin/roster"
@@ -27,6 +28,8 @@ class UnboundOfTheHost(InstalledAgent):
         self.host.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
         self.configure('node = "host1"\naddress = "10.1.2.3"\n')
         self.host.run("systemctl", "start", "roster", "unbound")
+        ask = ["dig", "+short", "@127.0.0.1", "-p", "8600", "host1.node.roster.internal"]
+        wait_until("the agent answers", lambda: self.host.run(*ask, check=False).stdout == "10.1.2.3\n")
 
     def find_node(self):
         return self.host.run("getent", "hosts", "host1.node.roster.internal", check=False).stdout.split()[:1]

@@ -139,6 +139,10 @@ class Agent:
         self.node, self.coord = match[1], match[4]
         self.http_port, self.dns_port = int(match[2]), int(match[3])
 
+    def wait_for_node(self, node: str = "") -> None:
+        """An agent is ready when it has read the catalog. Its own node follows a moment later."""
+        wait_until(f"it knows {node or self.node}", lambda: self.get(f"/v1/catalog/node/{node or self.node}").json())
+
     def request(self, method, path, body=None, timeout=30):
         connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=timeout)
         try:

@@ -9,10 +9,11 @@ from roster import BINARY, PATIENCE, Agent, wait_until
 
 PROGRAM = """
 import os, signal
-signal.signal(signal.SIGHUP, lambda *_: print("signal", flush=True))
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
 print(os.environ["COLOR"], os.environ["SIZE"], flush=True)
 while True:
-    signal.pause()
+    signal.sigwait({signal.SIGHUP})
+    print("signal", flush=True)
 """
 
 

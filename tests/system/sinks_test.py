@@ -753,7 +753,7 @@ frontend web
         self.expect_servers(first, second)
         wait_until("the file has both", lambda: self.into.read_text().count("    server ") == 2)
 
-        self.haproxy.send_signal(signal.SIGUSR2)
+        self.reload_haproxy()
         self.expect_answers(first, second)
         self.haproxy.terminate()
         self.haproxy.wait(20)

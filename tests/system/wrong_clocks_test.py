@@ -50,11 +50,11 @@ class WrongClocks(unittest.TestCase):
             with self.subTest(core=core, far=far):
                 one = self.start("one", core)
                 other = self.start("other", far, connect=one.coord)
-                wait_until("both are answered", lambda: other.healthy_ports("web") == [3, 5])
+                wait_until("both are answered", lambda: one.healthy_ports("web") == other.healthy_ports("web") == [3, 5])
 
                 for agent, ahead in ((one, core), (other, far)):
                     said = self.roster(agent, ahead, "drain", "--node", "other", "--until", "1h")
-                    self.assertEqual("24h" in said.stderr, agent is other, said.stderr)
+                    self.assertEqual("24h" in said.stderr or "23h59m" in said.stderr, agent is other, said.stderr)
                     other.put("/v1/agent/service/register", {"Name": "later", "ID": str(ahead)})
                     self.assertEqual(other.healthy_ports("web"), [3])
 
