@@ -45,12 +45,18 @@ const char* whose_rights(const Api& api, const Principal& who) {
 
 }  // namespace
 
+bool is_passed(const Request& request) { return !request.find_header(passed_header).empty(); }
+
+bool is_passed_as_host(const Request& request) {
+    return request.find_header(passed_header) == "host";
+}
+
 std::optional<Response> receive_passed(const Api& api, Request& request) {
-    const auto whose = request.find_header(passed_header);
-    if (whose.empty() || whose == "host") return std::nullopt;
+    if (!is_passed(request) || is_passed_as_host(request)) return std::nullopt;
     if (!api.gate.is_enforcing() || !api.gate.tokens()->is_in_use())
         return plain(503, "This agent does not enforce tokens: set access_control = \"on\"");
-    if (whose != "token") request.principal = api.gate.make_anonymous();
+    if (request.find_header(passed_header) != "token")
+        request.principal = api.gate.make_anonymous();
     return std::nullopt;
 }
 
@@ -131,8 +137,7 @@ agent::net::HttpRequest Proxy::prepare(const Request& request) const {
 }
 
 coord::Task<Response> Proxy::pass(const Request& request) {
-    if (!request.find_header(passed_header).empty())
-        co_return plain(503, "This agent does not follow all services");
+    if (is_passed(request)) co_return plain(503, "This agent does not follow all services");
     if (open_ >= passed_max) {
         refused_.add();
         co_return plain(429, "Too many requests for the whole catalog wait for a server");

@@ -29,6 +29,9 @@ struct Api;
 // The request has been passed on already. The value says whose rights filter the reply: "host",
 // "token" or "anonymous".
 inline constexpr const char* passed_header = "X-Roster-Passed";
+bool is_passed(const Request& request);
+// Only the caller's own agent knows who the caller is, and what else it may do.
+bool is_passed_as_host(const Request& request);
 
 // The server's side. Returns a refusal if it would not filter the reply as the sender would.
 std::optional<Response> receive_passed(const Api& api, Request& request);

@@ -53,8 +53,8 @@ coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Re
     if (sight == Sight::host && agent::catalog::is_same_name(request.parameter, api.options.node))
         co_return std::nullopt;
     auto response = co_await api.proxy->pass(request);
-    const bool is_passed = !request.find_header(passed_header).empty();
-    if (sight == Sight::overview && response.status == 503 && !is_passed) co_return std::nullopt;
+    if (sight == Sight::overview && response.status == 503 && !is_passed(request))
+        co_return std::nullopt;
     co_return response;
 }
 

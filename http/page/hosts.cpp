@@ -65,7 +65,7 @@ json::object encode_absent(const AbsentHost& host, const Counts& counts, const P
             {"Counts", encode_counts(counts)}};
 }
 
-json::object encode_row(const HostRow& row, const Principal& who) {
+json::object encode_row(const HostRow& row, const Request& request, const Principal& who) {
     if (row.absent != nullptr) return encode_absent(*row.absent, row.counts, who);
     const auto& host = row.node->record;
     const auto problem = problem_of(host);
@@ -82,7 +82,7 @@ json::object encode_row(const HostRow& row, const Principal& who) {
                      {"Server", !host.raft_id.empty()},
                      {"External", host.external},
                      {"Counts", encode_counts(row.counts)},
-                     {"MayDrain", may_drain_host(who, host.name)}};
+                     {"MayDrain", may_drain_host(request, who, host.name)}};
     if (host.drain)
         out["Drain"] = {{"Reason", short_text(host.drain->reason)},
                         {"UntilMs", host.drain->until_ms}};
@@ -132,7 +132,8 @@ coord::Task<Response> get_hosts(Api& api, const Request& request) {
     }
     for (const auto& [name, node] : api.catalog.nodes())
         add(HostRow{.node = node.get()}, name, node->record.address, node->record.zone);
-    co_return reply(request, rows.encode([&](const auto& row) { return encode_row(row, *who); }));
+    co_return reply(request,
+                    rows.encode([&](const auto& row) { return encode_row(row, request, *who); }));
 }
 
 coord::Task<Response> get_balancers(Api& api, const Request& request) {

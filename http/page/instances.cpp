@@ -4,6 +4,7 @@
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
 #include "http/page/listing.hpp"
+#include "http/proxy.hpp"
 
 #include <boost/json.hpp>
 
@@ -60,17 +61,25 @@ catalog::Rule rule_of(const catalog::InstanceView& instance) {
 }
 
 // A caller who may change only its own services gets the button, too. The drain decides.
-bool may_drain(const Api& api, const Principal& who, const catalog::InstanceView& instance) {
+bool may_drain(const Api& api,
+               const Request& request,
+               const Principal& who,
+               const catalog::InstanceView& instance) {
     const auto& record = instance.record;
-    if (has_every_right(who)) return true;
+    if (may_try_everything(request, who)) return true;
     if (!who.rules->has(agent::rights::Resource::service, agent::rights::Access::own)) return false;
-    if (record.node() != api.options.node) return may_drain_host(who, record.node());
+    if (record.node() != api.options.node) {
+        if (may_drain_host(request, who, record.node())) return true;
+        if (!is_passed(request)) return false;  // Otherwise it may be on the caller's own host.
+    }
     return who.rules->find(agent::rights::Resource::service, record.service()) >=
            agent::rights::Access::own;
 }
 
-json::object
-encode_row(const Api& api, const Principal& who, const catalog::InstanceView& instance) {
+json::object encode_row(const Api& api,
+                        const Request& request,
+                        const Principal& who,
+                        const catalog::InstanceView& instance) {
     const auto& record = instance.record;
     const catalog::Choice choice{.instance = &instance, .rule = rule_of(instance)};
     json::array tags;
@@ -88,7 +97,7 @@ encode_row(const Api& api, const Principal& who, const catalog::InstanceView& in
             {"SinceMs", instance.since_ms},
             {"UntilMs", catalog::end_of(choice)},
             {"Drained", record.drain().has_value()},  // itself, not with its host
-            {"MayDrain", may_drain(api, who, instance)}};
+            {"MayDrain", may_drain(api, request, who, instance)}};
 }
 
 json::array encode_checks(const catalog::InstanceView& instance) {
@@ -155,7 +164,7 @@ coord::Task<Response> get_instances(Api& api, const Request& request) {
     };
     co_await walk(services, *who, add);
     auto out = rows.encode([&](const catalog::InstanceView* instance) {
-        auto row = encode_row(api, *who, *instance);
+        auto row = encode_row(api, request, *who, *instance);
         if (!scope.id.empty()) add_details(api, *services.front(), *instance, row);
         return row;
     });

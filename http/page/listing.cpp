@@ -4,6 +4,7 @@
 #include "agent/net/decimal.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
+#include "http/proxy.hpp"
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -64,12 +65,13 @@ coord::Task<void> walk(const Views& services, const Principal& who, const Visit&
     }
 }
 
-bool has_every_right(const Principal& who) {
-    return who.from->access_control() != agent::config::AccessControl::on;
+bool may_try_everything(const Request& request, const Principal& who) {
+    return who.from->access_control() != agent::config::AccessControl::on ||
+           is_passed_as_host(request);
 }
 
-bool may_drain_host(const Principal& who, std::string_view host) {
-    return has_every_right(who) ||
+bool may_drain_host(const Request& request, const Principal& who, std::string_view host) {
+    return may_try_everything(request, who) ||
            who.rules->find(agent::rights::Resource::node, host) >= agent::rights::Access::write;
 }
 

@@ -84,8 +84,9 @@ using Visit = std::function<void(const agent::catalog::InstanceView&)>;
 coord::Task<void> walk(const Views& services, const Principal& who, const Visit& visit);
 
 // Whether the caller may drain this host, and any instance on it.
-bool may_drain_host(const Principal& who, std::string_view host);
-bool has_every_right(const Principal& who);  // access control refuses nothing
+bool may_drain_host(const Request& request, const Principal& who, std::string_view host);
+// Access control refuses nothing, or this agent cannot know: then the drain itself decides.
+bool may_try_everything(const Request& request, const Principal& who);
 
 boost::json::string short_text(std::string_view from);  // cut at text_bytes_max
 boost::json::object encode_counts(const Counts& counts);

@@ -48,6 +48,19 @@ class JoinedHosts(BareHosts):
         secret = self.put(first, "/v1/acl/token", {"Policies": [{"Name": "web"}]})["SecretID"]
         wait_until("a token sees only its own", lambda: self.curl(sparing, "/v1/catalog/services", "-H", f"X-Consul-Token: {secret}").strip() == '{"web":[]}')
 
+        def may_drain(what, *options):
+            return {row["MayDrain"] for row in json.loads(self.curl(sparing, f"/v1/roster/page/{what}", *options))["Rows"]}
+        with self.subTest("a server builds the page's rows, which offer the drains that the caller's own agent allows"):
+            self.assertEqual(may_drain("hosts"), {True})
+            self.assertEqual(may_drain("instances?service=web"), {True})
+            self.assertEqual(may_drain("instances?service=web", "-H", f"X-Consul-Token: {secret}"), {False})
+            self.put(first, "/v1/acl/policy", {"Name": "own", "Rules": 'service "own" { policy = "write" }\nnode_prefix "" { policy = "read" }'})
+            owner = self.put(first, "/v1/acl/token", {"Policies": [{"Name": "own"}]})["SecretID"]
+            header = "-H", f"X-Consul-Token: {owner}"
+            wait_until("the token is known", lambda: '"own"' in self.curl(sparing, "/v1/catalog/services", *header))
+            self.assertEqual(may_drain("instances?service=own", *header), {True})
+            self.assertEqual(may_drain("hosts", *header), {False})
+
         for server in first, second, third:  # The connections that it keeps are dead now.
             server.stop()
             server.start()
