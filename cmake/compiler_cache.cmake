@@ -1,4 +1,4 @@
-# If ccache is installed, building the same sources again takes a minute, even in a new clone.
+# If ccache is installed, building the same sources again takes a minute, even in a new clone at the same path.
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
