@@ -12,7 +12,15 @@ foreach(script ${scripts})
   set_tests_properties(system.${name} PROPERTIES LABELS system TIMEOUT ${hanging} COST 30
     ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-foreach(name dns_names_test dns_routes_test dns_stranger_test consul_clients_test guard_test)
+option(ROSTER_TEST_ASKED "Run all tests of DNS and HTTP also with agents that follow what they are asked for" OFF)
+set(ASKED dns_names dns_routes dns_stranger consul_clients guard
+  bad_input command_line dns_secondaries dns_update drain end_to_end forwarder haproxy host_resolvers journal lock
+  name_links names nss_roster one_address page page_input page_tls rights stub_resolvers)
+if(NOT ROSTER_TEST_ASKED)
+  list(SUBLIST ASKED 0 5 ASKED)
+endif()
+list(TRANSFORM ASKED APPEND _test)
+foreach(name ${ASKED})
   add_test(NAME system.asked.${name} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py -v
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(system.asked.${name} PROPERTIES LABELS system TIMEOUT ${hanging} COST 30

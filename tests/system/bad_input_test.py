@@ -14,7 +14,7 @@ import subprocess
 import tempfile
 import unittest
 
-from roster import BINARY, Agent, wait_until
+from roster import BINARY, Agent, skip_if_asked, wait_until
 
 
 def run_agent(*arguments, env=None):
@@ -102,6 +102,7 @@ class CannotStart(unittest.TestCase):
         self.assertEqual(code, 1)
         self.assertRegex(lines[0], r"roster\.toml:3: .*lisen.*listen")
 
+    @skip_if_asked
     def test_a_damaged_log_is_reported_and_not_changed(self):
         data = self.directory / "data"
         with Agent(data_dir=data) as agent:
@@ -146,7 +147,7 @@ class Crippled(unittest.TestCase):
             wait_until("it is logged", lambda: re.search(r"error \[agent\] session .*why=", agent.log()))
 
     def test_an_unreachable_ensemble_is_logged(self):
-        agent = Agent(connect="127.0.0.1:1").start(wait=False)
+        agent = Agent(connect="127.0.0.1:1").start(wait=False, follow="all")
         try:
             wait_until("it says what it waits for", lambda: re.search(
                 r"warning \[agent\] not ready: no session with the coordination core yet coord=127.0.0.1:1", agent.log()))
@@ -268,6 +269,7 @@ class Hostile(unittest.TestCase):
                     datagrams.sendto(garbage[:1400], ("127.0.0.1", self.agent.dns_port))
             self.assert_alive()
 
+    @skip_if_asked
     def test_garbage_is_counted(self):
         def counted():
             return [self.metric(name) for name in ("roster_dns_dropped_total", "roster_coord_connections_dropped_total",
@@ -283,6 +285,7 @@ class Hostile(unittest.TestCase):
                     connection.recv(4096)  # Wait for a response or the end of the connection.
         wait_until("each room counts it", lambda: all(now > then for now, then in zip(counted(), before)))
 
+    @skip_if_asked
     def test_metrics_satisfy_promtool(self):
         text = self.agent.get("/metrics").body
         checked = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, timeout=30)

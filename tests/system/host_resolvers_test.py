@@ -209,8 +209,8 @@ class ResolvConfAlone(unittest.TestCase):
         self.addCleanup(os.unlink, "/etc/roster/roster.d/resolver.toml")
         self.assertIn("127.0.0.2:53", self.setup_fails(), "the agent runs with the old configuration")
 
-        agent.stop()
-        agent.start()
+        agent.kill()
+        agent.start().wait_for_node()
 
         self.works("setup")
         self.expect_agent_is_asked()

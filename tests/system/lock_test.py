@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
-from roster import BINARY, Agent, wait_until
+from roster import BINARY, Agent, skip_if_asked, wait_until
 
 
 NOBODY = 65534
@@ -167,6 +167,7 @@ class Lock(WithAgent):
         wait_until("it is elected", lambda: f"/roster/elections/{self.name}" in self.locks())
         self.assertEqual(self.run_lock(self.name, "--wait", "0s", "--", "true")[0], 0)
 
+    @skip_if_asked
     def test_a_lost_core_stops_the_program_and_its_child_processes(self):
         with self.agent_of_short_sessions() as agent:
             sleeper = self.directory / "sleeper"

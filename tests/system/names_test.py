@@ -15,7 +15,7 @@ from kazoo.client import KazooClient
 
 import private_host
 from private_host import write_file
-from roster import BINARY, ROOT, Agent, wait_until
+from roster import BINARY, ROOT, Agent, skip_if_asked, wait_until
 
 private_host.enter()
 
@@ -80,6 +80,7 @@ class Names(unittest.TestCase):
         wait_until("the service is in DNS", lambda: cls.agent.addresses("web.service.roster.internal"))
         roster("snapshot save state")
 
+    @skip_if_asked
     def test_commands_and_flags(self):
         for line in names("command"):
             code, words = line.split(maxsplit=1)
@@ -104,6 +105,7 @@ class Names(unittest.TestCase):
                 # A prefix of the path might have a route, too.
                 self.assertIn(f'route="{path}"', self.agent.get("/metrics").body.decode())
 
+    @skip_if_asked
     def test_fields_of_json(self):
         for line in names("json"):
             words, expected = line.split(":")
@@ -111,6 +113,7 @@ class Names(unittest.TestCase):
                 ran = roster(words)
                 self.assertEqual(set(expected.split()) - fields(json.loads(ran.stdout)), set(), ran.stdout)
 
+    @skip_if_asked
     def test_metrics(self):
         lines = self.agent.get("/metrics").body.decode().splitlines()
         there = {line.split()[2] for line in lines if line.startswith("# TYPE ")}

@@ -16,7 +16,7 @@ import threading
 import unittest
 
 import private_host
-from roster import BINARY, ROOT, Agent, wait_until
+from roster import BINARY, ROOT, Agent, skip_if_asked, wait_until
 
 private_host.enter()
 
@@ -135,6 +135,7 @@ class Strangers(unittest.TestCase):
         roster(member, "join", roster(server, "invite", "--address", HOST))
         return member
 
+    @skip_if_asked
     def test_strangers_have_only_the_rights_in_the_golden_file(self):
         agent = self.agent()
         member = self.join(agent)
@@ -191,9 +192,10 @@ class Strangers(unittest.TestCase):
         agent.put(destroy + other)
         self.assertEqual([session["ID"] for session in agent.get("/v1/session/list").json()], [roots])
 
+    @skip_if_asked
     def test_a_user_cannot_use_up_all_connections(self):
         folder = pathlib.Path("/etc/roster/roster.d")
-        folder.mkdir()
+        folder.mkdir(exist_ok=True)
         self.addCleanup(subprocess.run, ["rm", "-r", folder])
         (folder / "limits.toml").write_text("[http]\nconnections_max = 4\n[coord.limits]\nconnections_per_address_max = 2\n")
         agent = self.agent()
@@ -235,13 +237,14 @@ class Strangers(unittest.TestCase):
         self.assertEqual(status, 403)
 
         folder = agent.config.parent / "roster.d"
-        folder.mkdir()
+        folder.mkdir(exist_ok=True)
         self.addCleanup(subprocess.run, ["rm", "-r", folder])
         (folder / "nobody.toml").write_text(sentence[sentence.index("grant = "):])
         agent.put("/v1/agent/reload")
 
         self.assertEqual(self.send(agent, [("PUT", "/v1/agent/maintenance?enable=false")], user=NOBODY)[0][0], 200)
 
+    @skip_if_asked
     def test_tokens_survive_a_restart_without_the_core(self):
         core = self.agent('access_control = "on"', http=8501)
         agent = self.agent('access_control = "on"', coord=f'connect = "{core.coord}"')

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 
 BINARY = os.environ.get("ROSTER_BINARY", "build/dev/roster")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -26,6 +27,7 @@ PATIENCE = float(os.environ.get("TEST_PATIENCE", "4"))
 # With TEST_FOLLOW=asked, a test's agents follow only what they are asked for: see Agent.follow_asked().
 FOLLOW = os.environ.get("TEST_FOLLOW", "all")
 SERVERS = {}  # that they ask, by ensemble
+skip_if_asked = unittest.skipIf(FOLLOW == "asked", "it needs the agent's own core or whole catalog")
 # Java's best compiler and its parallel collector cost more than they save in a test.
 QUICK_JAVA = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 
@@ -88,12 +90,12 @@ class Agent:
         self.config, self.connect, self.server = config, connect, None
 
     def follow_asked(self):
-        """Makes this agent one that follows what it is asked for. Another agent, "zz-server", knows everything, and has the core."""
+        """Makes this agent one that follows what it is asked for. Another agent, "zz-all", knows everything, and has the core."""
         text = pathlib.Path(self.config).read_text() if self.config else ""
         in_file = re.search(r'\bconnect = "(.*?)"', text)
         connect = self.connect or (in_file and in_file[1])
         if connect not in SERVERS:
-            self.server = Agent("--node", "zz-server", connect=connect, prefix=self.prefix)
+            self.server = Agent("--node", "zz-all", connect=connect, prefix=self.prefix)
             (self.server.data_dir / "empty").mkdir()
             (self.server.data_dir / "empty/roster.toml").touch()
             self.server.arguments += ["--config", str(self.server.data_dir / "empty/roster.toml")]
@@ -152,7 +154,7 @@ class Agent:
             reply = connection.getresponse()
             text = reply.read()
             if SERVERS and method == "GET" and path == "/v1/catalog/nodes" and reply.status == 200:  # Tests do not know of that agent.
-                text = json.dumps([node for node in json.loads(text) if node["Node"] != "zz-server"]).encode()
+                text = json.dumps([node for node in json.loads(text) if node["Node"] != "zz-all"]).encode()
             return Reply(reply.status, reply.headers, text)
         finally:
             connection.close()
