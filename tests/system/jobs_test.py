@@ -165,7 +165,8 @@ class Jobs(BareHosts):
 
     def test_progress(self):
         number = self.order("gate", "--on", "host4", "--wait", "0s")["ID"]
-        wait_until("the job's progress", lambda: [(turn.get("Percent"), turn["Output"]) for turn in self.job(number).get("Turns", [])] == [(40, "at the gate\n")])
+        wait_until("the job's progress",
+                   lambda: [(turn.get("Percent"), turn["Output"]) for turn in self.job(number).get("Turns", [])] == [(40, "at the gate\n")])
 
         def script(*before, text):
             return subprocess.Popen([*self.member.inside, *before, "sh", "-c", f"{BINARY} jobs progress {text}; read code; exit $code"],
