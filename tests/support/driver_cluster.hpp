@@ -93,7 +93,11 @@ public:
     void crash(MemberId id) { at(id).crash(); }
     void delay(Driver::Time delay) { delay_ = delay; }
     void cut(MemberId id) { cut_.insert(id); }
-    void heal() { cut_.clear(); }
+    void deafen(MemberId id) { deaf_.insert(id); }  // It can still send.
+    void heal() {
+        cut_.clear();
+        deaf_.clear();
+    }
     void stall_disk(MemberId id, bool stalled) { stalled_[id] = stalled; }
 
     // Advances the clock by a millisecond, and handles everything that follows from that
@@ -201,6 +205,7 @@ private:
         auto& to = at(sent.peer);
         if (!to.driver || !at(from).driver || cut_.contains(from) || cut_.contains(sent.peer))
             return;
+        if (deaf_.contains(sent.peer)) return;
         auto message = sent;
         message.peer = from;
         fill(from, message);
@@ -284,6 +289,7 @@ private:
     std::deque<Sent> sent_;
     Driver::Time delay_{};
     std::set<MemberId> cut_;
+    std::set<MemberId> deaf_;
     std::map<MemberId, bool> stalled_;
     std::size_t installs_ = 0;
 };

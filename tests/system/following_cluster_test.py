@@ -50,7 +50,7 @@ class JoinedHosts(BareHosts):
 
         def may_drain(what, *options):
             return {row["MayDrain"] for row in json.loads(self.curl(sparing, f"/v1/roster/page/{what}", *options))["Rows"]}
-        with self.subTest("a server builds the page's rows, which offer the drains that the caller's own agent allows"):
+        with self.subTest("a server builds the page's rows, which offer every drain that the caller's own agent may allow"):
             self.assertEqual(may_drain("hosts"), {True})
             self.assertEqual(may_drain("instances?service=web"), {True})
             self.assertEqual(may_drain("instances?service=web", "-H", f"X-Consul-Token: {secret}"), {False})

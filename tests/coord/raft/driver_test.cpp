@@ -153,6 +153,7 @@ TEST(Driver, a_follower_that_fails_and_returns_does_not_disturb_the_leader) {
     const std::vector<std::pair<Step, Step>> faults{
         {[](auto& all, auto id) { all.crash(id); }, [](auto& all, auto id) { all.start(id); }},
         {[](auto& all, auto id) { all.cut(id); }, [](auto& all, auto) { all.heal(); }},
+        {[](auto& all, auto id) { all.deafen(id); }, [](auto& all, auto) { all.heal(); }},
         {[](auto& all, auto id) { all.stall_disk(id, true); },
          [](auto& all, auto id) { all.stall_disk(id, false); }}};
     for (const auto& [fail, mend] : faults) {
