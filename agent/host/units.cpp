@@ -1,5 +1,6 @@
 #include "agent/host/units.hpp"
 
+#include "agent/host/known_units.hpp"
 #include "agent/host/system_bus.hpp"
 #include "coord/base/log.hpp"
 
@@ -8,7 +9,6 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
-#include <map>
 #include <set>
 #include <string_view>
 #include <systemd/sd-bus.h>
@@ -51,13 +51,6 @@ void read_job(::sd_bus_message* in, bool& has_job) {
     std::uint32_t number = 0;
     const char* path = nullptr;
     if (::sd_bus_message_read(in, "v", "(uo)", &number, &path) > 0) has_job = number != 0;
-}
-
-// A unit whose process has crashed is deactivating, too, but without a job.
-void note_stop(Unit& unit) {
-    if (unit.active_state == "deactivating" && unit.has_job) unit.was_stopped = true;
-    if (unit.active_state == "activating" || unit.active_state == "active")
-        unit.was_stopped = false;
 }
 
 void read_file(::sd_bus_message* in, std::vector<std::string>& to) {
@@ -149,7 +142,7 @@ struct Units::State {
     void lost() {
         if (std::exchange(is_followed, false))
             coord::logger("agent.units").warn("connection to systemd lost: units keep their state");
-        is_reloading = is_listing = false;
+        known.await_list();
         questions = 0;
         to_ask.clear();
         newcomers.clear();
@@ -249,103 +242,67 @@ struct Units::State {
             listed.insert(name);
             ask(name);
         }
-        std::set<std::string> known;
-        for (const auto& [name, unit] : units) known.insert(name);
-        for (const auto& name : known) {
-            if (!listed.contains(name)) unload(name);
-        }
-        is_listing = true;
+        known.take_list(listed);
     }
 
     // If the unit is no longer loaded, the answer is an error. A signal has reported its removal.
+    // No answer at all says nothing about the unit, so a new list is needed.
     void take_unit(::sd_bus_message* answer) {
         --questions;
         ask_next();
+        if (::sd_bus_message_is_method_error(answer, SD_BUS_ERROR_NO_REPLY) > 0) {
+            if (!known.awaits_list()) bus.fail();
+            return;
+        }
         Unit unit;
         read_properties(answer, unit);
-        if (unit.name.empty()) return;
-        unloaded.erase(unit.name);
-        loaded.insert(unit.name);
-        unit.was_stopped = units[unit.name].was_stopped;
-        note_stop(unit);
-        units[unit.name] = unit;
+        if (!unit.name.empty()) known.take_answer(std::move(unit));
     }
 
     void take_manager_signal(::sd_bus_message* signal) {
         if (::sd_bus_message_is_signal(signal, manager, "Reloading") > 0) {
             int begins = 0;
             ::sd_bus_message_read(signal, "b", &begins);
-            is_reloading = begins != 0;
-            if (!is_reloading) list();
-            return;
+            return begins != 0 ? known.await_list() : list();
         }
         const bool is_new = ::sd_bus_message_is_signal(signal, manager, "UnitNew") > 0;
         const bool is_gone = ::sd_bus_message_is_signal(signal, manager, "UnitRemoved") > 0;
         const char* name = "";
-        if (is_reloading || !(is_new || is_gone)) return;
+        if (!is_new && !is_gone) return;
         ::sd_bus_message_read(signal, "s", &name);
         if (!std::string_view(name).ends_with(".service")) return;
-        if (is_new)
+        if (is_gone) {
+            to_ask.erase(name);
+            newcomers.erase(name);
+            known.take_removal(name);
+        } else if (!known.awaits_list()) {
             ask_soon(name);
-        else
-            unload(name);
+        }
     }
 
     void take_change(::sd_bus_message* signal) {
-        const auto found = units.find(name_at(::sd_bus_message_get_path(signal)));
-        if (found == units.end()) return;
+        const auto* found = known.find(name_at(::sd_bus_message_get_path(signal)));
+        if (found == nullptr) return;
         const char* interface = nullptr;
         ::sd_bus_message_read(signal, "s", &interface);
-        read_properties(signal, found->second);
-        note_stop(found->second);
-        changed.insert(found->first);
-    }
-
-    void unload(const std::string& name) {
-        to_ask.erase(name);
-        newcomers.erase(name);
-        if (units.erase(name) > 0) unloaded.insert(name);
+        auto unit = *found;
+        read_properties(signal, unit);
+        known.take_change(std::move(unit));
     }
 
     // ---- reports
 
     void report() {
-        const bool is_all_listed = is_listing && questions == 0;
-        if (unloaded.empty() && loaded.empty() && changed.empty() && !is_all_listed) return;
-        for (const auto& name : std::exchange(unloaded, {})) reports.unloaded(name);
-        const auto fresh = std::exchange(loaded, {});
-        for (const auto& name : fresh) tell(name, reports.loaded);
-        for (const auto& name : std::exchange(changed, {})) {
-            if (!fresh.contains(name)) tell(name, reports.changed);
-        }
-        if (is_all_listed) end_list();
-        reports.settled();
-    }
-
-    void end_list() {
-        is_listing = false;
-        if (!std::exchange(is_followed, true))
-            coord::logger("agent.units").info("units followed services={}", units.size());
-        reports.listed();
-    }
-
-    void tell(const std::string& name, const std::function<void(const Unit&)>& told) const {
-        const auto found = units.find(name);
-        if (found != units.end()) told(found->second);
+        if (known.report(reports, questions > 0) && !std::exchange(is_followed, true))
+            coord::logger("agent.units").info("units followed services={}", known.size());
     }
 
     UnitReports reports;
-    bool is_reloading = false;
-    bool is_listing = false;    // until each unit has answered
+    KnownUnits known;
     bool is_followed = false;   // since the first list
     std::size_t questions = 0;  // unanswered
     std::set<std::string> to_ask;
     std::set<std::string> newcomers;  // loaded a moment ago
-    std::map<std::string, Unit> units;
-    // Since the last report:
-    std::set<std::string> loaded;
-    std::set<std::string> changed;
-    std::set<std::string> unloaded;
     SystemBus bus;
     asio::steady_timer soon;
 };

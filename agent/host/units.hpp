@@ -5,8 +5,8 @@
 // Read by: sources/systemd_units.
 // Thread:  agent; no call waits for the bus.
 // Holds:   a state is reported once all messages of the bus have been processed, because systemd
-//          first repeats the last state whenever a unit starts. Units that disappear while systemd
-//          reloads its files are still there.
+//          first repeats the last state whenever a unit starts. KnownUnits decides what the
+//          messages mean.
 // Fails:   without a bus, nothing is reported. The connection is retried every second.
 
 #include <boost/asio/io_context.hpp>

@@ -95,6 +95,8 @@ class Units(InstalledAgent):
         self.unit("web.service", roster="Port=8080")
         self.systemctl("start", "roster", "web")
         self.expect({"web": 8080})
+        # logind subscribes to systemd's signals, so they are also sent while the agent connects again.
+        wait_until("logind runs", lambda: "Roster" in self.host.run("systemd-inhibit", "--list").stdout)
         for _ in range(5):
             self.systemctl("daemon-reload")
             self.systemctl("daemon-reexec")

@@ -10,9 +10,8 @@ TEST(Units, a_unit_is_asked_for_only_on_a_bus) {
     agent::host::Units units(io, {});
 
     units.look_at("web.service");
-    io.run();
 
-    SUCCEED();
+    EXPECT_EQ(io.run(), 0U);
 }
 
 }  // namespace
