@@ -26,8 +26,8 @@ using std::chrono_literals::operator""s;
 
 constexpr std::int64_t missing_max = 256;  // a server that lacks fewer log entries may vote
 constexpr auto progress_pause = 200ms;
-constexpr auto until_it_asks =
-    10s;  // an agent that has just started needs this to ask for its place
+constexpr auto until_it_asks = 10s;  // an agent that has just started asks for its place
+constexpr auto until_elected = 3s;   // an election ends, if a majority runs
 
 struct ChangeOptions {
     std::string http_addr;
@@ -64,6 +64,18 @@ constexpr ServerChange removal{"remove",
 void pause() {
     boost::asio::io_context io;
     boost::asio::steady_timer(io, progress_pause).wait();
+}
+
+// Sends a change again while the core elects a leader. The leader makes no change twice.
+ApiResult send_change(const ChangeOptions& options, const char* method, const std::string& path) {
+    const auto give_up = std::chrono::steady_clock::now() + until_elected;
+    for (;;) {
+        auto result = ApiClient(options.http_addr).send(method, path);
+        const auto* failure = std::get_if<ApiFailure>(&result);
+        const bool is_unavailable = failure != nullptr && failure->status == 503;
+        if (!is_unavailable || std::chrono::steady_clock::now() >= give_up) return result;
+        pause();
+    }
 }
 
 // The addresses of a host's name, without a port.
@@ -149,7 +161,7 @@ int change(const Console& console, const ChangeOptions& options, const ServerCha
         if (!found.empty()) server = found;
     }
     const auto query = (has_port(server) ? "?address=" : "?id=") + coord::percent_encode(server);
-    const auto result = ApiClient(options.http_addr).send(what.method, what.path + query);
+    const auto result = send_change(options, what.method, what.path + query);
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, command, *failure);
     console.out << options.server << ": " << what.done << "\n";
@@ -223,14 +235,14 @@ int add(const Console& console, ChangeOptions options) {
         options.server = address;
     }
     const auto path = "/v1/operator/raft/peer?address=" + coord::percent_encode(options.server);
-    auto result = ApiClient(options.http_addr).send("POST", path);
+    auto result = send_change(options, "POST", path);
     const auto is_unknown = [&] {
         const auto* failure = std::get_if<ApiFailure>(&result);
         return failure != nullptr && failure->code == exit_not_found;
     };
     while (waits && is_unknown() && std::chrono::steady_clock::now() < give_up) {
         pause();
-        result = ApiClient(options.http_addr).send("POST", path);
+        result = send_change(options, "POST", path);
     }
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "servers add", *failure);

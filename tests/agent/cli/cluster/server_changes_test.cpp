@@ -67,6 +67,33 @@ TEST(ServerChanges, a_server_is_named_by_its_node_or_its_address) {
     EXPECT_EQ(fake.requests().at(1), "POST /v1/operator/raft/demote?address=10.0.0.2%3A2888");
 }
 
+TEST(ServerChanges, a_change_waits_for_an_election) {
+    int asked = 0;
+    FakeAgent fake([&](const auto&, const auto&) {
+        return ++asked % 2 == 1 ? FakeReply{503, "the cluster has no leader"}
+                                : FakeReply{200, "{}"};
+    });
+
+    const auto removed =
+        tests::run_command({"servers", "remove", "host3", "--http-addr", fake.address()});
+    const auto added = tests::run_command(
+        {"servers", "add", "10.0.0.2:2888", "--wait", "0s", "--http-addr", fake.address()});
+
+    EXPECT_EQ(removed.code, agent::cli::exit_ok) << removed.err;
+    EXPECT_EQ(added.code, agent::cli::exit_ok) << added.err;
+    EXPECT_EQ(fake.requests().size(), 4U);
+}
+
+TEST(ServerChanges, a_change_fails_if_no_leader_is_elected) {
+    FakeAgent fake([](const auto&, const auto&) { return FakeReply{503, "no leader"}; });
+
+    const auto ran =
+        tests::run_command({"servers", "promote", "host3", "--http-addr", fake.address()});
+
+    EXPECT_NE(ran.code, agent::cli::exit_ok);
+    EXPECT_NE(ran.err.find("no leader"), std::string::npos) << ran.err;
+}
+
 TEST(ServerChanges, a_refusal_is_told_with_what_to_do) {
     FakeAgent fake([](const auto&, const auto&) { return FakeReply{409, "it is the last voter"}; });
 
