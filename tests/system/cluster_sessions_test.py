@@ -74,12 +74,13 @@ class Sessions(ThreeServers):
                 self.assertEqual(reader.get(path)[0], b"x")
 
     def test_each_server_reports_its_role(self):
-        modes = sorted(next(line for line in say(server, b"srvr").splitlines() if line.startswith("Mode"))
-                       for server in self.servers)
-        self.assertEqual(modes, ["Mode: follower", "Mode: follower", "Mode: leader"])
-        self.assertIn("zk_server_state\tleader", say(self.leader, b"mntr"))
-        wait_until("both have what it has", lambda: "zk_synced_followers\t2" in say(self.leader, b"mntr"))
-        self.assertEqual(say(self.followers[0], b"isro"), "rw")
+        def role(server):
+            numbers = say(server, b"mntr")
+            return ([line for line in say(server, b"srvr").splitlines() if line.startswith("Mode")], say(server, b"isro"),
+                    "zk_server_state\tleader" in numbers, "zk_synced_followers\t2" in numbers)
+
+        follower, leader = (["Mode: follower"], "rw", False, False), (["Mode: leader"], "rw", True, True)
+        wait_until("one leads two followers", lambda: sorted(map(role, self.servers)) == [follower, follower, leader])
 
     def test_clients_can_read_the_list_of_members(self):
         lines = [f"server.{i}={server.peer_address}:2888:participant" for i, server in enumerate(self.servers, 1)]

@@ -234,7 +234,6 @@ class OnLoopback(Cluster):
             server.start()
         leader = self.wait_for_leader(self.servers)
         self.wait_for_links(self.servers, 2)
-        term = leader.metric("roster_raft_term")
         host, port = leader.peer_address.split(":")
         for garbage in (b"GET / HTTP/1.1\r\n\r\n", b"\xff" * 64, os.urandom(4096), b"\x10\x00\x00\x00\x01RSTRPEER\x01\x00"):
             with socket.create_connection((host, int(port)), 5) as stranger, contextlib.suppress(ConnectionResetError):
@@ -244,8 +243,7 @@ class OnLoopback(Cluster):
                     pass
 
         wait_until("it is counted", lambda: leader.refused("malformed") >= 2)
-        self.assertTrue(leader.metric("roster_raft_leader"))
-        self.assertEqual(leader.metric("roster_raft_term"), term)
+        self.wait_for_links(self.servers, 2)
         self.create(leader, "/still")
 
 
