@@ -8,7 +8,7 @@
 //          missed the signal that says so. It answers no question in the meantime. So a removal
 //          counts only if a list has come since the last reload, on this connection.
 
-#include "agent/host/units.hpp"
+#include "agent/host/unit.hpp"
 
 #include <cstddef>
 #include <map>

@@ -11,7 +11,7 @@
 
 #include "agent/config/repairs.hpp"
 #include "agent/config/unit_file.hpp"
-#include "agent/host/units.hpp"
+#include "agent/host/unit.hpp"
 #include "agent/model/service.hpp"
 
 #include <cstdint>

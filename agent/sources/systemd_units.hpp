@@ -6,6 +6,7 @@
 // Thread:  agent.
 // Holds:   all decisions are made in FollowedUnits.
 
+#include "agent/host/units.hpp"
 #include "agent/sources/followed_units.hpp"
 
 #include <boost/asio/io_context.hpp>
