@@ -51,7 +51,16 @@ bool is_passed_as_host(const Request& request) {
     return request.find_header(passed_header) == "host";
 }
 
+bool needs_core(const Request& request) {
+    return !request.find_header(agent::net::needs_core_header).empty();
+}
+
 std::optional<Response> receive_passed(const Api& api, Request& request) {
+    if (needs_core(request) && !api.catalog.connected()) {
+        auto refusal = plain(503, "This agent has no connection to the core");
+        refusal.header.emplace_back(agent::net::needs_core_header, "1");
+        return refusal;
+    }
     if (!is_passed(request) || is_passed_as_host(request)) return std::nullopt;
     if (!api.gate.is_enforcing() || !api.gate.tokens()->is_in_use())
         return plain(503, "This agent does not enforce tokens: set access_control = \"on\"");
@@ -131,6 +140,7 @@ agent::net::HttpRequest Proxy::prepare(const Request& request) const {
             passed.header.emplace_back(name, value);
     if (api_.backend.following->has_written())
         passed.header.emplace_back(agent::following::catch_up_header, "1");
+    if (api_.catalog.connected()) passed.header.emplace_back(agent::net::needs_core_header, "1");
     const auto wait = wait_at_server(api_, request);
     passed.silence_max = wait.count() > 0 ? passed.timeout : server_silence_max;
     return passed;

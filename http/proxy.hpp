@@ -32,8 +32,11 @@ inline constexpr const char* passed_header = "X-Roster-Passed";
 bool is_passed(const Request& request);
 // Only the caller's own agent knows who the caller is, and what else it may do.
 bool is_passed_as_host(const Request& request);
+// The sender would rather ask another server than get the last known state.
+bool needs_core(const Request& request);
 
-// The server's side. Returns a refusal if it would not filter the reply as the sender would.
+// The server's side. Returns a refusal if it would not filter the reply as the sender would, or if
+// it lacks the core that the sender needs.
 std::optional<Response> receive_passed(const Api& api, Request& request);
 
 // A blocking query waits a minute at most at a server, so that a silent one is noticed.

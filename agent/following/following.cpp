@@ -3,6 +3,7 @@
 #include "agent/catalog/chosen_part.hpp"
 #include "agent/following/interest.hpp"
 #include "agent/following/loans.hpp"
+#include "agent/net/server_link.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
@@ -128,6 +129,7 @@ struct Following::State : std::enable_shared_from_this<State> {
         net::HttpRequest request;
         request.url = std::string(excerpt_route) + "?of=" + coord::percent_encode(subject.text());
         if (self->has_written()) request.header.emplace_back(catch_up_header, "1");
+        if (self->is_connected) request.header.emplace_back(net::needs_core_header, "1");
         request.timeout = excerpt_patience;
         request.silence_max = server_silence_max;
         request.body_bytes_max = excerpt_bytes_max;

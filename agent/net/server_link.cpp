@@ -8,6 +8,13 @@
 #include <utility>
 
 namespace agent::net {
+namespace {
+
+bool is_need_of_core(const std::pair<std::string, std::string>& field) {
+    return field.first == needs_core_header;
+}
+
+}  // namespace
 
 ServerLink::ServerLink(boost::asio::io_context& io, Servers servers)
     : io_(io), servers_(std::move(servers)), idle_(std::make_shared<IdleConnections>()) {
@@ -49,10 +56,18 @@ ServerLink::send(HttpRequest request, std::vector<std::string> present, IsUseles
             return take(piece);
         };
     }
-    for (const auto& url : list_urls(present)) {
+    auto urls = list_urls(present);
+    const auto servers = urls.size();  // Those without the core are appended, for a second round.
+    for (std::size_t turn = 0; turn < urls.size(); ++turn) {
+        if (turn == servers) std::erase_if(request.header, is_need_of_core);
+        const auto url = urls[turn];
         request.url = url + target;
         auto answer = co_await fetch(io_, request, idle_);
         const auto* const reply = std::get_if<HttpReply>(&answer);
+        if (turn < servers && reply != nullptr && !reply->find(needs_core_header).empty()) {
+            urls.push_back(url);
+            continue;
+        }
         if (reply != nullptr && !(is_useless && is_useless(*reply))) {
             last_ = url;
             co_return answer;

@@ -4,7 +4,8 @@
 // Fed by:  orders, questions to hosts, and whatever needs more of the catalog than the agent follows.
 // Thread:  the one that runs `io`.
 // Holds:   it stays with the server that answered last. A request that may change something is
-//          never sent twice, nor one whose body has been taken in part.
+//          never sent twice, nor one whose body has been taken in part. With `needs_core_header`, a
+//          server that has lost the core answers only if no other does.
 // Fails:   HttpFailure of the last server that was tried.
 
 #include "agent/net/http_client.hpp"
@@ -21,6 +22,10 @@
 #include <vector>
 
 namespace agent::net {
+
+// Set it in a request while this agent has the core: then some server has it, too. A server without
+// the core does nothing, and answers 503 with the same header.
+inline constexpr const char* needs_core_header = "X-Roster-Needs-Core";
 
 class ServerLink {
 public:

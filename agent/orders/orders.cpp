@@ -280,6 +280,7 @@ Orders::pass_on(net::HttpRequest request) {
     assert(state_->link);
     std::vector<std::string> addresses;
     for (const auto& [name, server] : state_->servers) addresses.push_back(server->record.address);
+    if (state_->knows_hosts) request.header.emplace_back(net::needs_core_header, "1");
     return state_->link->send(std::move(request), std::move(addresses));
 }
 

@@ -4,6 +4,7 @@
 #include "http/api/journal.hpp"
 #include "http/api/json.hpp"
 #include "http/api/overview.hpp"
+#include "http/proxy.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json.hpp>
@@ -39,6 +40,7 @@ public:
         : api_(api),
           who_(request.principal),
           on_hangup_(request.on_hangup),
+          needs_core_(needs_core(request)),
           seen_(last_event(request)) {
         const bool resumes = seen_ != 0 && seen_ <= api_.catalog.index();
         if (!resumes) seen_ = api_.catalog.index();
@@ -51,6 +53,7 @@ public:
     // The next events, as soon as there are any.
     coord::Task<std::string> next() {
         while (Clock::now() < end_ && api_.gate.is_current(*who_)) {
+            if (needs_core_ && !api_.catalog.connected()) break;  // It resumes at another server.
             if (auto news = read_news(); !news.empty()) co_return news;
             const auto until = std::min(Clock::now() + silence, end_);
             const bool is_open = co_await api_.queries.park_until_touched(
@@ -101,6 +104,7 @@ private:
     Api& api_;
     Who who_;
     std::function<void(std::function<void()>)> on_hangup_;
+    bool needs_core_;
     std::uint64_t seen_;
     std::uint64_t entries_seen_ = 0;               // of the journal
     std::uint64_t resumes_after_ = 0;              // the transaction that the client has seen last

@@ -74,6 +74,24 @@ class JoinedHosts(BareHosts):
         wait_until("status says it", lambda: sparing.roster("status", fails=None).returncode == 1)
         self.assertEqual(json.loads(sparing.roster("status", "--json", fails=True).stdout)["Services"]["All"], 5)
 
+    def test_they_leave_a_server_that_has_lost_the_core(self):
+        first, second, third, sparing = self.hosts[:4]
+        sparing.configure(ASKED)
+        for host in first, second, third, sparing:
+            host.start()
+        sparing.roster("join", first.invite())
+        wait_until("it has asked the only server", lambda: len(sparing.members()) == 2)
+        for server in second, third:
+            server.roster("join", first.invite("--server"))
+        wait_until("three vote", lambda: list(second.servers().values()) == ["voter"] * 3)
+        wait_until("it knows all servers", lambda: len(sparing.addresses("consul")) == 3)
+
+        first.machine.part(second.machine, third.machine)
+
+        wait_until("the others take writes", lambda: second.roster("register", "--name", "web", "--port", "80", fails=None).returncode == 0, 30)
+        wait_until("it lists the new service", lambda: '"web"' in self.curl(sparing, "/v1/catalog/services"), 30)
+        self.assertNotIn('"web"', self.curl(first, "/v1/catalog/services"))
+
 
 if __name__ == "__main__":
     machines.enter()

@@ -1,6 +1,7 @@
 #include "agent/net/server_link.hpp"
 
 #include "tests/support/certificate.hpp"
+#include "tests/support/fake_agent.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -55,6 +56,43 @@ TEST_F(ServerLinkTest, a_write_goes_on_to_the_next_server_if_the_first_refuses_t
     EXPECT_TRUE(fails("PUT", configured));
 
     EXPECT_EQ(accepted, 1);
+}
+
+// Answers with its name.
+struct NamedServer {
+    NamedServer(const std::string& name, bool has_core)
+        : fake([this, name, has_core](const auto&, const auto&) {
+              const bool is_needed =
+                  fake.last_header().find(needs_core_header) != std::string::npos;
+              if (has_core || !is_needed) return tests::FakeReply{200, name};
+              return tests::FakeReply{503, "", std::string(needs_core_header) + ": 1\r\n"};
+          }) {}
+
+    tests::FakeAgent fake;
+};
+
+std::string find_answerer(const NamedServer& one, const NamedServer& other, const char* method) {
+    boost::asio::io_context io;
+    ServerLink link(io, {.urls = {one.fake.address(), other.fake.address()}});
+    HttpRequest request;
+    request.method = method;
+    request.url = "/v1/roster/jobs";
+    request.header.emplace_back(needs_core_header, "1");
+    const auto answer = coord::run_task(io, link.send(request, {}));
+    const auto* const reply = std::get_if<HttpReply>(&answer);
+    return reply == nullptr ? "nobody" : reply->body;
+}
+
+TEST_F(ServerLinkTest, a_server_without_the_core_answers_only_if_no_other_has_it) {
+    const NamedServer lost("lost", false);
+    const NamedServer also_lost("lost", false);
+    const NamedServer well("well", true);
+
+    for (const auto* method : {"GET", "PUT"}) {
+        EXPECT_EQ(find_answerer(lost, well, method), "well") << method;
+        EXPECT_EQ(find_answerer(well, lost, method), "well") << method;
+        EXPECT_EQ(find_answerer(lost, also_lost, method), "lost") << method;
+    }
 }
 
 }  // namespace

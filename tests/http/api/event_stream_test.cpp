@@ -146,6 +146,29 @@ TEST(EventStream, ends_when_the_rights_change) {
     EXPECT_TRUE(face.parked(0));
 }
 
+TEST(EventStream, for_an_agent_that_has_the_core_ends_when_this_one_loses_it) {
+    const std::string request =
+        "GET /v1/roster/events HTTP/1.1\r\nHost: localhost\r\nX-Roster-Needs-Core: 1\r\n\r\n";
+    Face face;
+    face.publish(web_publication(10));
+    auto client = face.client();
+    client.send(request);
+    ASSERT_EQ(client.receive().status, 200);
+    client.receive_chunk();
+    ASSERT_TRUE(face.parked(1));
+
+    auto lost = support::publication(10);
+    lost.connected = false;
+    face.publish(std::move(lost));
+
+    EXPECT_EQ(client.receive_chunk(), "");
+    auto again = face.client();
+    again.send(request);
+    const auto refusal = again.receive();
+    EXPECT_EQ(refusal.status, 503);
+    EXPECT_EQ(refusal.find("x-roster-needs-core"), "1");
+}
+
 TEST(EventStream, is_forgotten_when_its_client_hangs_up) {
     Face face;
     face.publish(web_publication(10));
