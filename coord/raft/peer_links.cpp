@@ -138,6 +138,7 @@ private:
     std::map<std::string, std::string> failures_;  // the last one logged per address
     std::array<Clock::time_point, peer_refusal_names.size()> refusal_logged_{};
     bool has_seen_all_ = false;
+    bool is_removed_ = false;  // as a member has said
     bool stopped_ = false;
 };
 
@@ -461,12 +462,15 @@ void PeerLinks::Parts::decide() {
 }
 
 void PeerLinks::Parts::update_state() {
-    auto newest = formation ? formation->waits_for() : std::string();
+    auto newest = formation     ? formation->waits_for()
+                  : is_removed_ ? "it was removed: stop its agent, or run 'roster servers add' on "
+                                  "another server"
+                                : std::string();
     counters.forming.set(formation.has_value());
     const std::lock_guard lock(mutex);
     if (newest == state) return;
     state = std::move(newest);
-    if (state.empty()) return;
+    if (state.empty() || !formation) return;  // dial_failed() logs a removal.
     const auto level = formation->is_misconfigured() ? spdlog::level::err : spdlog::level::warn;
     logger("coord.peers").log(level, "not a member of a cluster yet: {}", state);
 }
@@ -482,6 +486,7 @@ void PeerLinks::Parts::adopt(const StreamPtr& stream, MemberId peer) {
     stream->clear_deadline();
     const auto link = std::make_shared<PeerLink>(host_, stream, peer);
     links_.emplace(peer, link);
+    if (std::exchange(is_removed_, false)) update_state();
     const auto place = parse_peer_address(register_->address_of(peer));
     if (place && !stream->comes_from(place->host)) unproven.insert(peer);
     counters.connected.add();
@@ -521,6 +526,11 @@ void PeerLinks::Parts::refuse(PeerRefusal reason, const std::string& who, std::s
 void PeerLinks::Parts::dial_failed(const std::string& where, const HelloFailure& failure) {
     counters.dial_failures.add();
     if (failure.reason) counters.refused[*failure.reason].add();
+    // With a link, the server that refuses may just lag behind.
+    if (links_.empty() && failure.why.ends_with(refusal_text(PeerRefusal::removed))) {
+        is_removed_ = true;
+        update_state();
+    }
     if (std::exchange(failures_[where], failure.why) == failure.why) return;
     logger("coord.peers").warn("cannot connect to peer address={} why=\"{}\"", where, failure.why);
 }

@@ -1,5 +1,6 @@
 #include "http/api/operator.hpp"
 
+#include "agent/catalog/any_case.hpp"
 #include "agent/overview/core_state.hpp"
 #include "agent/overview/majority.hpp"
 #include "http/api/api.hpp"
@@ -16,6 +17,7 @@
 namespace http {
 namespace {
 
+using agent::catalog::is_same_name;
 using Kind = coord::MembershipOrder::Kind;
 
 constexpr std::array<int, 5> statuses{200, 400, 404, 409, 503};  // by verdict
@@ -44,11 +46,11 @@ const agent::NodeRecord* node_of(const CatalogView& catalog, const std::string& 
 std::uint64_t find_member(const CatalogView& catalog, std::string_view id) {
     for (const auto& [name, node] : catalog.nodes()) {
         const auto& record = node->record;
-        if (!record.raft_id.empty() && (record.id == id || name == id))
+        if (!record.raft_id.empty() && (record.id == id || is_same_name(name, id)))
             return parse_id(record.raft_id).value_or(0);
     }
     for (const auto& [server, name] : catalog.server_nodes())
-        if (name == id) return parse_id(server).value_or(0);
+        if (is_same_name(name, id)) return parse_id(server).value_or(0);
     return parse_id(id).value_or(0);
 }
 
@@ -105,7 +107,8 @@ json::object encode_configuration(const CatalogView& catalog,
                         {"Index", answer.index},
                         {"Cluster", id_of(answer.cluster)},
                         {"Waiting", std::move(waiting)}};
-    object["Advice"] = agent::overview::advise(core);
+    // A removed server has no leader, but that says nothing about the cluster.
+    object["Advice"] = answer.why.empty() ? agent::overview::advise(core) : std::string();
     if (!answer.why.empty()) object["State"] = answer.why;
     if (answer.upgrade) object["Upgrade"] = encode_upgrade(catalog, *answer.upgrade);
     return object;

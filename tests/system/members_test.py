@@ -82,10 +82,13 @@ class Members(ThreeServers):
         self.on(leader, "servers", "remove", gone.peer_address)
         wait_until("it is told", lambda: "roster servers add" in gone.log())
         self.assertNotIn(gone.peer_address, self.listed(leader))
+        said = wait_until("it says so", lambda: "not a member" in (text := self.on(gone, "servers")) and text)
+        self.assertNotIn("recover", said)
         self.write("/meanwhile")
 
         self.on(leader, "servers", "add", gone.peer_address, "--voter")
 
+        self.assertNotIn("not a member", self.on(gone, "servers"))
         self.assertEqual(self.found(leader, gone.peer_address)["RaftID"], member)
         self.assertEqual(self.found(leader, gone.peer_address)["Role"], "voter")
         self.write("/after")

@@ -219,19 +219,22 @@ std::string await_address(const ChangeOptions& options, std::chrono::steady_cloc
     return address;
 }
 
+std::string why_not_waiting(const ChangeOptions& options) {
+    const auto& name = options.server;
+    if (!find_address(ApiClient(options.http_addr), "Servers", name, {name}).empty())
+        return "\"" + name + "\" is a server already";
+    return "server \"" + name +
+           "\" has not asked to be added: start its agent; 'roster servers' lists the servers that "
+           "wait";
+}
+
 int add(const Console& console, ChangeOptions options) {
     const bool waits = net::parse_duration(options.wait)->count() > 0;
     const auto give_up = std::chrono::steady_clock::now() + until_it_asks;
     if (!has_port(options.server)) {
         const auto address = await_address(options, give_up);
-        if (address.empty()) {
-            return complain(console,
-                            "servers add",
-                            {exit_not_found,
-                             "server \"" + options.server +
-                                 "\" has not asked to be added: start its agent; 'roster servers' "
-                                 "lists the servers that wait"});
-        }
+        if (address.empty())
+            return complain(console, "servers add", {exit_not_found, why_not_waiting(options)});
         options.server = address;
     }
     const auto path = "/v1/operator/raft/peer?address=" + coord::percent_encode(options.server);

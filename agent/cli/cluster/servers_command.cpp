@@ -49,7 +49,7 @@ std::string read_upgrade(const JsonReader& upgrade) {
 std::string read_configuration(const Console& console, const JsonReader& in) {
     std::string text;
     if (in.has("State"))
-        text = "This server is not a member of a cluster yet: " + in.text("State") + "\n";
+        text = "This server is not a member of a cluster: " + in.text("State") + "\n";
     std::vector<Row> rows{{"NODE", "ADDRESS", "ROLE", "STATUS", "BEHIND", "AGENTS", "ID"}};
     for (const auto* key : {"Servers", "Waiting"}) {
         for (auto& row : read_list(

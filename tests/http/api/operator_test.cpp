@@ -78,7 +78,7 @@ TEST_F(OperatorApiTest, a_server_has_the_id_and_the_name_of_its_node) {
 
     EXPECT_EQ(body.at("Servers").at(0).at("ID").as_string(), record.id);
     EXPECT_EQ(body.at("Servers").at(0).at("Node"), "host1");
-    for (const auto& id : {record.id, record.raft_id, std::string("host1")}) {
+    for (const auto& id : {record.id, record.raft_id, std::string("host1"), std::string("HOST1")}) {
         for (const auto* key : {"id", "address"}) {  // Older clients send it as an address.
             orders.clear();
             EXPECT_EQ(face.put("/v1/operator/raft/demote?" + (key + ("=" + id))).status, 200);

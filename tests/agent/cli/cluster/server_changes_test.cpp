@@ -67,6 +67,16 @@ TEST(ServerChanges, a_server_is_named_by_its_node_or_its_address) {
     EXPECT_EQ(fake.requests().at(1), "POST /v1/operator/raft/demote?address=10.0.0.2%3A2888");
 }
 
+TEST(ServerChanges, a_member_is_not_added_again) {
+    FakeAgent fake([](const auto&, const auto&) { return FakeReply{200, behind(0)}; });
+
+    const auto ran = tests::run_command(
+        {"servers", "add", "10.0.0.2", "--wait", "0s", "--http-addr", fake.address()});
+
+    EXPECT_EQ(ran.code, agent::cli::exit_not_found);
+    EXPECT_NE(ran.err.find("already"), std::string::npos) << ran.err;
+}
+
 TEST(ServerChanges, a_change_waits_for_an_election) {
     int asked = 0;
     FakeAgent fake([&](const auto&, const auto&) {
