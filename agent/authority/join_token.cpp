@@ -3,6 +3,7 @@
 #include "agent/net/endpoint.hpp"
 #include "coord/base/encoding.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cassert>
 #include <openssl/crypto.h>
@@ -33,6 +34,15 @@ std::string from_hex(const std::string& text) {
     return bytes;
 }
 
+// A token is pasted, or read from a file that an editor has saved.
+std::string_view bare_token(std::string_view text) {
+    constexpr std::string_view mark = "\xEF\xBB\xBF";
+    constexpr std::string_view spaces = " \t\r\n";
+    if (text.starts_with(mark)) text.remove_prefix(mark.size());
+    text.remove_prefix(std::min(text.find_first_not_of(spaces), text.size()));
+    return text.substr(0, text.find_last_not_of(spaces) + 1);
+}
+
 }  // namespace
 
 std::string format(const JoinToken& token) {
@@ -44,6 +54,7 @@ std::string format(const JoinToken& token) {
 }
 
 std::optional<JoinToken> parse_token(std::string_view text) {
+    text = bare_token(text);
     if (text.size() > text_bytes_max) return std::nullopt;
     const auto bytes = coord::from_base64(text).value_or("");
     if (bytes.size() < fixed_bytes + checksum_bytes || bytes.front() != version)

@@ -41,12 +41,6 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
     co_return done;
 }
 
-// `roster join` reads the token from a terminal or a file, so it may end with a newline.
-std::string trimmed(std::string text) {
-    text.erase(text.find_last_not_of(" \r\n") + 1);
-    return text;
-}
-
 }  // namespace
 
 coord::Task<Response> get_cluster(Api& api, const Request& request) {
@@ -114,7 +108,7 @@ coord::Task<Response> delete_cluster_invitation(Api& api, const Request& request
 
 coord::Task<Response> put_cluster_join(Api& api, const Request& request) {
     Work work = [&door = api.backend.cluster,
-                 token = trimmed(request.body),
+                 token = request.body,
                  discard = request.has("discard")] { return door.join(token, discard); };
     return carry_out(api, request, std::move(work));
 }

@@ -21,6 +21,12 @@ TEST(JoinToken, is_read_as_it_was_written) {
     }
 }
 
+TEST(JoinToken, is_read_as_people_save_it) {
+    EXPECT_EQ(parse_token("\xEF\xBB\xBF" + format(token) + "\r\n"), token);
+    EXPECT_EQ(parse_token(" \t" + format(token) + " \r"), token);
+    EXPECT_FALSE(parse_token(" \r\n"));
+}
+
 TEST(JoinToken, is_whole_or_none) {
     const auto text = format(token);
 

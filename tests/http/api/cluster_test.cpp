@@ -38,7 +38,7 @@ TEST(ClusterApi, passes_orders_on_and_says_why_not) {
          {"hosts=0", "hosts=many", "for=soon", "for=9000h", "server&hosts=2"})
         EXPECT_EQ(face.put("/v1/roster/cluster/invite?" + query).status, 400) << query;
     answer = {.refusal = {}, .restarts = true, .token = {}};
-    EXPECT_EQ(face.put("/v1/roster/cluster/join?discard", "TOKEN\n").status, 202);
+    EXPECT_EQ(face.put("/v1/roster/cluster/join?discard", "TOKEN").status, 202);
     EXPECT_EQ(asked, "join TOKEN discard");
     answer = {.refusal = "no such host", .restarts = false, .token = {}};
     const auto refused = face.client().exchange("DELETE", "/v1/roster/cluster/host/web%201");
