@@ -245,19 +245,23 @@ CheckDefinition read_node_check(TableReader& in, Scripts scripts, const RepairRe
 
 }  // namespace
 
-void check_repair_command(TableReader& in,
-                          std::string_view key,
-                          const std::string& name,
-                          const std::vector<CommandConfig>& commands) {
+std::string find_repair_fault(const std::string& name, const std::vector<CommandConfig>& commands) {
     std::vector<std::string_view> known;
     for (const auto& command : commands) {
         known.emplace_back(command.name);
         if (command.name != name) continue;
-        if (!command.params.empty())
-            in.report("a repair cannot give the command \"" + name + "\" its parameters", key);
-        return;
+        if (command.params.empty()) return {};
+        return "a repair cannot give the command \"" + name + "\" its parameters";
     }
-    in.report("there is no [[command]] \"" + name + "\"" + suggestion(name, known), key);
+    return "there is no [[command]] \"" + name + "\"" + suggestion(name, known);
+}
+
+void check_repair_command(TableReader& in,
+                          std::string_view key,
+                          const std::string& name,
+                          const std::vector<CommandConfig>& commands) {
+    if (auto fault = find_repair_fault(name, commands); !fault.empty())
+        in.report(std::move(fault), key);
 }
 
 void read_services(TableReader& in,

@@ -15,7 +15,9 @@ void read_services(TableReader& in,
                    Scripts scripts,
                    const std::vector<CommandConfig>* commands = nullptr);
 
-// Reports an error at `key` unless a repair can run the command of this name.
+// Returns why a repair cannot run the command of this name; empty: it can.
+std::string find_repair_fault(const std::string& name, const std::vector<CommandConfig>& commands);
+// Reports that as an error at `key`.
 void check_repair_command(TableReader& in,
                           std::string_view key,
                           const std::string& name,

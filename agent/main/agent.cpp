@@ -96,7 +96,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
                         sink_reports_.put(sink, std::move(report));
                     }} {
     warn_of_open_doors(config_);
-    declared_.configure({config_.services, config_.node_checks, config_.repairs});
+    declared_.configure({config_.services, config_.node_checks, config_.repairs}, config_.commands);
     status_.set_refused(std::move(refused));
     orders_.add(orders::command_kind, commands_);
     orders_.offer(orders::command_kind, commands_.offers());
@@ -584,7 +584,7 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     orders_.offer(orders::command_kind, commands_.offers());
     files_.configure(next.files);
     repairer_.configure(next.repair);
-    declared_.configure({next.services, next.node_checks, next.repairs});
+    declared_.configure({next.services, next.node_checks, next.repairs}, next.commands);
     declared_.reload();
     auto failure = co_await take_sinks(next.sinks);
     if (dns_) dns_->reload();

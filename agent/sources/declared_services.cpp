@@ -1,5 +1,6 @@
 #include "agent/sources/declared_services.hpp"
 
+#include "agent/config/services.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
@@ -22,6 +23,12 @@ DeclaredServices::DeclaredServices(boost::asio::io_context& io,
           },
           options_.scripts),
       units_(io, [this](const auto& orders) { carry_out(orders); }) {}
+
+void DeclaredServices::configure(config::ServicesFile configured,
+                                 std::vector<config::CommandConfig> commands) {
+    configured_ = std::move(configured);
+    commands_ = std::move(commands);
+}
 
 void DeclaredServices::start() {
     directory_.start();
@@ -66,9 +73,25 @@ coord::Task<std::string> DeclaredServices::apply() {
         directory_.is_whole() ? registry::Undeclared::removed : registry::Undeclared::kept;
     const auto verdict =
         co_await registrar_.apply_config(std::move(services), std::move(checks), undeclared);
-    if (!verdict) co_return directory_.find_errors();
+    const auto faults = find_repair_faults();
+    if (!faults.empty())
+        coord::logger("agent").warn("a repair cannot run: {}", faults.substr(0, faults.find('\n')));
+    if (!verdict) co_return directory_.find_errors() + faults;
     coord::logger("agent").warn("declared in files, but not applied: {}", verdict->message);
-    co_return directory_.find_errors() + verdict->message;
+    co_return directory_.find_errors() + faults + verdict->message;
+}
+
+// The files of services.d are read without the commands, which are in roster.toml.
+std::string DeclaredServices::find_repair_faults() const {
+    std::string faults;
+    for (const auto& rule : in_files_.repairs) {
+        if (rule.action == config::restart_action) continue;
+        const auto fault = config::find_repair_fault(rule.action, commands_);
+        if (fault.empty()) continue;
+        const auto file = directory_.find_file(rule.service);
+        faults += (file.empty() ? "check " + rule.check : file) + ": " + fault + "\n";
+    }
+    return faults;
 }
 
 void DeclaredServices::carry_out(const UnitOrders& orders) {

@@ -36,7 +36,8 @@ public:
                      DeclaredServicesOptions options);
 
     // Sets what roster.toml declares. Call apply() then.
-    void configure(config::ServicesFile configured) { configured_ = std::move(configured); }
+    void configure(config::ServicesFile configured,
+                   std::vector<config::CommandConfig> commands = {});
     // Registers everything that files declare: the registrar finds the difference. Returns what is
     // wrong with the files, and what was refused.
     coord::Task<std::string> apply();
@@ -59,6 +60,7 @@ public:
     [[nodiscard]] std::vector<config::Repairable> list_repairables() const;
 
 private:
+    [[nodiscard]] std::string find_repair_faults() const;
     void carry_out(const UnitOrders& orders);
     coord::Task<void> register_unit(ServiceDefinition service);
 
@@ -66,6 +68,7 @@ private:
     registry::Registrar& registrar_;
     const DeclaredServicesOptions options_;
     config::ServicesFile configured_;              // by roster.toml
+    std::vector<config::CommandConfig> commands_;  // of roster.toml
     config::ServicesFile in_files_;                // by those of services.d
     std::vector<config::RepairRule> repairs_;      // of both
     std::vector<config::Repairable> repairables_;  // of both, but not of units

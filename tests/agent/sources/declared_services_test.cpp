@@ -48,6 +48,20 @@ TEST_F(DeclaredServicesTest, files_and_the_configuration_are_registered_together
     EXPECT_EQ(declared.find_declaration("db-1"), "the configuration");
 }
 
+TEST_F(DeclaredServicesTest, a_repair_with_an_unknown_command_is_reported) {
+    std::ofstream((directory / "api.toml").string())
+        << "[[service]]\nname = \"api\"\nport = 81\nrepair = \"clean\"\n";
+    ASSERT_TRUE(await({"api", "db-1", "web"}));
+
+    const auto faults = coord::run_task(io, declared.apply());
+
+    EXPECT_TRUE(faults.starts_with((directory / "api.toml").string())) << faults;
+    config::CommandConfig clean;
+    clean.name = "clean";
+    declared.configure({}, {clean});
+    EXPECT_EQ(coord::run_task(io, declared.apply()), "");
+}
+
 TEST_F(DeclaredServicesTest, what_is_no_longer_declared_is_deregistered) {
     ASSERT_TRUE(await({"db-1", "web"}));
 
