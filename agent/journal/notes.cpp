@@ -39,6 +39,7 @@ private:
 
 // The author always ends with the host that wrote the note. Those of orders name their own host.
 void add_writer(Entry& entry, const std::string& host) {
+    if (entry.by.empty()) entry.by = "Roster";  // such as the outcome of a push
     if (entry.by.ends_with(" on " + host)) return;
     entry.by += (entry.by.find(" on ") == std::string::npos ? " on " : " through ") + host;
 }

@@ -76,6 +76,17 @@ TEST_F(NotesTest, reach_the_journals_of_all_agents_with_author_and_host) {
     EXPECT_GT(entries(far)[0].time_ms, 0);
 }
 
+TEST_F(NotesTest, that_no_person_has_caused_are_by_roster) {
+    Host near(io, client_, "host1", clock_, true);
+    auto outcome = deed();
+    outcome.by.clear();
+
+    near.notes.write(outcome);
+
+    ASSERT_TRUE(await_entries(near, 1));
+    EXPECT_EQ(entries(near)[0].by, "Roster on host1");
+}
+
 TEST_F(NotesTest, join_the_transaction_of_a_change) {
     Host near(io, client_, "host1", clock_, true);
     auto note = near.notes.make(deed());
