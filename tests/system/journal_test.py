@@ -171,6 +171,7 @@ class Journal(unittest.TestCase):
         self.assertNotIn("far", self.roster("services", "web", "--at", "0s"))
         self.assertIn("its journal begins at", self.roster("services", "web", "--at", "3d", code=1))
         self.assertIn('"noon" is not a time', self.roster("services", "web", "--at", "noon", code=2))
+        self.assertIn("future", self.roster("services", "web", "--at", "2200-01-01", code=2))
 
     def test_a_thousand_changes_at_once_and_a_damaged_file(self):
         for number in range(1000):

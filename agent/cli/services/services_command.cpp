@@ -143,6 +143,8 @@ int print_past(const Console& console, const ServicesOptions& options) {
     if (!at_ms)
         return fail(exit_usage,
                     "--at: \"" + options.at + "\" is not a time: write " + std::string(moments));
+    if (*at_ms > console.clock_ms())
+        return fail(exit_usage, "--at: \"" + options.at + "\" is in the future");
     // First the changes: what happens between the requests is then in neither.
     const auto reply = ask_changes(options, *at_ms + 1);
     const auto changes = read_objects(reply, read_change);
