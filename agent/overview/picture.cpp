@@ -208,7 +208,7 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
         Line line{.subject = Subject::core, .name = "core", .level = Level::down};
         line.why = "it refuses this agent's writes: the disk of a server is full";
         line.since_ms = *own_.refused_since_ms;
-        line.next = "roster servers";
+        line.next = "roster members SERVER";  // It shows the host's disks.
         put(to.wrong, std::move(line), to.left_out);
     }
     if (!reader.sees_core) return;
