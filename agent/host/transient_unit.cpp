@@ -59,6 +59,16 @@ public:
         if (limit != 0) set(property, "t", limit);
     }
 
+    // Before version 254, systemd cannot read ExecStartEx back from the unit's file when it reloads,
+    // and it rejects a running unit that is left without a program. So the file gets a substitute
+    // first. It runs only if the reload comes before the program has started.
+    void set_substitute() {
+        constexpr const char* shell = "/bin/sh";
+        constexpr const char* script = "echo systemd reloaded before the command began && false";
+        set("ExecStart", "a(sasb)", 1, shell, 3, shell, "-c", script, 0);
+        set("ExecStartEx", "a(sasas)", 0);  // empties the list again
+    }
+
     // Without the flag, systemd would replace $NAME in the arguments.
     void set_program(const std::vector<std::string>& args) {
         open('r', "sv");
@@ -162,6 +172,7 @@ std::string TransientUnit::start(const UnitToRun& unit) {
     request.set_limit("CPUQuotaPerSecUSec", unit.cpu_percent_max * percent_us);
     for (const auto& variable : unit.environment)
         request.set("Environment", "as", 1, variable.c_str());
+    request.set_substitute();
     request.set_program(unit.args);
     return request.send();
 }

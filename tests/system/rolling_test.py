@@ -52,6 +52,12 @@ run = ["/bin/sh", "-c", "trap '' TERM; while :; do echo still here; done"]
 timeout = "1s"
 
 [[command]]
+name = "upgrade"
+run = ["/bin/sh", "-c", 'systemctl daemon-reload; echo "$1"; systemctl daemon-reexec; exit 3', "sh", "{text}"]
+params = { text = ".*" }
+user = "root"
+
+[[command]]
 name = "restart-agent"
 run = ["/bin/sh", "-c", "echo before; systemctl restart roster; echo after"]
 user = "root"
@@ -106,7 +112,7 @@ class Rolling(unittest.TestCase):
         for host in cls.hosts:
             host.roster("reload")
         wait_until("all allow the commands", lambda: [len(one["Nodes"]) for one in json.loads(
-            cls.edge.roster("jobs", "commands", "--json").stdout)] == [10] * 5)
+            cls.edge.roster("jobs", "commands", "--json").stdout)] == [10] * 6)
 
     def setUp(self):
         self.all_answer()
@@ -219,6 +225,14 @@ class Rolling(unittest.TestCase):
         turn, = self.order("restart-agent", "--on", "host9")["Turns"]
 
         self.assertEqual((turn["State"], turn["Output"]), ("done", "before\nafter\n"))
+
+    def test_a_command_outlasts_a_reload_of_systemd(self):
+        host, text = self.hosts[-1], "$HOME; \"it's\" 100% \\"
+
+        turn, = self.order("upgrade", f"text={text}", "--on", host.name)["Turns"]
+
+        self.assertEqual((turn["State"], turn["ExitCode"], turn["Output"]), ("failed", 3, f"{text}\n"))
+        wait_until("no unit is left", lambda: not host.run("systemctl", "list-units", "--all", "--no-legend", "roster-job-*").stdout)
 
     def test_a_file_that_the_agent_can_write_allows_nothing(self):
         host = self.hosts[-2]
