@@ -93,6 +93,8 @@ void look_at(const host::Unit& unit, Sighting& saw) {
     if (unit.result == "oom-kill") {
         saw.process = Process::killed;
         saw.end = "killed because the memory ran out";
+    } else if (unit.result == "exit-code" && unit.exit_status == 0) {
+        saw.end = "another command of its unit has failed, such as ExecStartPre=";
     } else if (unit.result == "exit-code") {
         saw.end = "exit code " + status;
     } else if (unit.result == "signal" || unit.result == "core-dump") {

@@ -13,8 +13,9 @@ bool is_active(const std::optional<host::Unit>& unit) {
                     unit->active_state == "refreshing");
 }
 
+// A restart, also that of Restart=, passes through "inactive" with its job.
 bool is_gone(const std::optional<host::Unit>& unit) {
-    return !unit || unit->active_state == "inactive";
+    return !unit || (unit->active_state == "inactive" && !unit->has_job);
 }
 
 bool has_failed(const host::Unit& unit) { return !unit.result.empty() && unit.result != "success"; }
@@ -24,7 +25,8 @@ std::string describe(const host::Unit& unit) {
     auto text = unit.active_state;
     if (has_failed(unit)) text += ": " + unit.result;
     const bool has_status = unit.result == "exit-code" || unit.result == "signal";
-    if (has_status) text += " " + std::to_string(unit.exit_status);
+    // The status is that of the main process. It is 0 if another command has failed.
+    if (has_status && unit.exit_status != 0) text += " " + std::to_string(unit.exit_status);
     return text;
 }
 

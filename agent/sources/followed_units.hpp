@@ -6,8 +6,9 @@
 // Thread:  any; it uses no bus, no files and no clock.
 // Holds:   a service is registered when its unit becomes active. While the unit starts, stops or
 //          has failed, its systemd check is critical and says why. It is deregistered when the unit
-//          is inactive or gone. An id belongs to one unit. A unit with `docker run` is active even
-//          while it pulls the image, so its service is not registered before its port is open.
+//          is gone, or inactive and not about to start. An id belongs to one unit. A unit with
+//          `docker run` is active even while it pulls the image, so its service is not registered
+//          before its port is open.
 
 #include "agent/config/repairs.hpp"
 #include "agent/config/unit_file.hpp"

@@ -91,6 +91,19 @@ class Units(InstalledAgent):
             wait_until(f"{service}: {end}", lambda service=service, end=end: self.finding(service) == (
                 "process_ended", f"its process has ended: {end}"), 30)
 
+    def test_a_unit_that_systemd_restarts_in_vain_stays_registered(self):
+        self.unit("web.service", roster="Port=8080", ExecStartPre="/usr/bin/test ! -e /run/broken", Restart="always", RestartSec="50ms")
+        self.host.write("/etc/systemd/system/web.service.d/limit.conf", "[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=20\n")
+        self.systemctl("start", "roster", "web")
+        self.expect({"web": 8080})
+
+        self.host.run("touch", "/run/broken")
+        self.systemctl("kill", "--signal=KILL", "web")
+
+        wait_until("systemd gives up", lambda: "repeated too quickly" in self.host.run("journalctl", "-u", "web").stdout)
+        wait_until("it has a finding", lambda: (self.finding("web") or [""])[0] == "process_ended", 30)
+        self.assertNotIn("gone", self.changes())
+
     def test_restarting_systemd_and_queries_about_units_change_nothing(self):
         self.unit("web.service", roster="Port=8080")
         self.systemctl("start", "roster", "web")

@@ -127,6 +127,7 @@ TEST(Diagnosis, knows_from_systemd_how_a_process_ended) {
     EXPECT_EQ(look("inactive", "success", 0), std::pair(Process::ended, std::string()));
     EXPECT_EQ(look("failed", "exit-code", 3),
               std::pair(Process::ended, std::string("exit code 3")));
+    EXPECT_NE(look("failed", "exit-code", 0).second.find("ExecStartPre"), std::string::npos);
     EXPECT_EQ(look("activating", "signal", 9),
               std::pair(Process::killed, std::string("killed by signal 9")));
     EXPECT_EQ(look("failed", "core-dump", 11),

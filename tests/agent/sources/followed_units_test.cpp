@@ -116,6 +116,18 @@ TEST_F(FollowedUnits, a_unit_that_stops_is_out_first_and_then_gone) {
     EXPECT_EQ(orders_.to_deregister, std::set<std::string>{"web"});
 }
 
+TEST_F(FollowedUnits, a_unit_that_is_about_to_start_again_stays) {
+    units_.load(state("active"), declaration(80));
+    auto restarting = ended("inactive", "exit-code", 0);
+    restarting.has_job = true;
+
+    EXPECT_EQ(change(restarting), (CheckStatus{Health::critical, "inactive: exit-code"}));
+    EXPECT_TRUE(orders_.to_deregister.empty());
+
+    change(state("inactive"));
+    EXPECT_EQ(orders_.to_deregister, std::set<std::string>{"web"}) << "its job was cancelled";
+}
+
 TEST_F(FollowedUnits, a_restart_registers_it_again) {
     units_.load(state("active"), declaration(80));
     change(state("deactivating"));
