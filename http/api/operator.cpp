@@ -46,9 +46,12 @@ const agent::NodeRecord* node_of(const CatalogView& catalog, const std::string& 
 std::uint64_t find_member(const CatalogView& catalog, std::string_view id) {
     for (const auto& [name, node] : catalog.nodes()) {
         const auto& record = node->record;
-        if (!record.raft_id.empty() && (record.id == id || is_same_name(name, id)))
+        if (!record.raft_id.empty() && (record.id == id || name == id))
             return parse_id(record.raft_id).value_or(0);
     }
+    for (const auto& [server, name] : catalog.server_nodes())
+        if (name == id) return parse_id(server).value_or(0);
+    // Last, because two servers of an earlier release may differ only in case.
     for (const auto& [server, name] : catalog.server_nodes())
         if (is_same_name(name, id)) return parse_id(server).value_or(0);
     return parse_id(id).value_or(0);

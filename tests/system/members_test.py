@@ -94,6 +94,21 @@ class Members(ThreeServers):
         self.write("/after")
         self.assert_has(gone, "/before", "/meanwhile", "/after")
 
+    def test_the_last_server_does_not_take_the_removal_of_others_for_its_own(self):
+        last, others = self.three()
+        wait_until("all answer", lambda: all(map(self.listed, self.servers)))
+        for server in others:
+            self.on(last, "servers", "remove", server.peer_address)
+        last.process.terminate()
+        last.process.wait(15)
+
+        last.start()  # Its configuration still has their addresses.
+
+        wait_until("it has dialled one, and refused it", lambda: any(
+            "cannot connect" in line and "roster servers add" in line for line in last.log().splitlines()))
+        wait_until("it answers", lambda: self.listed(last))
+        self.assertNotIn("State", json.loads(self.on(last, "servers", "--json")))
+
     def test_a_server_with_a_new_disk_ignores_old_removals(self):
         lost, followers = self.three()
         for server in followers:  # One of them will lead.

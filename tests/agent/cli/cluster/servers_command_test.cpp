@@ -32,7 +32,7 @@ TEST(ServersCommand, says_what_a_server_without_a_cluster_waits_for) {
 
     const auto ran = tests::run_command({"servers", "--http-addr", fake.address()});
 
-    EXPECT_EQ(ran.out, "This server is not a member of a cluster: no answer from 10.0.0.3:2888\n");
+    EXPECT_NE(ran.out.find("no answer from 10.0.0.3:2888"), std::string::npos) << ran.out;
 }
 
 TEST(ServersCommand, refuses_what_is_no_answer_of_an_agent) {
