@@ -5,8 +5,8 @@ import json
 import pathlib
 import shutil
 import subprocess
-import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts, knock
 from roster import wait_until
@@ -116,4 +116,4 @@ class ServersByConfiguration(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -14,6 +14,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, Agent, skip_if_asked, wait_until
 
 
@@ -296,4 +297,4 @@ class Hostile(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -3,8 +3,8 @@
 import json
 import pathlib
 import shutil
-import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts
 from roster import wait_until
@@ -67,4 +67,4 @@ class Clones(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

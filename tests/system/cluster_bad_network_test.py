@@ -4,8 +4,7 @@
 At the end of each test, all three must have every acknowledged write, and their DNS answers must agree.
 """
 
-import unittest
-
+import cases
 import machines
 from three_machines import ThreeMachines
 
@@ -28,4 +27,4 @@ class BadNetwork(ThreeMachines):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -5,10 +5,10 @@ At the end of each test, all three must have every acknowledged write, and their
 """
 
 import subprocess
-import unittest
 
 from kazoo.exceptions import SystemZookeeperError
 
+import cases
 import machines
 from roster import fill_disk, wait_until
 from three_machines import ThreeMachines
@@ -68,4 +68,4 @@ class FullDisks(ThreeMachines):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

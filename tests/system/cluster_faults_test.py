@@ -6,9 +6,8 @@ At the end of each test, all three must have every acknowledged write, and their
 
 import json
 import time
-import unittest
 
-
+import cases
 import machines
 from roster import wait_until
 from three_machines import SESSION_TIMEOUT, ThreeMachines
@@ -120,4 +119,4 @@ class Registrations(ThreeMachines):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

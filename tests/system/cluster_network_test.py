@@ -6,10 +6,10 @@ must have every acknowledged write, and their DNS answers must agree.
 """
 
 import json
-import unittest
 
 from kazoo.exceptions import ConnectionLoss
 
+import cases
 import machines
 from roster import wait_until
 from three_machines import ThreeMachines
@@ -137,4 +137,4 @@ class Partition(ThreeMachines):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -9,12 +9,12 @@ import socket
 import subprocess
 import sys
 import threading
-import unittest
 
 from kazoo.client import KazooClient, KeeperState
 from kazoo.exceptions import KazooException, NotReadOnlyCallError
 from kazoo.handlers.threading import KazooTimeoutError
 
+import cases
 from cluster import Cluster
 from roster import BINARY, wait_until
 
@@ -251,4 +251,4 @@ class WithoutLeader(ThreeServers):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

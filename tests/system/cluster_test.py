@@ -12,8 +12,8 @@ import ssl
 import struct
 import subprocess
 import threading
-import unittest
 
+import cases
 from cluster import Cluster
 from roster import BINARY, PATIENCE, ROOT, wait_until
 
@@ -248,4 +248,4 @@ class OnLoopback(Cluster):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, Agent, free_port, wait_until
 
 COMMANDS = ["agent", "services", "register", "deregister", "drain", "undrain", "run", "lock", "locks", "elect", "barrier", "queue",
@@ -235,4 +236,4 @@ class CommandLine(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

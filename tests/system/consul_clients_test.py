@@ -6,6 +6,7 @@ import time
 import unittest
 
 import consul
+import cases
 from roster import Agent, wait_until
 
 
@@ -86,4 +87,4 @@ class ConsulClients(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

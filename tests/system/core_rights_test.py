@@ -9,6 +9,7 @@ import subprocess
 import sys
 import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts
 from private_host import has_one_user
@@ -128,4 +129,4 @@ class Strangers(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main(argv=[argument for argument in sys.argv if argument != "--write"])
+    cases.main(argv=[argument for argument in sys.argv if argument != "--write"])

@@ -14,6 +14,7 @@ if os.geteuid() == 0 and __name__ == "__main__" and MOUNTS_ARE_OURS not in os.en
     os.execvp("unshare", ["unshare", "--mount", sys.executable, *sys.argv])
 
 from kazoo.exceptions import SystemZookeeperError  # noqa: E402
+import cases  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from roster import BINARY, Agent, fill_disk, wait_until  # noqa: E402
 
@@ -185,4 +186,4 @@ class FullDisk(Cluster):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

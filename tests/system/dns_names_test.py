@@ -13,6 +13,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 from roster import BINARY, Agent, wait_until  # noqa: E402
 
 DOMAIN = "roster.internal"
@@ -239,4 +240,4 @@ class Names(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -4,6 +4,7 @@
 import subprocess
 import unittest
 
+import cases
 import machines
 from roster import Agent
 
@@ -41,4 +42,4 @@ class Routes(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import Agent, free_port, wait_until
 
 SECRET = "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMzQ="
@@ -428,4 +429,4 @@ session_timeout = "2s"
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

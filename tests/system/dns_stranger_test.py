@@ -18,6 +18,7 @@ from kazoo.client import KazooClient
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 from roster import Agent, wait_until, zookeeper  # noqa: E402
 
 HERE, ALLOWED, FOREIGN = "198.51.100.1", "198.51.100.9", "203.0.113.9"
@@ -291,4 +292,4 @@ if __name__ == "__main__":
         addresses = "".join(f"ip addr add {address}/32 dev lo && " for address in (HERE, ALLOWED, "198.51.100.77", FOREIGN))
         inside = ["unshare", "--net", *user, "sh", "-c", f'ip link set lo up && {addresses}exec "$@"', "sh"]
         os.execvpe("unshare", [*inside, sys.executable, *sys.argv], {**os.environ, "ROSTER_DNS_NAMESPACE": "yes"})
-    unittest.main()
+    cases.main()

@@ -25,6 +25,7 @@ import dns.rcode  # noqa: E402
 import dns.tsig  # noqa: E402
 import dns.update  # noqa: E402
 
+import cases  # noqa: E402
 from private_host import is_listening  # noqa: E402
 from roster import SERVERS, Agent, wait_until, zookeeper  # noqa: E402
 
@@ -477,4 +478,4 @@ class Alone(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

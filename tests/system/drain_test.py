@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from kazoo.client import KazooClient
+import cases
 from roster import BINARY, Agent, wait_until
 
 # As written by an agent of the first release.
@@ -120,4 +121,4 @@ class Drain(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

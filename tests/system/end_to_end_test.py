@@ -8,6 +8,7 @@ import threading
 import time
 import unittest
 
+import cases
 from roster import Agent, Sample, wait_until, zookeeper
 
 
@@ -283,4 +284,4 @@ class OnApacheZooKeeper(EndToEnd, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, ROOT, Agent
 
 
@@ -28,4 +29,4 @@ class Examples(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

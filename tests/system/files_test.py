@@ -2,8 +2,8 @@
 """One change reaches the nginx of ten hosts, or of none, and no request is lost. by_hand/files_faults.py kills and cuts off masters."""
 
 import json
-import unittest
 
+import cases
 import machines
 from nginx_hosts import SITE, NginxHosts, fetch_words
 from roster import wait_until
@@ -181,4 +181,4 @@ class TenHosts(NginxHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -9,8 +9,8 @@ import signal
 import socket
 import subprocess
 import sys
-import unittest
 
+import cases
 import machines
 from roster import BINARY, fill_disk, wait_until
 from three_machines import ThreeMachines
@@ -194,4 +194,4 @@ class IllMaster(ThreeMachines):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

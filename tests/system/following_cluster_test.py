@@ -2,8 +2,8 @@
 """Hosts that have joined a cluster and follow only what they ask for: they ask its servers, with their certificates."""
 
 import json
-import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts
 from roster import wait_until
@@ -95,4 +95,4 @@ class JoinedHosts(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

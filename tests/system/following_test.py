@@ -15,6 +15,7 @@ import tempfile
 import unittest
 
 from kazoo.client import KazooClient
+import cases
 from roster import BINARY, ROOT, Agent, free_port, pause, wait_until, zookeeper
 
 DOMAIN = "roster.internal"
@@ -377,4 +378,4 @@ class OnApacheZooKeeper(Cluster):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -5,6 +5,7 @@ import subprocess
 import threading
 import unittest
 
+import cases
 from apache_ensemble import ApacheEnsemble
 from end_to_end_test import EndToEnd
 from kazoo.client import KazooClient
@@ -117,4 +118,4 @@ class OnThreeServers(EndToEnd, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -15,6 +15,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 from roster import Agent, free_port, pause, wait_until  # noqa: E402
 
 WEB = "web.service.roster.internal"
@@ -342,4 +343,4 @@ class Loop(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, Agent, Reply, wait_until
 
 VALUE = "v" * 400_000
@@ -82,4 +83,4 @@ data_bytes_max = 1048576
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -6,6 +6,7 @@ import socket
 import subprocess
 import unittest
 
+import cases
 from roster import BINARY, Agent, free_port, wait_until
 
 
@@ -85,4 +86,4 @@ class LostHosts(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

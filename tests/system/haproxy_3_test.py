@@ -9,6 +9,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 import sinks_test  # noqa: E402
 
 TREE = pathlib.Path("/usr/local/lib/roster-tests/haproxy-3")
@@ -39,4 +40,4 @@ class Haproxy3(sinks_test.Haproxy):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

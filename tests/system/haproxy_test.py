@@ -15,6 +15,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Daemon  # noqa: E402
 from roster import ROOT, wait_until  # noqa: E402
@@ -178,4 +179,4 @@ class Haproxy(unittest.TestCase):
 
 if __name__ == "__main__":
     private_host.enter()
-    unittest.main()
+    cases.main()

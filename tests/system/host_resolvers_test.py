@@ -13,6 +13,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Daemon, Upstream, getent, is_listening, program, roster, write_file  # noqa: E402
 from roster import wait_until  # noqa: E402
@@ -408,4 +409,4 @@ class SystemdResolved(OneHost):
 
 if __name__ == "__main__":
     private_host.enter()
-    unittest.main()
+    cases.main()

@@ -3,8 +3,8 @@
 
 import json
 import sys
-import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts
 from roster import wait_until
@@ -148,4 +148,4 @@ class AbsentHosts(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

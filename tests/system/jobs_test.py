@@ -7,6 +7,7 @@ import sys
 import textwrap
 import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts
 from roster import BINARY, Agent, wait_until
@@ -258,4 +259,4 @@ class ForeignEnsemble(unittest.TestCase):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -5,6 +5,7 @@ import os
 import shutil
 import unittest
 
+import cases
 import machines
 from installed_hosts import form_cluster, installed_hosts
 from roster import wait_until
@@ -50,4 +51,4 @@ class JoiningServices(unittest.TestCase):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

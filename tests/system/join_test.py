@@ -8,8 +8,8 @@ import pathlib
 import subprocess
 import sys
 import time
-import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts, knock
 from roster import BINARY, fill_disk, wait_until
@@ -250,4 +250,4 @@ class Joining(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

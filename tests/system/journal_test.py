@@ -11,6 +11,7 @@ import threading
 import time
 import unittest
 
+import cases
 from roster import BINARY, Agent, skip_if_asked, wait_until
 
 # The same on every agent. The time of a removal is not: the tree does not keep it.
@@ -190,4 +191,4 @@ class Journal(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, Agent, skip_if_asked, wait_until
 
 
@@ -309,4 +310,4 @@ class RightsBelowALock(WithAgent):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

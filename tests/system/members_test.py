@@ -9,8 +9,8 @@ import signal
 import subprocess
 import threading
 import time
-import unittest
 
+import cases
 from cluster import Server
 from operators import Operators
 from roster import wait_until
@@ -236,4 +236,4 @@ class Clients(ThreeServers):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

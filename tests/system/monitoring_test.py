@@ -14,6 +14,7 @@ import unittest
 import urllib.parse
 import urllib.request
 
+import cases
 from roster import ROOT, Agent, free_port, wait_until
 
 ALERTS = ROOT / "packaging/monitoring/roster-alerts.yml"
@@ -142,4 +143,4 @@ class Monitoring(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

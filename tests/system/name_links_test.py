@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 import private_host
 from private_host import write_file
 from roster import Agent, wait_until
@@ -177,4 +178,4 @@ class NameLinks(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -13,6 +13,7 @@ import unittest
 
 from kazoo.client import KazooClient
 
+import cases
 import private_host
 from private_host import write_file
 from roster import BINARY, ROOT, Agent, skip_if_asked, wait_until
@@ -136,4 +137,4 @@ class Names(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -18,6 +18,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Daemon, Upstream, getent, program, write_file  # noqa: E402
 from roster import BINARY, ROOT  # noqa: E402
@@ -327,4 +328,4 @@ class HostsLine(OneHost):
 
 if __name__ == "__main__":
     private_host.enter()
-    unittest.main()
+    cases.main()

@@ -9,6 +9,7 @@ import sys
 import tempfile
 import unittest
 
+import cases
 import private_host
 from private_host import agent, write_file
 
@@ -73,4 +74,4 @@ class OneAddress(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -3,8 +3,8 @@
 
 import json
 import shutil
-import unittest
 
+import cases
 from operators import Operators
 from roster import wait_until
 
@@ -148,4 +148,4 @@ class Operated(Operators):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

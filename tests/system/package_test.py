@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, ROOT, wait_until
 from systemd_host import SystemdHost
 
@@ -75,4 +76,4 @@ class MaintainerScripts(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, ROOT
 
 RAFT_H = """#define RAFT_VERSION_MAJOR {}
@@ -99,4 +100,4 @@ class Packaging(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

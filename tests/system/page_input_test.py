@@ -9,6 +9,7 @@ import threading
 import unittest
 import urllib.parse
 
+import cases
 from browser import ENTER, ESCAPE, Browser
 from kazoo.client import KazooClient
 from roster import BINARY, Agent, free_network, wait_until
@@ -194,4 +195,4 @@ class BadInput(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import unittest
 
+import cases
 from browser import ARROW_DOWN, ARROW_UP, ENTER, ESCAPE, TAB, Browser
 from roster import BINARY, Agent, wait_until
 from shop import Shop, register
@@ -291,4 +292,4 @@ class WhenThingsGo(PageTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

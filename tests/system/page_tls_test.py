@@ -8,6 +8,7 @@ import subprocess
 import unittest
 import urllib.request
 
+import cases
 import private_host
 from browser import ENTER, Browser
 from roster import Agent, wait_until
@@ -139,4 +140,4 @@ class FromAnotherHost(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

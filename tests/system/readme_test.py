@@ -19,6 +19,7 @@ import tempfile
 import time
 import unittest
 
+import cases
 import machines
 from installed_hosts import InstalledHost, installed_hosts
 from roster import BINARY, PATIENCE, ROOT, wait_until
@@ -161,4 +162,4 @@ for each in PAGES:
 
 if __name__ == "__main__":
     machines.enter()  # The ports that the pages name are free there.
-    unittest.main()
+    cases.main()

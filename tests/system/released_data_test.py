@@ -14,6 +14,7 @@ import tarfile
 import tempfile
 import unittest
 
+import cases
 import roster
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
@@ -189,4 +190,4 @@ class Second(Released, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -6,8 +6,8 @@ import shutil
 import ssl
 import subprocess
 import time
-import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts, knock
 from roster import wait_until
@@ -96,4 +96,4 @@ class Ageing(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

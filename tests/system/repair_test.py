@@ -2,8 +2,8 @@
 """On ten hosts with a real systemd, work moves on when its host fails, and faults are repaired within the budgets."""
 
 import json
-import unittest
 
+import cases
 import machines
 from roster import wait_until
 from ten_hosts import TenHosts, add_unit, get, kill, main_pid, on_each, unplugged
@@ -190,4 +190,4 @@ class Repair(TenHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -1,8 +1,7 @@
 #!/usr/bin/python3
 """`roster resolver setup` on a host with a real systemd: it restarts the host's resolver, or restores everything."""
 
-import unittest
-
+import cases
 from roster import wait_until
 from systemd_host import InstalledAgent
 
@@ -54,4 +53,4 @@ class UnboundOfTheHost(InstalledAgent):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -15,6 +15,7 @@ import sys
 import threading
 import unittest
 
+import cases
 import private_host
 from roster import BINARY, ROOT, Agent, skip_if_asked, wait_until
 
@@ -269,4 +270,4 @@ class Strangers(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[argument for argument in sys.argv if argument != "--write"])
+    cases.main(argv=[argument for argument in sys.argv if argument != "--write"])

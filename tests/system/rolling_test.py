@@ -9,6 +9,7 @@ import shutil
 import threading
 import unittest
 
+import cases
 import machines
 from installed_hosts import form_cluster, installed_hosts
 from roster import wait_until
@@ -244,4 +245,4 @@ class Rolling(unittest.TestCase):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -2,8 +2,8 @@
 """Debian's nginx follows services although the agent runs without privileges: with the root helper, and without it."""
 
 import json
-import unittest
 
+import cases
 from roster import wait_until
 from systemd_host import InstalledAgent
 
@@ -133,4 +133,4 @@ class WithoutRootHelper(FollowingNginx):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

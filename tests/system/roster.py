@@ -20,7 +20,7 @@ import tempfile
 import time
 import unittest
 
-BINARY = os.environ.get("ROSTER_BINARY", "build/dev/roster")
+BINARY = os.environ.get("ROSTER_BINARY", "build/release/roster")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # How many times as long a test waits as it needs to on an idle machine: more under a sanitizer. Only a test that fails waits so long.
 PATIENCE = float(os.environ.get("TEST_PATIENCE", "4"))

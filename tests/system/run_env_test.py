@@ -5,6 +5,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, PATIENCE, Agent, wait_until
 
 PROGRAM = """
@@ -64,4 +65,4 @@ class RunWithKeys(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

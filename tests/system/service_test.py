@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import ROOT, wait_until
 from systemd_host import InstalledAgent, install
 
@@ -254,4 +255,4 @@ class Installed(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

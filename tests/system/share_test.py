@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from lock_test import is_alive
 from roster import BINARY, PATIENCE, Agent, wait_until
 
@@ -196,4 +197,4 @@ class Failures(WithWorkers):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

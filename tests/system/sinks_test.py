@@ -24,6 +24,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 from roster import BINARY, ROOT, Agent, free_port, wait_until  # noqa: E402
 
 ENVOY = pathlib.Path("/usr/local/lib/roster-tests/envoy/envoy/_bin/envoy")
@@ -905,4 +906,4 @@ frontend web
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

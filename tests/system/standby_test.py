@@ -3,8 +3,8 @@
 import json
 import signal
 import subprocess
-import unittest
 
+import cases
 import machines
 from bare_hosts import BareHosts
 from roster import pause, wait_until
@@ -121,4 +121,4 @@ class StandBys(BareHosts):
 
 if __name__ == "__main__":
     machines.enter()
-    unittest.main()
+    cases.main()

@@ -22,6 +22,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import cases  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Upstream, getent, program, register, roster, write_file  # noqa: E402
 
@@ -360,4 +361,4 @@ class GoLike:
 
 if __name__ == "__main__":
     private_host.enter()
-    unittest.main()
+    cases.main()

@@ -15,6 +15,7 @@ import unittest
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
 from kazoo.security import ACL, Id
+import cases
 from roster import PATIENCE, QUICK_JAVA, Agent, free_port, wait_until, zookeeper
 
 WAIT = 15 * PATIENCE  # seconds: Java's first handshake loads hundreds of classes
@@ -301,4 +302,4 @@ ca = "{stranger.pem}"
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2, warnings="ignore")  # kazoo leaves sockets to the garbage collector.
+    cases.main(verbosity=2, warnings="ignore")  # kazoo leaves sockets to the garbage collector.

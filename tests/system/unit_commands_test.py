@@ -2,8 +2,8 @@
 """Commands that root runs below systemd: in the scope of a terminal, and while a unit stops."""
 
 import time
-import unittest
 
+import cases
 from roster import wait_until
 from systemd_host import InstalledAgent
 
@@ -56,4 +56,4 @@ class UnitCommands(InstalledAgent):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -5,8 +5,8 @@ import json
 import re
 import subprocess
 import time
-import unittest
 
+import cases
 from roster import wait_until
 from systemd_host import InstalledAgent
 
@@ -241,4 +241,4 @@ class Units(InstalledAgent):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cases
 from roster import BINARY, Agent, wait_until
 
 DAY = 86400
@@ -72,4 +73,4 @@ class WrongClocks(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

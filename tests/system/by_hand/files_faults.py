@@ -3,7 +3,7 @@
 
 Run it by hand, as root: each case waits for a session to expire.
 
-    ROSTER_BINARY=$PWD/build/dev/roster tests/system/by_hand/files_faults.py -v
+    ROSTER_BINARY=$PWD/build/release/roster tests/system/by_hand/files_faults.py -v
 """
 
 import contextlib

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs the web page in Firefox: every view, a live change, a drain, and an agent that stops. Saves a picture of each view.
 
-usage: ROSTER_BINARY=build/dev/roster tests/system/by_hand/page_firefox.py FOLDER      (needs the package firefox-esr)
+usage: ROSTER_BINARY=build/release/roster tests/system/by_hand/page_firefox.py FOLDER      (needs the package firefox-esr)
 
 Debian 12 has no geckodriver, so this speaks Firefox's own protocol, Marionette. It runs without a network, in a private host.
 """

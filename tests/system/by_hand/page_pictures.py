@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Plays an incident in a cluster of three, and takes pictures of the web page's views: light, dark, and on a phone.
 
-usage: ROSTER_BINARY=build/dev/roster tests/system/by_hand/page_pictures.py FOLDER
+usage: ROSTER_BINARY=build/release/roster tests/system/by_hand/page_pictures.py FOLDER
 
 It takes six minutes, so that the incident fills the time axis. FOLDER/page.png is the picture of docs/page.md.
 """

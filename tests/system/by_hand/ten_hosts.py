@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Ten hosts with systemd, and Debian's units of nginx and PostgreSQL: each kind of fault is provoked, and another host names it.
 
-usage: tests/system/by_hand/ten_hosts.py [-v] [TEST]      (as root; ROSTER_BINARY: another binary than build/dev/roster)
+usage: tests/system/by_hand/ten_hosts.py [-v] [TEST]      (as root; ROSTER_BINARY: another binary than build/release/roster)
 
 Needs the packages nginx-light, postgresql and e2fsprogs, and a free loop device. Takes some four minutes.
 """

@@ -12,7 +12,7 @@ import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-CORE = os.environ.get("CORE_BINARY", "build/dev/tests/system/core/core_for_tests")
+CORE = os.environ.get("CORE_BINARY", "build/release/tests/system/core/core_for_tests")
 
 
 class Core:

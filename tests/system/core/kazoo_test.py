@@ -14,6 +14,7 @@ from kazoo.exceptions import (BadVersionError, KazooException, NoAuthError, NoCh
 from kazoo.protocol.states import EventType, KazooState
 from kazoo.security import make_digest_acl
 from roster import wait_until, zookeeper
+import cases
 
 PATIENCE = 15
 
@@ -238,4 +239,4 @@ class KazooOnZooKeeper(KazooCases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

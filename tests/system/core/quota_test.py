@@ -9,6 +9,7 @@ from core_process import Core
 from kazoo.client import KazooClient
 from kazoo.exceptions import EXCEPTIONS, KazooException
 from roster import zookeeper
+import cases
 
 QUOTA = "/zookeeper/quota"
 
@@ -104,4 +105,4 @@ class OnOurCore(Quotas, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

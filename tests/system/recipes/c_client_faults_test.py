@@ -6,8 +6,9 @@ import subprocess
 import unittest
 
 from both_servers import Link, OnRoster, OnZooKeeper
+import cases
 
-PROGRAM = os.environ.get("C_CLIENT_FAULTS", "build/dev/tests/system/core/c_client_faults_test")
+PROGRAM = os.environ.get("C_CLIENT_FAULTS", "build/release/tests/system/core/c_client_faults_test")
 
 
 class Cases:
@@ -36,4 +37,4 @@ class CClientOnZooKeeper(OnZooKeeper, Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -7,6 +7,7 @@ import unittest
 
 import curator_program
 from both_servers import OnRoster, OnZooKeeper
+import cases
 
 CASE = re.compile(r"^    public void (\w+)\(\)", re.MULTILINE)
 EXPECTED = {f"{source.stem}.{name}" for source in curator_program.SOURCES.glob("?*Cases.java")
@@ -32,4 +33,4 @@ class CuratorOnZooKeeper(OnZooKeeper, Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

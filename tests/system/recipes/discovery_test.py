@@ -6,6 +6,7 @@ import unittest
 
 import curator_program
 from both_servers import PATIENCE, Agent, wait_until, zookeeper
+import cases
 
 
 class Curator:
@@ -84,4 +85,4 @@ class DiscoveryOnZooKeeper(Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

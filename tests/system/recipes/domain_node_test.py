@@ -10,6 +10,7 @@ import curator_program
 from both_servers import PATIENCE, Agent, wait_until, zookeeper
 from kazoo.client import KazooClient
 from roster import BINARY
+import cases
 
 LIST = "192.168.0.1:8080, 192.168.0.2:8080"
 
@@ -114,4 +115,4 @@ class DomainNodeOnZooKeeper(Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

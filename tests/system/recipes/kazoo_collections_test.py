@@ -10,6 +10,7 @@ from both_servers import PATIENCE, InThread, OnRoster, OnZooKeeper, wait_until
 from kazoo.protocol.states import EventType
 from kazoo.recipe.cache import TreeCache, TreeEvent
 from kazoo_cases import KazooCases
+import cases
 
 
 class Cases(KazooCases):
@@ -222,4 +223,4 @@ class KazooCollectionsOnZooKeeper(OnZooKeeper, Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

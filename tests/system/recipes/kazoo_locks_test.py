@@ -8,6 +8,7 @@ import unittest
 from both_servers import PATIENCE, InThread, OnRoster, OnZooKeeper, wait_until
 from kazoo.exceptions import CancelledError, LockTimeout
 from kazoo_cases import KazooCases
+import cases
 
 
 class Section:
@@ -286,4 +287,4 @@ class KazooLocksOnZooKeeper(OnZooKeeper, Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

@@ -11,6 +11,7 @@ import curator_program
 from both_servers import PATIENCE, InThread, OnRoster, apache_zookeeper
 from kazoo.client import KazooClient
 from roster import BINARY, Agent
+import cases
 
 ROUNDS = 8
 # What only one may have at a time. kazoo and Curator do not exclude each other, so each has a mark of its own.
@@ -60,4 +61,4 @@ class SharedLockOnZooKeeper(Cases, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    cases.main()

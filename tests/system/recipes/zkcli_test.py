@@ -15,6 +15,7 @@ import time
 import unittest
 
 from both_servers import PATIENCE, OnRoster, OnZooKeeper, apache_zookeeper
+import cases
 
 ZKCLI = "/usr/share/zookeeper/bin/zkCli.sh"
 SESSION = pathlib.Path(__file__).with_name("zkcli_session.txt")
@@ -138,4 +139,4 @@ def record():
 
 
 if __name__ == "__main__":
-    record() if sys.argv[1:] == ["record"] else unittest.main()
+    record() if sys.argv[1:] == ["record"] else cases.main()
