@@ -1,3 +1,5 @@
+// Tested by: tests/system/units_test.py
+
 #include "agent/host/system_bus.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>

@@ -1,3 +1,5 @@
+// Tested by: tests/system/units_test.py
+
 #include "agent/host/units.hpp"
 
 #include "agent/host/known_units.hpp"

@@ -1,3 +1,5 @@
+// Tested by: tests/system/units_test.py
+
 #include "agent/sources/systemd_units.hpp"
 
 #include "agent/host/sockets.hpp"
