@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import tarfile
 import tempfile
+import time
 import unittest
 
 import cases
@@ -38,12 +39,18 @@ def connected(agent, **options):
 class Released:
     """The tests for all releases. Each release has a subclass."""
 
+    prefix = ()
+
     def setUp(self):
         self.released = ROOT / "tests/released" / self.release
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="roster-released-"))
         self.addCleanup(shutil.rmtree, self.folder, True)
         with tarfile.open(self.released / "data.tar.xz") as data:
             data.extractall(self.folder)
+            self.copied = max(file.mtime for file in data)
+        # Checks, sessions, jobs and the journal expire. So for the agent, it is always a minute after the data was copied.
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", self.folder / "clock.so", ROOT / "tests/system/wrong_clock.c"], check=True)
+        self.clock = (f"LD_PRELOAD={self.folder / 'clock.so'}", f"CLOCK_AHEAD={int(self.copied + 60 - time.time())}")
         shutil.copytree(self.released / "services.d", self.folder / "services.d")
         config = (self.released / "roster.toml").read_text()
         (self.folder / "roster.toml").write_text(re.sub(r"(127\.0\.0\.1):\d+", r"\1:0", config))
@@ -51,7 +58,7 @@ class Released:
     def start(self):
         # The configuration has relative paths.
         agent = self.enterContext(
-            Agent(config="roster.toml", data_dir=self.folder / "data", prefix=("env", "-C", self.folder)))
+            Agent(config="roster.toml", data_dir=self.folder / "data", prefix=("env", "-C", self.folder, *self.clock, *self.prefix)))
         known = agent.get("/v1/agent/services").json().keys()
         wait_until("the core has all services of the host",
                    lambda: known <= (agent.get("/v1/catalog/node/host1").json() or {}).get("Services", {}).keys())
@@ -67,7 +74,7 @@ class Released:
         self.expect_drains(self.start())
 
     def test_the_snapshot_is_complete(self):
-        done = subprocess.run([roster.BINARY, "snapshot", "restore", self.released / "snapshot",
+        done = subprocess.run(["env", *self.clock, roster.BINARY, "snapshot", "restore", self.released / "snapshot",
                                "--config", "roster.toml", "--force"],
                               cwd=self.folder, capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -187,6 +194,67 @@ class Second(Released, unittest.TestCase):
         self.addCleanup(connection.close)
         connection.request("GET", "/v1/acl/token/self", headers={"X-Consul-Token": TOKEN})
         self.assertEqual([policy["Name"] for policy in json.loads(connection.getresponse().read())["Policies"]], ["app"])
+
+
+class Third(Second):
+    release = "738178d"
+    # The agent gets its own /srv. The program is opened first, because the checkout may be there.
+    prefix = ("unshare", "--mount", *(("--map-root-user",) if os.geteuid() else ()),
+              "sh", "-ec", 'exec 9<"$0"; mount --bind srv /srv; exec /proc/self/fd/9 "$@"')
+
+    def setUp(self):
+        super().setUp()
+        with tarfile.open(self.released / "srv.tar.xz") as files:
+            files.extractall(self.folder / "srv")
+        if subprocess.run([*self.prefix, "/bin/true"], cwd=self.folder, capture_output=True).returncode:
+            self.skipTest("needs mount namespaces")
+
+    def command(self, agent, *words):
+        done = subprocess.run([roster.BINARY, *words], env={**os.environ, "ROSTER_HTTP_ADDR": f"127.0.0.1:{agent.http_port}"},
+                              capture_output=True, text=True, timeout=60 * roster.PATIENCE)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def expect_everything(self, agent):
+        super().expect_everything(agent)
+        self.expect_jobs(agent)
+        self.expect_files(agent)
+        self.assertEqual([entry["Value"] for entry in agent.get("/v1/roster/queue/mail").json()], ["letter"])
+        self.assertEqual(self.command(agent, "queue", "take", "mail"), "letter\n")
+        parts = self.command(agent, "share", "index", "--parts", "4", "--", "sh", "-c", "echo part $ROSTER_PART")
+        self.assertEqual(sorted(re.findall(r"^part (\d)$", parts, re.M)), ["2", "3"])
+
+    def expect_jobs(self, agent):
+        jobs = wait_until("the jobs are known", lambda: agent.get("/v1/roster/jobs").json()["Jobs"])
+        self.assertEqual([(job["ID"], job["Kind"], job["Name"], job["Reason"], job["State"]) for job in jobs],
+                         [(3, "command", "say", "greeting", "done"), (2, "files", "site", "second", "done"), (1, "files", "site", "first", "done")])
+        job = agent.get("/v1/roster/jobs/3").json()
+        self.assertEqual((job["Params"], job["By"]), ({"word": "hello"}, "user root on host1"))
+        self.assertEqual([(turn["Node"], turn["ExitCode"], turn["Output"]) for turn in job["Turns"]], [("host1", 0, "hello\n")])
+
+    def expect_files(self, agent):
+        def site():
+            return agent.get("/v1/roster/files/site").json()
+
+        wait_until("the host has version 2", lambda: [(host["State"], host["Version"]) for host in site()["Hosts"]] == [("active", 2)])
+        self.assertEqual([(push["Version"], push["Reason"], push["Outcome"]) for push in site()["History"]],
+                         [(2, "second", "activated"), (1, "first", "activated")])
+        self.assertEqual((self.folder / "srv/site.conf").read_text(), "two\n")
+        self.assertIn("-one\n+two\n", self.command(agent, "files", "diff", "site"))
+        self.command(agent, "files", "rollback", "site")
+        self.assertEqual((self.folder / "srv/site.conf").read_text(), "one\n")
+
+    def test_the_journal_is_complete(self):
+        entries = [entry for entry in self.start().get("/v1/roster/journal").json() if entry["TimeMs"] < (self.copied + 30) * 1000]
+        self.assertEqual(len(entries), 33)
+        said = {(entry["Instance"] or entry["Key"] or entry["Node"], entry["What"], entry["Why"]) for entry in entries}
+        self.assertEqual({("host1", "registered", "its agent 0.3.0 has started"),
+                          ("web-1@host1", "passing -> warning", "check web-ttl: getting slow"),
+                          ("api-1@host1", "draining on", "new version"),
+                          ("bin", "PUT /v1/kv/bin", "by user root on host1"),
+                          ("site", "pushed version 1", "first"),
+                          ("site", "version 2 activated", "by Roster on host1"),
+                          ("say", "ordered word=hello on all", "greeting")} - said, set())
 
 
 if __name__ == "__main__":
