@@ -4,6 +4,7 @@
 To check the list itself, ROSTER_RELEASE=234c154 ROSTER_BINARY=… tests the names of a release with its own program.
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -16,9 +17,7 @@ from kazoo.client import KazooClient
 import cases
 import private_host
 from private_host import write_file
-from roster import BINARY, ROOT, Agent, skip_if_asked, wait_until
-
-private_host.enter()
+from roster import BINARY, FOLLOW, ROOT, Agent, absent_if_asked, wait_until
 
 RELEASE = os.environ.get("ROSTER_RELEASE")
 PLACE = pathlib.Path("/run/names")  # where the commands run
@@ -32,6 +31,38 @@ dns.forward.servers = ["127.0.0.9"]
 dns.transfer = [{ to = ["127.0.0.1/32"] }]
 coord = { peer_listen = "127.0.0.1:2888", servers = ["127.0.0.1:2888"] }
 """
+SINCE_0_3 = """
+member_path = "/clusterServers"
+command = [{ name = "say", run = ["/bin/echo", "{word}"], params = { word = "[a-z]+" }, recovery = "0s" }]
+files = [{ set = "site", into = { "service.toml" = "/run/names/site/service.toml" } }]
+"""
+# Two more agents use every feature that has metrics of its own. The service "ill" causes a finding.
+TLS = 'cert = "/run/names/tls.crt", key = "/run/names/tls.key", ca = "/run/names/tls.crt"'
+LISTENER = 'tls_certificate = "/run/names/tls.crt", tls_key = "/run/names/tls.key"'
+SERVER = f"""
+node = "server"
+data_dir = "/run/names/server"
+dns = {{ listen = ["127.0.0.2:8600"], tls_listen = ["127.0.0.2:853"], {LISTENER} }}
+http = {{ listen = ["127.0.0.1:8502"], tls_listen = ["127.0.0.2:8501"], {LISTENER} }}
+sink = [{{ name = "edge", kind = "exec", services = ["*"], command = "true" }}]
+service = [{{ name = "ill", port = 1, check = [{{ tcp = "127.0.0.1:1", interval = "1s", initial_status = "passing" }}] }}]
+[coord]
+listen = ["127.0.0.2:2181"]
+tls = {{ listen = ["127.0.0.2:2281"], {TLS} }}
+peer_listen = "127.0.0.2:2888"
+servers = ["127.0.0.2:2888"]
+peer_tls = {{ {TLS} }}
+backup.folder = "/run/names/backups"
+"""
+FOLLOWER = f"""
+node = "follower"
+data_dir = "/run/names/follower"
+dns.listen = ["127.0.0.3:8600"]
+http.listen = ["127.0.0.1:8503"]
+coord = {{ connect = "127.0.0.2:2281", connect_tls = {{ enabled = true, server_name = "host1", {TLS} }} }}
+catalog = {{ follow = "asked", servers = ["http://127.0.0.1:8502"] }}
+"""
+BEFORE_0_3 = RELEASE in ("234c154", "ca9e83e")
 
 
 def names(kind):
@@ -65,7 +96,7 @@ class Names(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        write_file(PLACE / "roster.toml", CONFIGURATION)
+        write_file(PLACE / "roster.toml", CONFIGURATION + ("" if BEFORE_0_3 else SINCE_0_3))
         write_file(PLACE / "other.toml", 'data_dir = "/run/names/other"')
         write_file(PLACE / "service.json", json.dumps(SERVICE))
         write_file(PLACE / "service.toml", '[[service]]\nname = "db"\nport = 5432\n')
@@ -80,8 +111,14 @@ class Names(unittest.TestCase):
         cls.agent.request("POST", "/v1/query", {"Name": "any", "Service": {"Service": "web"}})
         wait_until("the service is in DNS", lambda: cls.agent.addresses("web.service.roster.internal"))
         roster("snapshot save state")
+        if not BEFORE_0_3 and FOLLOW != "asked":
+            (PLACE / "site").mkdir()
+            wait_until("the host offers its command", lambda: "say" in roster("jobs commands").stdout)
+            for words in ("files push site service.toml", "share work --parts 1 -- true", "jobs progress 40 --name backup"):
+                ran = roster(words)
+                assert ran.returncode == 0, ran.stdout + ran.stderr
 
-    @skip_if_asked
+    @absent_if_asked
     def test_commands_and_flags(self):
         for line in names("command"):
             code, words = line.split(maxsplit=1)
@@ -92,7 +129,7 @@ class Names(unittest.TestCase):
     def test_keys_of_the_configuration(self):
         """Each line is a complete configuration file."""
         for number, line in enumerate(names("toml")):
-            write_file(PLACE / f"toml/{number}.toml", line)
+            write_file(PLACE / f"toml/{number}.toml", line.replace("\\n", "\n"))
         ran = roster("validate " + " ".join(f"toml/{number}.toml" for number in range(len(names("toml")))))
         self.assertEqual(ran.returncode, 0, ran.stderr)
 
@@ -106,7 +143,7 @@ class Names(unittest.TestCase):
                 # A prefix of the path might have a route, too.
                 self.assertIn(f'route="{path}"', self.agent.get("/metrics").body.decode())
 
-    @skip_if_asked
+    @absent_if_asked
     def test_fields_of_json(self):
         for line in names("json"):
             words, expected = line.split(":")
@@ -114,11 +151,35 @@ class Names(unittest.TestCase):
                 ran = roster(words)
                 self.assertEqual(set(expected.split()) - fields(json.loads(ran.stdout)), set(), ran.stdout)
 
-    @skip_if_asked
+    @absent_if_asked
     def test_metrics(self):
-        lines = self.agent.get("/metrics").body.decode().splitlines()
-        there = {line.split()[2] for line in lines if line.startswith("# TYPE ")}
-        self.assertEqual(set(names("metric")) - there, set())
+        self.expect_metrics("metric", self.agent)
+
+    @absent_if_asked
+    @unittest.skipIf(BEFORE_0_3, "needs the configuration of 0.3.0")
+    def test_metrics_of_features(self):
+        write_file(PLACE / "server.toml", SERVER)
+        write_file(PLACE / "follower.toml", FOLLOWER)
+        server = self.enterContext(Agent(config=PLACE / "server.toml"))
+        follower = self.enterContext(Agent(config=PLACE / "follower.toml"))
+        client = KazooClient("127.0.0.2:2181")
+        client.start()
+        self.addCleanup(client.stop)
+        client.create("/app")
+        client.create("/zookeeper/quota/app/zookeeper_limits", b"count=1,bytes=1", makepath=True)
+        client.create("/zookeeper/quota/app/zookeeper_stats", b"count=0,bytes=0")
+        client.create("/app/large", b"large")
+        self.expect_metrics("feature", server, follower)
+
+    def expect_metrics(self, kind, *agents):
+        """Waits, because some metrics appear only after a check has failed."""
+        def missing():
+            lines = (line for agent in agents for line in agent.get("/metrics").body.decode().splitlines())
+            return set(names(kind)) - {line.split()[2] for line in lines if line.startswith("# TYPE ")}
+
+        with contextlib.suppress(AssertionError):
+            wait_until("all are reported", lambda: not missing(), every=0.2)
+        self.assertEqual(missing(), set())
 
     def test_domain_names(self):
         for line in names("dns"):
@@ -127,14 +188,16 @@ class Names(unittest.TestCase):
                 rcode, answers = self.agent.dig(name, type)
                 self.assertTrue(rcode == "NOERROR" and answers, rcode)
 
+    @absent_if_asked
     def test_znodes(self):
         client = KazooClient(self.agent.coord)
         client.start()
         self.addCleanup(client.stop)
         for path in names("znode"):
             with self.subTest(path):
-                self.assertIsNotNone(client.exists(path))
+                wait_until(f"{path} exists", lambda: client.exists(path), 3)
 
 
 if __name__ == "__main__":
+    private_host.enter()
     cases.main()
