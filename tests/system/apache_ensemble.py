@@ -8,6 +8,7 @@ import socket
 import subprocess
 import tempfile
 
+import needs
 from roster import QUICK_JAVA, free_port, wait_until
 
 SMALL = ("-Xmx128m", *QUICK_JAVA, "-Dzookeeper.forceSync=no")
@@ -64,6 +65,7 @@ class ApacheEnsemble:
         self.java = java
 
     def __enter__(self):
+        needs.packages("zookeeper")
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="roster-ensemble-"))
         ports = [free_port() for _ in range(9)]
         members = "".join(f"server.{i + 1}=127.0.0.1:{ports[3 * i]}:{ports[3 * i + 1]};127.0.0.1:{ports[3 * i + 2]}\n"

@@ -15,12 +15,14 @@ import tempfile
 import unittest
 
 import cases
-from roster import BINARY, Agent, skip_if_asked, wait_until
+import needs
+from roster import BINARY, NO_CONFIG, Agent, absent_if_asked, wait_until
 
 
 def run_agent(*arguments, env=None):
     """Runs an agent that must not start. Returns its exit code and the lines on stderr."""
-    done = subprocess.run([BINARY, "agent", *arguments], capture_output=True, text=True, timeout=20,
+    config = () if "--config" in arguments else NO_CONFIG
+    done = subprocess.run([BINARY, "agent", *config, *arguments], capture_output=True, text=True, timeout=20,
                           env={**os.environ, **(env or {})})
     return done.returncode, [line for line in done.stderr.splitlines() if line]
 
@@ -31,7 +33,7 @@ def http_check(**fields):
 
 POISON = {"path": http_check(HTTP="unix:/" + "a" * 150), "header": http_check(Header={"X": ["a" * 70_000]}),
           "long": http_check(BodyMatch="a" * 90_000), "endless": http_check(BodyMatch="(?:a*){24000}b"),
-          "lines": http_check(Method="GET / HTTP/1.1\r\n\r\nPOST"), "docker": http_check(HTTP="unix:/run/docker.sock:/v1/info")}
+          "lines": http_check(Method="GET / HTTP/1.1\r\n\r\nPOST"), "docker": http_check(HTTP="unix:/nonexistent/docker.sock:/v1/info")}
 
 
 class CannotStart(unittest.TestCase):
@@ -103,7 +105,7 @@ class CannotStart(unittest.TestCase):
         self.assertEqual(code, 1)
         self.assertRegex(lines[0], r"roster\.toml:3: .*lisen.*listen")
 
-    @skip_if_asked
+    @absent_if_asked
     def test_a_damaged_log_is_reported_and_not_changed(self):
         data = self.directory / "data"
         with Agent(data_dir=data) as agent:
@@ -124,13 +126,12 @@ class CannotStart(unittest.TestCase):
         self.assertEqual(done.returncode, 2)
         self.assertIn("--nonsense", done.stderr)
 
+    @needs.root
     def test_a_full_disk_at_startup_is_reported_in_one_line(self):
-        if os.geteuid() != 0:
-            self.skipTest("needs root to mount a small tmpfs")
         small = self.directory / "small"
         small.mkdir()
         if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", small]).returncode != 0:
-            self.skipTest("cannot mount a tmpfs here")
+            self.skipTest("needs the right to mount")
         self.addCleanup(subprocess.run, ["umount", "-l", small])
         code, lines = run_agent("--data-dir", str(small / "data"), *self.free)
         self.assertEqual(code, 1, lines)
@@ -270,7 +271,7 @@ class Hostile(unittest.TestCase):
                     datagrams.sendto(garbage[:1400], ("127.0.0.1", self.agent.dns_port))
             self.assert_alive()
 
-    @skip_if_asked
+    @absent_if_asked
     def test_garbage_is_counted(self):
         def counted():
             return [self.metric(name) for name in ("roster_dns_dropped_total", "roster_coord_connections_dropped_total",
@@ -286,7 +287,7 @@ class Hostile(unittest.TestCase):
                     connection.recv(4096)  # Wait for a response or the end of the connection.
         wait_until("each room counts it", lambda: all(now > then for now, then in zip(counted(), before)))
 
-    @skip_if_asked
+    @absent_if_asked
     def test_metrics_satisfy_promtool(self):
         text = self.agent.get("/metrics").body
         checked = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, timeout=30)

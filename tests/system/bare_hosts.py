@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 import machines
-from roster import BINARY, wait_until
+from roster import BINARY, DIG, PATIENCE, wait_until
 
 
 class Operator:
@@ -47,7 +47,7 @@ class Operator:
         return {server["Address"]: server["Role"] for server in json.loads(ran.stdout)["Servers"]} if ran.returncode == 0 else {}
 
     def addresses(self, service):
-        return sorted(self.run("dig", "@127.0.0.1", "-p", "8600", "+short", "+tries=1", "+time=2",
+        return sorted(self.run(*DIG, "@127.0.0.1", "-p", "8600", "+short",
                                f"{service}.service.roster.internal", check=False).stdout.split())
 
 
@@ -91,7 +91,7 @@ class Host(Operator):
     def stop(self):
         if self.process and self.process.poll() is None:
             self.process.terminate()
-            self.process.wait(20)
+            self.process.wait(20 * PATIENCE)
 
     def kill(self):
         if self.process and self.process.poll() is None:
@@ -99,7 +99,7 @@ class Host(Operator):
             self.process.wait(10)
 
     def run(self, *command, check=False):
-        return subprocess.run([*self.inside, *command], capture_output=True, text=True, timeout=60, check=check)
+        return subprocess.run([*self.inside, *command], capture_output=True, text=True, timeout=60 * PATIENCE, check=check)
 
     def answer(self, typed, *arguments):
         """Runs a command on a terminal, where a person types this line. Returns its exit code, and whether it asked."""
@@ -131,7 +131,6 @@ def knock(host, port, credentials):
         return False
 
 
-@unittest.skipIf(machines.why_not(), "cannot create namespaces")
 class BareHosts(unittest.TestCase):
     count = 4
 

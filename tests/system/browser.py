@@ -9,8 +9,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import unittest
 
+import needs
 from roster import PATIENCE, free_port, wait_until
 
 ENTER, TAB, ESCAPE, ARROW_UP, ARROW_DOWN = "\ue007", "\ue004", "\ue00c", "\ue013", "\ue015"
@@ -33,9 +33,8 @@ class Browser:
         self.resolver = f"{RESOLVER}, EXCLUDE {also_reaches}" if also_reaches else RESOLVER
 
     def __enter__(self):
+        needs.packages("chromium", "chromium-driver")
         chromium, driver = shutil.which("chromium"), shutil.which("chromedriver")
-        if not chromium or not driver:
-            raise unittest.SkipTest("chromium and chromium-driver are not installed: run packaging/install-deps test")
         self.port, self.session = free_port(), ""
         self.profile = tempfile.mkdtemp(prefix="roster-browser-")
         self.driver = subprocess.Popen([driver, f"--port={self.port}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,

@@ -14,6 +14,7 @@ import subprocess
 import threading
 
 import cases
+import needs
 from cluster import Cluster
 from roster import BINARY, PATIENCE, ROOT, wait_until
 
@@ -52,7 +53,7 @@ class OnLoopback(Cluster):
         self.wait_for_links(self.servers, 2)
         wait_until("it has caught up", lambda: old.metrics().get("roster_raft_applied_index", 0)
                    >= leader.metric("roster_raft_applied_index"))
-        self.assertEqual(len([server for server in self.servers if server.leads()]), 1)
+        self.wait_for_leader(self.servers)
 
     def test_servers_killed_at_once_form_the_same_cluster_again(self):
         for server in self.make():
@@ -68,7 +69,7 @@ class OnLoopback(Cluster):
 
         from kazoo.client import KazooClient
         client = KazooClient(f"{leader.host}:{leader.client_port}")
-        client.start(15)
+        client.start(15 * PATIENCE)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
         self.assertTrue(client.exists("/kept"))
@@ -90,9 +91,10 @@ class OnLoopback(Cluster):
         self.assertIn('why="no leader"', last.log())
 
     def test_the_example_runs_and_cleans_up(self):
-        inside = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+        needs.packages("iproute2")  # The example uses fixed ports, so it gets a network namespace.
+        inside = ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
         if subprocess.run([*inside, "true"], capture_output=True).returncode != 0:
-            self.skipTest("it uses fixed ports, so it needs a network namespace")
+            self.skipTest(needs.NAMESPACES)
         example = subprocess.Popen([*inside, str(ROOT / "examples/three_agents"), BINARY], stdout=subprocess.PIPE,
                                    text=True, start_new_session=True)
         self.addCleanup(example.stdout.close)
@@ -104,8 +106,8 @@ class OnLoopback(Cluster):
 
         wait_until("one of them leads", lambda: any("role=leader" in log for log in logs()))
         wait_until("all are connected", lambda: [log.count("peer connected") >= 2 for log in logs()] == [True] * 3)
-        second = subprocess.run(["nsenter", f"--net=/proc/{example.pid}/ns/net", str(ROOT / "examples/three_agents"), BINARY],
-                                capture_output=True, text=True, timeout=60)
+        second = subprocess.run(["nsenter", "-t", str(example.pid), "--user", "--net", "--preserve-credentials",
+                                 str(ROOT / "examples/three_agents"), BINARY], capture_output=True, text=True, timeout=60)
         self.assertEqual((second.returncode, second.stdout), (1, ""))
         self.assertIn("in use", second.stderr)
         example.terminate()

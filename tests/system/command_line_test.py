@@ -14,6 +14,7 @@ import tempfile
 import unittest
 
 import cases
+import needs
 from roster import BINARY, Agent, free_port, wait_until
 
 COMMANDS = ["agent", "services", "register", "deregister", "drain", "undrain", "run", "lock", "locks", "elect", "barrier", "queue",
@@ -219,20 +220,24 @@ class CommandLine(unittest.TestCase):
         self.assertNotIn(b"\x1b", on_a_terminal(NO_COLOR="1"))
         self.assertNotIn("\x1b", self.expect(0, "services", "coloured").stdout)
 
-    def test_completion_works_in_each_shell(self):
-        calls = {"bash": "COMP_WORDS=(roster dereg); COMP_CWORD=1; _roster; echo ${COMPREPLY[@]}",
-                 "zsh": "compdef() { }; _describe() { print -l $found }; words=(roster dereg); CURRENT=2; _roster",
-                 "fish": "complete -C 'roster dereg'"}
+    def expect_completion(self, shell, call, before=""):
+        needs.packages(shell)
         folder = pathlib.Path(tempfile.mkdtemp(prefix="roster-completion-"))
         self.addCleanup(shutil.rmtree, folder)
         folder.joinpath("roster").symlink_to(pathlib.Path(BINARY).resolve())
         env = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}", "HOME": str(folder)}
-        for shell, call in calls.items():
-            with self.subTest(shell):
-                script = "compdef() { }\n" if shell == "zsh" else ""
-                script += self.expect(0, "completion", shell).stdout + "\n" + call
-                done = subprocess.run([shell, "-c", script], env=env, capture_output=True, text=True, timeout=20)
-                self.assertTrue(done.stdout.startswith("deregister"), f"{done.stdout}{done.stderr}")
+        script = f"{before}\n{self.expect(0, 'completion', shell).stdout}\n{call}"
+        done = subprocess.run([shell, "-c", script], env=env, capture_output=True, text=True, timeout=20)
+        self.assertTrue(done.stdout.startswith("deregister"), f"{done.stdout}{done.stderr}")
+
+    def test_completion_works_in_bash(self):
+        self.expect_completion("bash", "COMP_WORDS=(roster dereg); COMP_CWORD=1; _roster; echo ${COMPREPLY[@]}")
+
+    def test_completion_works_in_zsh(self):
+        self.expect_completion("zsh", "_describe() { print -l $found }; words=(roster dereg); CURRENT=2; _roster", before="compdef() { }")
+
+    def test_completion_works_in_fish(self):
+        self.expect_completion("fish", "complete -C 'roster dereg'")
 
 
 if __name__ == "__main__":

@@ -7,12 +7,11 @@ The allowed operations are compared with tests/golden/core_rights.txt. `--write`
 import json
 import subprocess
 import sys
-import unittest
 
 import cases
 import machines
+import needs
 from bare_hosts import BareHosts
-from private_host import has_one_user
 from roster import ROOT, wait_until
 
 GOLDEN = ROOT / "tests/golden/core_rights.txt"
@@ -66,7 +65,7 @@ client.stop()
 OPERATIONS = "read list ACL create ephemeral set delete multi".split() + ["set ACL"]
 
 
-@unittest.skipIf(has_one_user(), "this host has no other users")
+@needs.root
 class Strangers(BareHosts):
     count = 3
 

@@ -1,27 +1,20 @@
 #!/usr/bin/python3
-"""Real agents whose disks fill up. Each disk is a small tmpfs in a private mount namespace."""
+"""Real agents whose disks fill up. Each disk is a small tmpfs on a private host."""
 
 import http.client
 import json
 import os
 import subprocess
-import sys
-import unittest
 
-MOUNTS_ARE_OURS = "ROSTER_TEST_MOUNTS_ARE_OURS"
-if os.geteuid() == 0 and __name__ == "__main__" and MOUNTS_ARE_OURS not in os.environ:
-    os.environ[MOUNTS_ARE_OURS] = "1"
-    os.execvp("unshare", ["unshare", "--mount", sys.executable, *sys.argv])
-
-from kazoo.exceptions import SystemZookeeperError  # noqa: E402
-import cases  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from roster import BINARY, Agent, fill_disk, wait_until  # noqa: E402
+from kazoo.exceptions import SystemZookeeperError
+import cases
+import private_host
+from cluster import Cluster
+from roster import BINARY, Agent, fill_disk, wait_until
 
 MIB = 1 << 20
 
 
-@unittest.skipUnless(MOUNTS_ARE_OURS in os.environ, "mounting a small file system needs root")
 class FullDisk(Cluster):
     def start(self, count):
         for server in self.make(count):
@@ -186,4 +179,5 @@ class FullDisk(Cluster):
 
 
 if __name__ == "__main__":
+    private_host.enter()
     cases.main()

@@ -8,11 +8,9 @@ import cases
 import machines
 from roster import Agent
 
-machines.enter()
 HOST = "twolegged"
 
 
-@unittest.skipIf(machines.why_not(), machines.why_not())
 class Routes(unittest.TestCase):
     """This namespace is both the router and the client behind it, which has the address 10.78.3.9."""
 
@@ -42,4 +40,5 @@ class Routes(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    machines.enter()
     cases.main()

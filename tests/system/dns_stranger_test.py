@@ -2,7 +2,6 @@
 """DNS for clients in untrusted networks. In this network namespace, the host has addresses of such networks."""
 
 import contextlib
-import os
 import pathlib
 import re
 import shutil
@@ -19,6 +18,7 @@ from kazoo.client import KazooClient
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
+import private_host  # noqa: E402
 from roster import Agent, wait_until, zookeeper  # noqa: E402
 
 HERE, ALLOWED, FOREIGN = "198.51.100.1", "198.51.100.9", "203.0.113.9"
@@ -287,9 +287,7 @@ class FailStatic(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if os.environ.get("ROSTER_DNS_NAMESPACE") is None:
-        user = [] if os.geteuid() == 0 else ["--map-root-user"]
-        addresses = "".join(f"ip addr add {address}/32 dev lo && " for address in (HERE, ALLOWED, "198.51.100.77", FOREIGN))
-        inside = ["unshare", "--net", *user, "sh", "-c", f'ip link set lo up && {addresses}exec "$@"', "sh"]
-        os.execvpe("unshare", [*inside, sys.executable, *sys.argv], {**os.environ, "ROSTER_DNS_NAMESPACE": "yes"})
+    private_host.enter("zookeeper")
+    for address in (HERE, ALLOWED, "198.51.100.77", FOREIGN):
+        subprocess.run(["ip", "addr", "add", f"{address}/32", "dev", "lo"], check=True)
     cases.main()

@@ -8,6 +8,7 @@ import unittest
 
 from kazoo.client import KazooClient
 import cases
+import needs
 from roster import BINARY, Agent, wait_until
 
 # As written by an agent of the first release.
@@ -91,20 +92,25 @@ class Drain(unittest.TestCase):
         self.assertIn('"far"', said)
         self.assertIn("nowhere", self.roster(4, "drain", "--node", "nowhere"))
 
-    def test_remaining_connections_are_counted_and_closed_on_request(self):
-        with socket.create_server(("127.0.0.1", 0)) as listener, socket.create_connection(listener.getsockname()) as client:
-            self.near.put("/v1/agent/service/register",
-                          {"Name": "db", "Address": "127.0.0.1", "Port": listener.getsockname()[1]})
-            self.roster(0, "drain", "db")
-            self.assertRegex(self.roster(0, "services", "db", "--connections", "--close"), r"draining +1 ")
-            self.assertIn(b'roster_connections_left{service="db"} 1\n', self.near.get("/metrics").body)
+    def drain_with_a_connection(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        client = self.enterContext(socket.create_connection(listener.getsockname()))
+        self.near.put("/v1/agent/service/register", {"Name": "db", "Address": "127.0.0.1", "Port": listener.getsockname()[1]})
+        self.roster(0, "drain", "db")
+        return client
 
-            self.roster(0, "drain", "db", "--now")
-            if os.geteuid() != 0:
-                return
-            self.assertRegex(self.roster(0, "services", "db", "--connections", "--close"), r"maintenance +1 closed ")
-            with self.assertRaises(ConnectionError):
-                client.recv(1)
+    def test_remaining_connections_are_counted(self):
+        self.drain_with_a_connection()
+        self.assertRegex(self.roster(0, "services", "db", "--connections", "--close"), r"draining +1 ")
+        self.assertIn(b'roster_connections_left{service="db"} 1\n', self.near.get("/metrics").body)
+
+    @needs.root
+    def test_remaining_connections_are_closed_on_request(self):
+        client = self.drain_with_a_connection()
+        self.roster(0, "drain", "db", "--now")
+        self.assertRegex(self.roster(0, "services", "db", "--connections", "--close"), r"maintenance +1 closed ")
+        with self.assertRaises(ConnectionError):
+            client.recv(1)
 
     def test_an_invalid_znode_is_ignored(self):
         self.roster(0, "drain", "web-82", "--wait", "0s")

@@ -7,6 +7,7 @@ import cases
 import machines
 from nginx_hosts import SITE, NginxHosts, fetch_words
 from roster import wait_until
+from systemd_host import SYSTEMD
 
 
 class TenHosts(NginxHosts):
@@ -180,5 +181,5 @@ class TenHosts(NginxHosts):
 
 
 if __name__ == "__main__":
-    machines.enter()
+    machines.enter(*SYSTEMD, "nginx-light")
     cases.main()

@@ -5,11 +5,11 @@ import os
 import pathlib
 import sys
 import tempfile
-import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
+import needs  # noqa: E402
 import sinks_test  # noqa: E402
 
 TREE = pathlib.Path("/usr/local/lib/roster-tests/haproxy-3")
@@ -19,7 +19,7 @@ exec unshare -m sh -c 'mount --bind {TREE}/usr/lib/x86_64-linux-gnu /usr/lib/x86
 """
 
 
-@unittest.skipUnless(TREE.exists() and os.geteuid() == 0, "needs root, and HAProxy 3.0 from packaging/install-deps test")
+@needs.root
 class Haproxy3(sinks_test.Haproxy):
     # These do not depend on the version of HAProxy.
     test_a_changed_sink_takes_effect_when_the_agent_reloads = None
@@ -29,6 +29,7 @@ class Haproxy3(sinks_test.Haproxy):
 
     @classmethod
     def setUpClass(cls):
+        needs.unpacked("haproxy-3")
         folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         (folder / "haproxy").write_text(PROGRAM)
         (folder / "haproxy").chmod(0o755)

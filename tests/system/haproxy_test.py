@@ -178,5 +178,5 @@ class Haproxy(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    private_host.enter()
+    private_host.enter("haproxy")
     cases.main()

@@ -14,6 +14,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
+import needs  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Daemon, Upstream, getent, is_listening, program, roster, write_file  # noqa: E402
 from roster import wait_until  # noqa: E402
@@ -250,10 +251,11 @@ class ResolvConfAlone(unittest.TestCase):
 
         self.assertIn("--print", self.setup_fails())
 
+    @needs.root
     def test_an_immutable_file_is_not_changed_and_the_error_says_what_to_do(self):
         self.start_agent()
         if subprocess.run(["chattr", "+i", RESOLV_CONF], capture_output=True).returncode != 0:
-            self.skipTest("files of this file system cannot be immutable")
+            self.skipTest("needs immutable files on tmpfs")
         self.addCleanup(subprocess.run, ["chattr", "-i", RESOLV_CONF], check=True)
 
         self.assertIn("chattr -i /etc/resolv.conf", self.setup_fails())
@@ -308,17 +310,14 @@ class Containers(unittest.TestCase):
         self.assertEqual(daemon.read_text(), before)
 
 
+@needs.root
 class SystemdResolved(OneHost):
     """systemd-resolved, which runs here with its own D-Bus but without systemd."""
 
     @classmethod
     def setUpClass(cls):
-        cls.resolved = program("systemd-resolved", ["/lib/systemd/systemd-resolved", UNPACKED / "lib/systemd/systemd-resolved"])
-        why = "run packaging/install-deps test, which unpacks it" if cls.resolved is None else \
-            "it needs other users, so only root can run it" if private_host.has_one_user() else ""
-        if why:
-            print(f"SKIPPED: systemd-resolved: {why}", file=sys.stderr)
-            raise unittest.SkipTest(why)
+        cls.resolved = program("systemd-resolved", ["/lib/systemd/systemd-resolved"]) or str(
+            needs.unpacked("systemd-resolved") / "lib/systemd/systemd-resolved")
         super().setUpClass()
         cls.make_users("systemd-resolve", "systemd-network")
         # With a read-only /sys, networkd does not wait for udev to name the links.
@@ -408,5 +407,5 @@ class SystemdResolved(OneHost):
 
 
 if __name__ == "__main__":
-    private_host.enter()
+    private_host.enter("unbound", "dnsmasq-base", "e2fsprogs", "systemd", "dbus", *needs.installed().keys() & {"systemd-resolved"})
     cases.main()

@@ -258,5 +258,5 @@ class ForeignEnsemble(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    machines.enter()
+    machines.enter("gcc")
     cases.main()

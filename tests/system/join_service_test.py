@@ -1,17 +1,17 @@
 #!/usr/bin/python3
 """Freshly installed hosts with a real systemd form a cluster with one command each."""
 
-import os
-import shutil
 import unittest
 
 import cases
 import machines
+import needs
 from installed_hosts import form_cluster, installed_hosts
 from roster import wait_until
+from systemd_host import SYSTEMD
 
 
-@unittest.skipUnless(os.geteuid() == 0 and shutil.which("systemd-id128") and not machines.why_not(), "needs root and systemd")
+@needs.root
 class JoiningServices(unittest.TestCase):
     def test_three_hosts_become_a_cluster_and_a_fourth_joins_it(self):
         with installed_hosts(4) as hosts:
@@ -50,5 +50,5 @@ class JoiningServices(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    machines.enter()
+    machines.enter(*SYSTEMD)
     cases.main()

@@ -12,7 +12,7 @@ import time
 import unittest
 
 import cases
-from roster import BINARY, Agent, skip_if_asked, wait_until
+from roster import BINARY, Agent, absent_if_asked, wait_until
 
 # The same on every agent. The time of a removal is not: the tree does not keep it.
 SHARED = ("ID", "Kind", "Service", "ServiceID", "Node", "Key", "Change", "From", "To", "Reason", "By")
@@ -91,7 +91,7 @@ class Journal(unittest.TestCase):
         wait_until("the other agent knows who did it", lambda: [("drained", "new version"), ("undrained", "")] == [
             (entry["Change"], entry["Reason"]) for entry in self.entries(self.far, "web") if entry["By"].startswith("user ")])
 
-    @skip_if_asked
+    @absent_if_asked
     def test_an_agent_that_was_away_says_what_it_has_missed(self):
         self.roster("register", "--name", "web", "--port", "80")
         wait_until("far answers", lambda: self.far.healthy_ports("web") == [80])

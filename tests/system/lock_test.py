@@ -11,7 +11,8 @@ import tempfile
 import unittest
 
 import cases
-from roster import BINARY, Agent, skip_if_asked, wait_until
+import needs
+from roster import BINARY, Agent, absent_if_asked, wait_until
 
 
 NOBODY = 65534
@@ -62,10 +63,10 @@ class WithAgent(unittest.TestCase):
         return holder, int(marker.read_text())
 
     def agent_of_short_sessions(self):
-        """Returns an agent whose core expires sessions after 2 seconds."""
+        """Returns an agent whose core expires sessions after 4 seconds."""
         config = self.directory / "roster.toml"
         config.write_text(f'data_dir = "{self.directory}/data"\n[dns]\nlisten = ["127.0.0.1:0"]\n[http]\nlisten = ["127.0.0.1:0"]\n'
-                          '[coord]\nlisten = ["127.0.0.1:0"]\nsession_timeout = "2s"\n[coord.limits]\nsession_timeout_max = "2s"\n')
+                          '[coord]\nlisten = ["127.0.0.1:0"]\nsession_timeout = "4s"\n[coord.limits]\nsession_timeout_max = "4s"\n')
         return Agent(config=config)
 
 
@@ -168,7 +169,7 @@ class Lock(WithAgent):
         wait_until("it is elected", lambda: f"/roster/elections/{self.name}" in self.locks())
         self.assertEqual(self.run_lock(self.name, "--wait", "0s", "--", "true")[0], 0)
 
-    @skip_if_asked
+    @absent_if_asked
     def test_a_lost_core_stops_the_program_and_its_child_processes(self):
         with self.agent_of_short_sessions() as agent:
             sleeper = self.directory / "sleeper"
@@ -231,19 +232,18 @@ class Lock(WithAgent):
         self.assertEqual(self.run_lock("--http-addr", "127.0.0.1:1", self.name, "--", "true")[0], 69)
 
 
+@needs.root
 class RightsBelowALock(WithAgent):
     """Programs that the user cannot kill: they must not run beside the next owner."""
 
     def setUp(self):
         super().setUp()
-        if os.geteuid() != 0:
-            self.skipTest("only root can create a set-user-ID program")
         self.directory.chmod(0o777)
         self.user = {"user": NOBODY, "group": NOBODY, "extra_groups": []}
         self.as_root = [self.copy("setpriv", 0o4755), "--reuid=0", "--clear-groups"]
         self.sleeper = self.copy("sleep", 0o755)
         if subprocess.run([*self.as_root, "true"], capture_output=True, **self.user).returncode != 0:
-            self.skipTest("set-user-ID programs have no effect here")
+            self.skipTest("needs set-user-ID programs in /tmp")
 
     def copy(self, program, mode):
         path = self.directory / f"{program}-{self.name}"
@@ -286,8 +286,9 @@ class RightsBelowALock(WithAgent):
         self.assertEqual(self.find_beside_the_next_owner(lambda lock: lock, script, prefix=prefix), 0)
 
     def test_no_process_of_a_user_survives_a_killed_guard(self):
+        needs.packages("libcap2-bin")
         if subprocess.run(["setcap", "cap_net_raw+ep", self.sleeper], capture_output=True).returncode != 0:
-            self.skipTest("files have no capabilities here")
+            self.skipTest("needs file capabilities in /tmp")
         self.assertEqual(self.find_beside_the_next_owner(self.guard_of, f"exec {self.sleeper} 60", **self.user), 0)
 
     def test_no_process_that_root_started_as_another_user_survives_a_killed_guard(self):

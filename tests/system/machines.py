@@ -11,6 +11,9 @@ import shutil
 import subprocess
 import sys
 
+import private_host
+from isolation import IS_TEST
+
 NETWORK = "10.77.0"
 INSIDE = "ROSTER_TEST_MACHINES"
 PREPARE = 'mount -t tmpfs none /run && mkdir /run/netns && ip link set lo up && exec "$@"'
@@ -32,9 +35,14 @@ def why_not():
     return None if tried.returncode == 0 else f"no namespaces here: {tried.stderr.strip()}"
 
 
-def enter():
-    """Restarts the script in its own namespaces, unless it already runs there or cannot have any."""
-    if not os.environ.get(INSIDE) and why_not() is None:
+def enter(*packages):
+    """Restarts the script in its own namespaces, unless it already runs there or cannot have any.
+
+    A test gets a private host with these packages, see private_host.enter(). Its machines share the files of that host.
+    """
+    if IS_TEST:
+        private_host.enter("nftables", *packages)
+    elif not os.environ.get(INSIDE) and why_not() is None:
         os.environ[INSIDE] = "1"
         command = unshared(sys.executable, *sys.argv)
         os.execvp(command[0], command)

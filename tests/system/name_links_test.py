@@ -16,8 +16,6 @@ import private_host
 from private_host import write_file
 from roster import Agent, wait_until
 
-private_host.enter()
-
 NAMES = pathlib.Path("/run/roster/names")
 SUFFIX = ".service.roster.internal"
 CONFIG = """
@@ -30,7 +28,7 @@ listen = ["127.0.0.1:0"]
 [http]
 listen = ["127.0.0.1:0"]
 [coord]
-session_timeout = "2s"
+session_timeout = "4s"
 {coord}
 """
 
@@ -178,4 +176,5 @@ class NameLinks(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    private_host.enter()
     cases.main()

@@ -4,14 +4,12 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
-import os
-import shutil
 import subprocess
 import threading
 import unittest
 from collections.abc import Callable, Iterator
 
-import machines
+import needs
 from installed_hosts import InstalledHost, form_cluster, installed_hosts
 from roster import PATIENCE, wait_until
 
@@ -82,8 +80,7 @@ class Load(threading.Thread):
             self.lost.append((host.name, words))
 
 
-@unittest.skipUnless(os.geteuid() == 0 and shutil.which("systemd-id128") and shutil.which("nginx") and not machines.why_not(),
-                     "needs root, systemd and nginx")
+@needs.root
 class NginxHosts(unittest.TestCase):
     """The tests of a class share the cluster. Each begins and ends with one version on all hosts."""
 

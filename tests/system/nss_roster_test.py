@@ -4,7 +4,6 @@
 The test maintains the links as an agent does. DNS returns another address for the same names, so each answer shows its source.
 """
 
-import functools
 import http.server
 import os
 import pathlib
@@ -19,9 +18,10 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
+import needs  # noqa: E402
 import private_host  # noqa: E402
-from private_host import Daemon, Upstream, getent, program, write_file  # noqa: E402
-from roster import BINARY, ROOT  # noqa: E402
+from private_host import Daemon, Upstream, getent, write_file  # noqa: E402
+from roster import BINARY, PATIENCE, ROOT  # noqa: E402
 
 DOMAIN = "corp.example"
 WEB = f"web.service.{DOMAIN}"
@@ -129,19 +129,6 @@ def hosts_line(words):
     path.write_text(re.sub("(?m)^hosts:.*", f"hosts: {words}", path.read_text()))
 
 
-def needs(name, where=()):
-    """Passes the path of a program to the test, or skips the test if the program is missing."""
-    def decorate(test):
-        @functools.wraps(test)
-        def run(self):
-            path = program(name, where)
-            if path is None:
-                self.skipTest(f"{name} is not installed")
-            test(self, path)
-        return run
-    return decorate
-
-
 class OneHost(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -158,7 +145,7 @@ class OneHost(unittest.TestCase):
         link(WEB, LINK)
 
     def output(self, *command, **options):
-        done = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=120, **options)
+        done = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=120 * PATIENCE, **options)
         self.assertEqual(done.returncode, 0, f"{command}: {done.stdout}{done.stderr}")
         return done.stdout.strip()
 
@@ -177,9 +164,7 @@ class Programs(OneHost):
 
     def test_32_bit_c(self):
         """With only the 64-bit module, 32-bit programs use DNS."""
-        loader = BITS_32 / "lib32/ld-linux.so.2"
-        if not loader.exists():
-            self.skipTest("packaging/install-deps test unpacks a compiler for 32-bit programs, on amd64")
+        loader = needs.unpacked("32-bit") / "lib32/ld-linux.so.2"
         compiler, = BITS_32.glob("usr/lib/gcc/*/*/32")
         headers = [word for folder in ("", "x86_64-linux-gnu") for word in ("-idirafter", f"/usr/include/{folder}")]
         gcc = ["gcc", "-m32", f"--sysroot={BITS_32}", f"-B{compiler}", *headers, "-nodefaultlibs", BITS_32 / "lib32/libc.so.6"]
@@ -194,46 +179,40 @@ class Programs(OneHost):
     def test_python(self):
         self.assertEqual(self.output(sys.executable, "-c", f"import socket; print(socket.gethostbyname('{WEB}'))"), LINK)
 
-    @needs("perl")
-    def test_perl(self, perl):
+    def test_perl(self):
         find = f"use Socket; print inet_ntoa(inet_aton('{WEB}'))"
-        self.assertEqual(self.output(perl, "-e", find), LINK)
+        self.assertEqual(self.output("perl", "-e", find), LINK)
 
-    @needs("java")
-    def test_java(self, java):
+    def test_java(self):
         source = self.directory / "Find.java"
         source.write_text(JAVA)
-        self.assertEqual(self.output(java, "-Xshare:auto", "-XX:TieredStopAtLevel=1", source, WEB), LINK)
+        self.assertEqual(self.output("java", "-Xshare:auto", "-XX:TieredStopAtLevel=1", source, WEB), LINK)
 
-    @needs("node")
-    def test_node_but_not_its_own_resolver(self, node):
-        self.assertEqual(self.output(node, "-e", NODE, WEB), f"{LINK} {DNS}")
+    def test_node_but_not_its_own_resolver(self):
+        self.assertEqual(self.output("node", "-e", NODE, WEB), f"{LINK} {DNS}")
 
-    @needs("rustc")
-    def test_rust(self, rustc):
+    def test_rust(self):
         source = self.directory / "find.rs"
         source.write_text(RUST)
-        self.output(rustc, "-o", self.directory / "find-rust", source)
+        self.output("rustc", "-o", self.directory / "find-rust", source)
         self.assertEqual(self.output(self.directory / "find-rust", WEB), LINK)
 
-    @needs("php")
-    def test_php_but_not_its_own_resolver(self, php):
+    def test_php_but_not_its_own_resolver(self):
         find = f"echo gethostbyname('{WEB}'), ' ', dns_get_record('{WEB}', DNS_A)[0]['ip'];"
-        self.assertEqual(self.output(php, "-r", find), f"{LINK} {DNS}")
+        self.assertEqual(self.output("php", "-r", find), f"{LINK} {DNS}")
 
-    @needs("go", ["/usr/local/go/bin/go"])
-    def test_go_with_cgo_but_not_without(self, go):
+    def test_go_with_cgo_but_not_without(self):
         source = self.directory / "find.go"
         source.write_text(GO)
         for cgo, address in (("1", LINK), ("0", DNS)):
-            environment = {**os.environ, "GOTOOLCHAIN": "local", "GOPROXY": "off", "GO111MODULE": "off", "CGO_ENABLED": cgo}
-            self.output(go, "build", "-o", self.directory / f"find-go{cgo}", source, env=environment)
+            environment = {**os.environ, "GOTOOLCHAIN": "local", "GOPROXY": "off", "GO111MODULE": "off", "CGO_ENABLED": cgo,
+                           "GOCACHE": str(self.directory / "go")}
+            self.output("go", "build", "-o", self.directory / f"find-go{cgo}", source, env=environment)
             self.assertEqual(self.output(self.directory / f"find-go{cgo}", WEB), address, f"CGO_ENABLED={cgo}")
         self.assertEqual(self.output(self.directory / "find-go1", WEB, env={**os.environ, "GODEBUG": "netdns=go"}), DNS)
 
-    @needs("musl-gcc")
-    def test_musl_uses_dns(self, compiler):
-        self.assertEqual(self.output(self.compiled(C, compiler, "-static"), WEB), DNS)
+    def test_musl_uses_dns(self):
+        self.assertEqual(self.output(self.compiled(C, "musl-gcc", "-static"), WEB), DNS)
 
     def test_curl_and_nginx(self):
         server = http.server.HTTPServer((LINK, 0), http.server.SimpleHTTPRequestHandler)
@@ -245,12 +224,9 @@ class Programs(OneHost):
         answer = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "--noproxy", "*", "--max-time", "10"]
         self.assertEqual(self.output(*answer, f"http://{WEB}:{server.server_port}/"), "204")
 
-        nginx = program("nginx")
-        if nginx is None:
-            self.skipTest("nginx is not installed")
         write_file("/run/nginx.conf", f"""daemon off; pid /run/nginx.pid; error_log stderr; events {{}} user root;
             http {{ access_log off; server {{ listen 127.0.0.1:8080; location / {{ proxy_pass http://{WEB}:{server.server_port}; }} }} }}""")
-        with Daemon(nginx, "-c", "/run/nginx.conf", "-e", "stderr") as daemon:
+        with Daemon("nginx", "-c", "/run/nginx.conf", "-e", "stderr") as daemon:
             daemon.wait_for(lambda: subprocess.run([*answer, "http://127.0.0.1:8080/"], capture_output=True, text=True).stdout == "204")
 
 
@@ -296,8 +272,7 @@ class Dns(OneHost):
 
 class HostsLine(OneHost):
     def test_the_module_works_with_other_modules(self):
-        if not OTHERS.exists():
-            self.skipTest("packaging/install-deps test unpacks libnss-resolve, libnss-mdns and libnss-myhostname")
+        needs.unpacked("nss-modules")
         host = os.uname().nodename
         for words in ("roster files mymachines resolve [!UNAVAIL=return] myhostname dns",
                       "roster files mdns4_minimal [NOTFOUND=return] dns mdns4",
@@ -327,5 +302,5 @@ class HostsLine(OneHost):
 
 
 if __name__ == "__main__":
-    private_host.enter()
+    private_host.enter("gcc", "default-jdk-headless", "nodejs", "rustc", "php-cli", "golang-go", "musl-tools", "nginx-light")
     cases.main()

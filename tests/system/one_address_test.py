@@ -13,8 +13,6 @@ import cases
 import private_host
 from private_host import agent, write_file
 
-private_host.enter()
-
 LOOKUPS = int(os.environ.get("LOOKUPS", "2000"))  # docs/dns.md has the shares of 10,000
 INSTANCES = ["10.0.0.4", "10.0.0.40", "10.0.0.70", "10.0.0.200"]
 LOOK_UP = """
@@ -74,4 +72,5 @@ class OneAddress(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    private_host.enter()
     cases.main()

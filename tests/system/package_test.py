@@ -9,8 +9,10 @@ import tempfile
 import unittest
 
 import cases
+import needs
+import private_host
 from roster import BINARY, ROOT, wait_until
-from systemd_host import SystemdHost
+from systemd_host import SYSTEMD, SystemdHost
 
 # The relevant part of the code that debhelper inserts for its token.
 GENERATED = {"postinst": "systemctl --quiet enable roster roster-host.socket\nsystemctl daemon-reload\n"
@@ -18,7 +20,7 @@ GENERATED = {"postinst": "systemctl --quiet enable roster roster-host.socket\nsy
              "prerm": "deb-systemd-invoke stop roster-host.socket roster.service"}
 
 
-@unittest.skipUnless(os.geteuid() == 0 and shutil.which("systemd-id128"), "needs root and systemd")
+@needs.root
 class MaintainerScripts(unittest.TestCase):
     def setUp(self):
         self.share = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-"))
@@ -38,7 +40,6 @@ class MaintainerScripts(unittest.TestCase):
               sed s,/usr/local/bin/,/host/usr/local/bin/, {installed}/systemd/system/$unit >/etc/systemd/system/$unit
             done
             cp -r /host/etc/roster /etc
-            [ ! -e /usr/sbin/policy-rc.d ] || mount --bind /dev/null /usr/sbin/policy-rc.d  # This file would forbid starting services.
             """)
 
     def script(self, name, *arguments):
@@ -76,4 +77,5 @@ class MaintainerScripts(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    private_host.enter(*SYSTEMD)
     cases.main()

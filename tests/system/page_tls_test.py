@@ -13,8 +13,6 @@ import private_host
 from browser import ENTER, Browser
 from roster import Agent, wait_until
 
-private_host.enter()
-
 HOST = "10.78.0.2"  # in a namespace of its own
 THERE = ["ip", "netns", "exec", "there"]
 FOLDER = pathlib.Path("/run/page")
@@ -140,4 +138,5 @@ class FromAnotherHost(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    private_host.enter("chromium", "chromium-driver")
     cases.main()

@@ -1,7 +1,7 @@
-"""A private host for a test file: namespaces with their own network, processes, /etc and /run.
+"""A private host for a test file: namespaces with their own network, processes, /etc and /run, and only the programs that the test names.
 
 There, a test can change resolv.conf and the configuration of daemons, port 53 is free, and all processes end with the test.
-`enter(__file__)` restarts the whole test file inside.
+`enter()` restarts the whole test file inside.
 """
 
 import os
@@ -16,19 +16,18 @@ import sys
 import threading
 import time
 
-from roster import BINARY, Agent, wait_until
+import cases
+import host_files
+import needs
+from isolation import IS_TEST
+from roster import BINARY, PATIENCE, Agent, wait_until
 
-INSIDE = "ROSTER_PRIVATE_HOST"
-MAKE_HOST = """
+INSIDE = "ROSTER_TEST_PRIVATE_HOST"
+PREPARE = """
 ip link set lo up
-mount -t tmpfs tmpfs /run
-cp -a /etc /run/etc 2>/dev/null || true  # An unprivileged user may not read everything there.
-rm -f /run/etc/resolv.conf
-mount --bind /run/etc /etc
-mkdir -p /etc/roster /run/systemd /run/dbus
-: > /etc/resolv.conf
-printf '127.0.0.1 localhost\\n' > /etc/hosts
-sed -i 's/^hosts:.*/hosts: files dns/' /etc/nsswitch.conf
+hostname test-host
+mount -t tmpfs -o mode=755 tmpfs /run
+mkdir /run/systemd /run/dbus /run/netns
 exec "$@"
 """
 
@@ -36,23 +35,26 @@ ROSTER_TOML = "/etc/roster/roster.toml"
 DOMAIN = "roster.internal"
 
 
-def enter():
-    """Restarts the test file inside. If that is not possible, prints the reason and exits."""
-    if os.environ.get(INSIDE):
-        return
+def unshared(*command):
     user = [] if os.geteuid() == 0 else ["--map-root-user"]
-    unshare = ["unshare", *user, "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-    if subprocess.run([*unshare, "true"], capture_output=True).returncode != 0:
-        print("SKIPPED: cannot create namespaces here")
-        sys.exit(0)
-    binary = str(pathlib.Path(BINARY).resolve())
-    os.execvpe("unshare", [*unshare, "sh", "-ec", MAKE_HOST, "sh", sys.executable, *sys.argv],
-               {**os.environ, INSIDE: "yes", "ROSTER_BINARY": binary})
+    return ["unshare", *user, "--net", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc",
+            "sh", "-ec", PREPARE, "sh", *command]
 
 
-def has_one_user():
-    """Whether the host has only one user, which is the case if the test was not started by root."""
-    return pathlib.Path("/proc/self/uid_map").read_text().split()[2] == "1"
+def enter(*packages):
+    """Restarts the test file on a host with these Debian packages. If that is not possible, skips all cases: call it below them."""
+    if not os.environ.get(INSIDE):
+        if why := needs.missing("iproute2", *packages):
+            cases.skip_all(why)
+        if subprocess.run(unshared("true"), capture_output=True).returncode != 0:
+            cases.skip_all(needs.NAMESPACES)
+        os.execvpe("unshare", unshared(sys.executable, *sys.argv),
+                   {**os.environ, INSIDE: "yes", "ROSTER_BINARY": str(pathlib.Path(BINARY).resolve())})
+    files = host_files.files_of(packages) if IS_TEST else None
+    if files and not host_files.hide_others(files):
+        cases.skip_all("needs overlayfs")
+    host_files.replace_etc(files)
+    os.makedirs("/etc/roster", exist_ok=True)
 
 
 def write_file(path, text):
@@ -88,12 +90,12 @@ def register(agent, name, count, address="10.0.{}.{}", port=8000):
 
 
 def roster(*arguments):
-    return subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=30)
+    return subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=30 * PATIENCE)
 
 
 def getent(name):
     """Returns the addresses that programs get from glibc, without duplicates."""
-    out = subprocess.run(["getent", "ahosts", name], capture_output=True, text=True, timeout=30).stdout
+    out = subprocess.run(["getent", "ahosts", name], capture_output=True, text=True, timeout=30 * PATIENCE).stdout
     return sorted({line.split()[0] for line in out.splitlines()})
 
 

@@ -21,8 +21,10 @@ import unittest
 
 import cases
 import machines
+import needs
 from installed_hosts import InstalledHost, installed_hosts
 from roster import BINARY, PATIENCE, ROOT, wait_until
+from systemd_host import SYSTEMD
 
 END_OF_BLOCK = "-- end of block --"
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
@@ -81,7 +83,7 @@ class Pages(unittest.TestCase):
             self.assertTrue(keeps_promises(block, output), f"{block}\n{output}")
         self.assertEqual(len(outputs), len(pasted), f"exit code {done.returncode}: {(pasted + [''])[len(outputs)]}\n{rest}")
 
-    @unittest.skipUnless(os.geteuid() == 0 and shutil.which("systemd-id128") and not machines.why_not(), "needs root and systemd")
+    @needs.root
     def paste_on_installed_hosts(self, page: pathlib.Path) -> None:
         pasted = [(host_of(block), block) for block in blocks(page, "sh") if host_of(block)]
         with installed_hosts(max(int(name[-1]) for name, _ in pasted)) as hosts:
@@ -125,6 +127,7 @@ class Links(unittest.TestCase):
 
 class Quickstart(unittest.TestCase):
     def test_it_shows_a_service_and_cleans_up_on_ctrl_c(self) -> None:
+        others = set(pathlib.Path("/tmp").glob("roster-quickstart.*"))
         quickstart = subprocess.Popen(["packaging/quickstart"], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                       start_new_session=True, env={**os.environ, "ROSTER_BINARY": BINARY})
         seen = []
@@ -140,7 +143,7 @@ class Quickstart(unittest.TestCase):
         rest = quickstart.stdout.read()
         quickstart.stdout.close()
         self.assertEqual(quickstart.wait(30), 130, shown + rest)
-        self.assertEqual(list(pathlib.Path("/tmp").glob("roster-quickstart.*")), [])
+        self.assertEqual(set(pathlib.Path("/tmp").glob("roster-quickstart.*")) - others, set())
         left = subprocess.run(["pgrep", "-f", "roster agent --dev --http-listen 127.0.0.1:8500|hello_server.py /"],
                               capture_output=True, text=True)
         self.assertEqual(left.stdout, "")
@@ -161,5 +164,5 @@ for each in PAGES:
     add_tests(each)
 
 if __name__ == "__main__":
-    machines.enter()  # The ports that the pages name are free there.
+    machines.enter(*SYSTEMD, "nginx-light", "jq")  # The ports that the pages name are free there.
     cases.main()

@@ -95,5 +95,5 @@ class Ageing(BareHosts):
 
 
 if __name__ == "__main__":
-    machines.enter()
+    machines.enter("gcc")
     cases.main()

@@ -6,6 +6,7 @@ import json
 import cases
 import machines
 from roster import wait_until
+from systemd_host import SYSTEMD
 from ten_hosts import TenHosts, add_unit, get, kill, main_pid, on_each, unplugged
 
 SETTINGS = """
@@ -189,5 +190,5 @@ class Repair(TenHosts):
 
 
 if __name__ == "__main__":
-    machines.enter()
+    machines.enter(*SYSTEMD)
     cases.main()

@@ -2,8 +2,9 @@
 """`roster resolver setup` on a host with a real systemd: it restarts the host's resolver, or restores everything."""
 
 import cases
+import private_host
 from roster import wait_until
-from systemd_host import InstalledAgent
+from systemd_host import SYSTEMD, InstalledAgent
 
 ROSTER = "/host/usr/local/bin/roster"
 WRITTEN = "/etc/unbound/unbound.conf.d/roster.conf"
@@ -53,4 +54,5 @@ class UnboundOfTheHost(InstalledAgent):
 
 
 if __name__ == "__main__":
+    private_host.enter(*SYSTEMD, "unbound")
     cases.main()

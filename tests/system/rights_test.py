@@ -16,10 +16,9 @@ import threading
 import unittest
 
 import cases
+import needs
 import private_host
-from roster import BINARY, ROOT, Agent, skip_if_asked, wait_until
-
-private_host.enter()
+from roster import BINARY, ROOT, Agent, absent_if_asked, wait_until
 
 GOLDEN = ROOT / "tests/golden/rights.txt"
 NOBODY = 65534
@@ -93,11 +92,10 @@ def routes():
     return sorted(found, key=lambda route: (route[1].endswith("/leave"), route))
 
 
+@needs.root
 class Strangers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if private_host.has_one_user():
-            raise unittest.SkipTest("this host has no other users")
         for command in ("ip link add inside type veth peer name outside",
                         f"ip addr add {HOST}/24 dev inside", "ip link set inside up",
                         "mkdir -p /run/netns", "ip netns add stranger", "ip link set outside netns stranger",
@@ -136,7 +134,7 @@ class Strangers(unittest.TestCase):
         roster(member, "join", roster(server, "invite", "--address", HOST))
         return member
 
-    @skip_if_asked
+    @absent_if_asked
     def test_strangers_have_only_the_rights_in_the_golden_file(self):
         agent = self.agent()
         member = self.join(agent)
@@ -193,7 +191,7 @@ class Strangers(unittest.TestCase):
         agent.put(destroy + other)
         self.assertEqual([session["ID"] for session in agent.get("/v1/session/list").json()], [roots])
 
-    @skip_if_asked
+    @absent_if_asked
     def test_a_user_cannot_use_up_all_connections(self):
         folder = pathlib.Path("/etc/roster/roster.d")
         folder.mkdir(exist_ok=True)
@@ -245,7 +243,7 @@ class Strangers(unittest.TestCase):
 
         self.assertEqual(self.send(agent, [("PUT", "/v1/agent/maintenance?enable=false")], user=NOBODY)[0][0], 200)
 
-    @skip_if_asked
+    @absent_if_asked
     def test_tokens_survive_a_restart_without_the_core(self):
         core = self.agent('access_control = "on"', http=8501)
         agent = self.agent('access_control = "on"', coord=f'connect = "{core.coord}"')
@@ -270,4 +268,5 @@ class Strangers(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    private_host.enter()
     cases.main(argv=[argument for argument in sys.argv if argument != "--write"])

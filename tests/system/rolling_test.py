@@ -5,14 +5,15 @@ import contextlib
 import http.client
 import json
 import os
-import shutil
 import threading
 import unittest
 
 import cases
 import machines
+import needs
 from installed_hosts import form_cluster, installed_hosts
 from roster import wait_until
+from systemd_host import SYSTEMD
 
 WEB_UNIT = """
 [Service]
@@ -89,7 +90,7 @@ backend = ["retry-on conn-failure empty-response response-timeout"]
 """
 
 
-@unittest.skipIf(machines.why_not() or os.geteuid() != 0 or not shutil.which("systemd-id128"), "needs root, namespaces and systemd")
+@needs.root
 class Rolling(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -244,5 +245,5 @@ class Rolling(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    machines.enter()
+    machines.enter(*SYSTEMD, "nginx-light", "haproxy")
     cases.main()

@@ -4,8 +4,9 @@
 import json
 
 import cases
+import private_host
 from roster import wait_until
-from systemd_host import InstalledAgent
+from systemd_host import SYSTEMD, InstalledAgent
 
 CONFIG = """
 [[sink]]
@@ -133,4 +134,5 @@ class WithoutRootHelper(FollowingNginx):
 
 
 if __name__ == "__main__":
+    private_host.enter(*SYSTEMD, "nginx-light")
     cases.main()

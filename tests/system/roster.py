@@ -18,18 +18,31 @@ import subprocess
 import sys
 import tempfile
 import time
-import unittest
+
+import isolation
+import needs
+
+if isolation.IS_TEST:
+    isolation.isolate()
 
 BINARY = os.environ.get("ROSTER_BINARY", "build/release/roster")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # How many times as long a test waits as it needs to on an idle machine: more under a sanitizer. Only a test that fails waits so long.
 PATIENCE = float(os.environ.get("TEST_PATIENCE", "4"))
+# The session timeout of an agent whose session must expire in a test. Its client reconnects after two thirds of it without a response.
+SHORT_SESSION = "4s"
+DIG = ("dig", "+tries=1", f"+time={round(2 * PATIENCE)}")
 # With TEST_FOLLOW=asked, a test's agents follow only what they are asked for: see Agent.follow_asked().
 FOLLOW = os.environ.get("TEST_FOLLOW", "all")
 SERVERS = {}  # that they ask, by ensemble
-skip_if_asked = unittest.skipIf(FOLLOW == "asked", "it needs the agent's own core or whole catalog")
+NO_CONFIG = ("--config", "/dev/null")  # Without it, an agent reads the machine's /etc/roster.
 # Java's best compiler and its parallel collector cost more than they save in a test.
 QUICK_JAVA = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
+
+
+def absent_if_asked(case):
+    """Marks a case that uses the agent's own core or whole catalog. It does not exist with TEST_FOLLOW=asked."""
+    return None if FOLLOW == "asked" else case
 
 
 def wait_until(what, condition, seconds=15.0, every=0.02):
@@ -69,7 +82,7 @@ class Reply:
 class Agent:
     """A `roster agent` process. Use this as a context manager, which kills it at the end."""
 
-    def __init__(self, *arguments, data_dir=None, connect=None, session_timeout="2s", config=None, env=None,
+    def __init__(self, *arguments, data_dir=None, connect=None, session_timeout="10s", config=None, env=None,
                  dns_listen="127.0.0.1:0", prefix=()):
         self.prefix = list(prefix)  # the command that starts the binary: "ip netns exec …"
         self.owns_data_dir = data_dir is None
@@ -79,6 +92,7 @@ class Agent:
             self.arguments += ["--config", str(config)]
         else:
             self.arguments += ["--data-dir", str(self.data_dir), "--session-timeout", session_timeout]
+            self.arguments += [] if "--node" in arguments else ["--node", "test-host"]
         if connect:
             self.arguments += ["--coord-connect", connect]
         if not config:  # A configuration has its own listeners.
@@ -118,8 +132,9 @@ class Agent:
         handle, name = tempfile.mkstemp(prefix="roster-log-")
         self.log_path = pathlib.Path(name)
         self.started = time.monotonic()
-        self.process = subprocess.Popen([*self.prefix, BINARY, "agent", *self.arguments], stderr=handle, stdin=subprocess.DEVNULL,
-                                        env=self.env)
+        config = [] if "--config" in self.arguments else NO_CONFIG
+        self.process = subprocess.Popen([*self.prefix, BINARY, "agent", *config, *self.arguments], stderr=handle,
+                                        stdin=subprocess.DEVNULL, env=self.env)
         os.close(handle)
         if wait:
             self.wait_ready()
@@ -145,7 +160,7 @@ class Agent:
         """An agent is ready when it has read the catalog. Its own node follows a moment later."""
         wait_until(f"it knows {node or self.node}", lambda: self.get(f"/v1/catalog/node/{node or self.node}").json())
 
-    def request(self, method, path, body=None, timeout=30):
+    def request(self, method, path, body=None, timeout=30 * PATIENCE):
         connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=timeout)
         try:
             if body is not None and not isinstance(body, (bytes, str)):
@@ -169,8 +184,8 @@ class Agent:
 
     def dig(self, name, type="A", *options):
         """Returns the rcode and the answers as 'name ttl class type rdata'."""
-        out = subprocess.run(["dig", "@127.0.0.1", "-p", str(self.dns_port), "+tries=1", "+time=2", "+noall", "+comments",
-                              "+answer", *options, name, type], capture_output=True, text=True, timeout=20).stdout
+        out = subprocess.run([*DIG, "@127.0.0.1", "-p", str(self.dns_port), "+noall", "+comments",
+                              "+answer", *options, name, type], capture_output=True, text=True, timeout=20 * PATIENCE).stdout
         rcode = re.search(r"status: (\w+)", out)
         answers = [line for line in out.splitlines() if line and not line.startswith(";")]
         return (rcode[1] if rcode else None), [re.sub(r"\s+", " ", line) for line in answers]
@@ -187,7 +202,7 @@ class Agent:
 
     def terminate(self, seconds=15):
         self.process.terminate()
-        return self.process.wait(seconds)
+        return self.process.wait(seconds * PATIENCE)
 
     def stop(self):
         if self.process and self.process.poll() is None:
@@ -279,6 +294,7 @@ def free_network():
 @contextlib.contextmanager
 def zookeeper(settings=("tickTime=500", "minSessionTimeout=1000"), properties=()):
     """Runs Debian's Apache ZooKeeper on a free port, and yields its connection string."""
+    needs.packages("zookeeper")
     directory = pathlib.Path(tempfile.mkdtemp(prefix="roster-zookeeper-"))
     port = free_port()
     (directory / "zoo.cfg").write_text(

@@ -10,8 +10,9 @@ import tempfile
 import unittest
 
 import cases
+import private_host
 from roster import ROOT, wait_until
-from systemd_host import InstalledAgent, install
+from systemd_host import SYSTEMD, InstalledAgent, install
 
 WEB = "web.service.roster.internal"
 
@@ -255,4 +256,5 @@ class Installed(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    private_host.enter(*SYSTEMD, "nodejs", "man-db")
     cases.main()

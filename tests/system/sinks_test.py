@@ -25,6 +25,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
+import needs  # noqa: E402
 from roster import BINARY, ROOT, Agent, free_port, wait_until  # noqa: E402
 
 ENVOY = pathlib.Path("/usr/local/lib/roster-tests/envoy/envoy/_bin/envoy")
@@ -365,8 +366,11 @@ class Nginx(SinkTest):
         wait_until("it is counted", lambda: b'roster_sink_overwrites_total{sink="edge"} 1' in self.agent.get("/metrics").body)
 
 
-@unittest.skipUnless(ENVOY.exists(), "packaging/install-deps test could not install Envoy")
 class Envoy(SinkTest):
+    @classmethod
+    def setUpClass(cls):
+        needs.unpacked("envoy")
+
     def test_changing_a_service_loses_no_request(self):
         second = self.expect_no_lost_request(self.follow_by_asking())
         self.agent.kill()

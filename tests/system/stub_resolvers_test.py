@@ -24,7 +24,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
 import private_host  # noqa: E402
-from private_host import Upstream, getent, program, register, roster, write_file  # noqa: E402
+from private_host import Upstream, getent, register, roster, write_file  # noqa: E402
+from roster import PATIENCE  # noqa: E402
 
 WEB, LARGE, SIX = (f"{name}.service.roster.internal" for name in ("web", "large", "six"))
 WEB_ADDRESSES = [f"10.0.0.{i}" for i in (1, 2, 3)]
@@ -248,13 +249,11 @@ class StubResolvers(unittest.TestCase):
         self.assertEqual(found[4], "srv " + " ".join(str(8000 + i) for i in range(100)))
 
     def test_go(self):
-        go = program("go")
-        if go is None:
-            self.skipTest("Go is not installed, see test_a_resolver_with_the_same_checks_as_go")
         pathlib.Path(self.directory, "find.go").write_text(GO)
-        environment = {**os.environ, "GOTOOLCHAIN": "local", "GOPROXY": "off", "CGO_ENABLED": "0", "GO111MODULE": "off"}
+        environment = {**os.environ, "GOTOOLCHAIN": "local", "GOPROXY": "off", "CGO_ENABLED": "0", "GO111MODULE": "off",
+                       "GOCACHE": f"{self.directory}/go"}
         binary = f"{self.directory}/find"
-        self.run_program(go, "build", "-o", binary, f"{self.directory}/find.go", env=environment, seconds=120)
+        self.run_program("go", "build", "-o", binary, f"{self.directory}/find.go", env=environment, seconds=120 * PATIENCE)
 
         with at_once(self):
             found = self.run_program(binary, WEB, LARGE, SIX, MISSING).splitlines()
@@ -277,7 +276,7 @@ class StubResolvers(unittest.TestCase):
                 message = GoLike.question(mixed, qtype)
                 with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
                     client.connect(("127.0.0.2", 53))
-                    client.settimeout(2)
+                    client.settimeout(2 * PATIENCE)
                     client.send(message)
                     reply = client.recv(65535)
                 end = 12 + len(name) + 2 + 4
@@ -286,7 +285,7 @@ class StubResolvers(unittest.TestCase):
     def test_a_and_aaaa_queries_on_one_socket_are_both_answered(self):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
             client.connect(("127.0.0.2", 53))
-            client.settimeout(2)
+            client.settimeout(2 * PATIENCE)
             for round in range(50):
                 questions = [GoLike.question(WEB, 1), GoLike.question(WEB, 28)]
                 for question in questions:
@@ -316,13 +315,13 @@ class GoLike:
     def exchange(self, message):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
             udp.connect(("127.0.0.2", 53))
-            udp.settimeout(2)
+            udp.settimeout(2 * PATIENCE)
             udp.send(message)
             reply = udp.recv(65535)
         self.test.assertLessEqual(len(reply), 1232)
         if not reply[2] & 2:
             return reply
-        with socket.create_connection(("127.0.0.2", 53), 2) as tcp:
+        with socket.create_connection(("127.0.0.2", 53), 2 * PATIENCE) as tcp:
             tcp.sendall(struct.pack("!H", len(message)) + message)
             size = struct.unpack("!H", tcp.recv(2, socket.MSG_WAITALL))[0]
             return tcp.recv(size, socket.MSG_WAITALL)
@@ -360,5 +359,5 @@ class GoLike:
 
 
 if __name__ == "__main__":
-    private_host.enter()
+    private_host.enter("musl-tools", "nodejs", "default-jdk-headless", "golang-go")
     cases.main()

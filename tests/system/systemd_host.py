@@ -11,8 +11,11 @@ import tempfile
 import time
 import unittest
 
-from roster import BINARY, wait_until
+import needs
+from roster import BINARY, PATIENCE, wait_until
 
+# Give these to enter(): a systemd host has the programs and users of the private host around it.
+SYSTEMD = ("systemd", "dbus", "polkitd", "cmake")
 # LeakSanitizer traces its own process. The sandbox of the agent forbids this, and so does the kernel after setuid(2).
 SANITIZERS = ["ASAN_OPTIONS=detect_leaks=0", "TSAN_OPTIONS=halt_on_error=1"]
 
@@ -50,7 +53,7 @@ class SystemdHost:
                     return int(child)
         return None
 
-    def run(self, *command, check=True, timeout=60, text=None):
+    def run(self, *command, check=True, timeout=60 * PATIENCE, text=None):
         done = subprocess.run([*self.entered(), *command], capture_output=True, text=True, timeout=timeout, input=text)
         if check and done.returncode != 0:
             raise AssertionError(f"{' '.join(command)}: {done.stdout}{done.stderr}")
@@ -105,7 +108,7 @@ def settle(host, share):
     host.run("chown", "-R", "root:roster", "/etc/roster")
 
 
-@unittest.skipUnless(os.geteuid() == 0 and shutil.which("systemd-id128"), "needs root and systemd")
+@needs.root
 class InstalledAgent(unittest.TestCase):
     """A private host where `cmake --install` has installed the agent. The agent is not started yet."""
 

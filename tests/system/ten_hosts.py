@@ -3,10 +3,10 @@
 import concurrent.futures
 import contextlib
 import json
-import os
 import unittest
 
 import machines
+import needs
 from installed_hosts import form_cluster, installed_hosts
 from roster import wait_until
 
@@ -52,7 +52,7 @@ def unplugged(host):
         machines.run("ip", "link", "set", f"port{host.number}", "master", "switch")
 
 
-@unittest.skipIf(os.geteuid() != 0 or machines.why_not(), "needs root and namespaces")
+@needs.root
 class TenHosts(unittest.TestCase):
     settings = ""  # for roster.toml
 

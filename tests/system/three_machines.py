@@ -14,12 +14,11 @@ from kazoo.client import KazooClient
 import machines
 from cluster import Server
 from cluster_load import Load, addresses
-from roster import pause, wait_until
+from roster import DIG, PATIENCE, pause, wait_until
 
-SESSION_TIMEOUT = 3.0
+SESSION_TIMEOUT = 5.0  # longer than an election on a busy machine
 
 
-@unittest.skipIf(machines.why_not(), "cannot create namespaces")
 class ThreeMachines(unittest.TestCase):
     """All tests of a class share a cluster, and each test repairs it."""
 
@@ -79,7 +78,7 @@ class ThreeMachines(unittest.TestCase):
         client = KazooClient(addresses(servers), **{"timeout": 10.0, "randomize_hosts": False, **options})
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
-        client.start(20)
+        client.start(20 * PATIENCE)
         return client
 
     def heal(self):
@@ -133,7 +132,7 @@ class ThreeMachines(unittest.TestCase):
         for path in paths:
             paths += [f"{path}/{name}" for name in client.get_children(path)]
         asked = [(path, client.get_async(path)) for path in paths]
-        return {path: reply.get(timeout=20) for path, reply in asked}
+        return {path: reply.get(timeout=20 * PATIENCE) for path, reply in asked}
 
     def check_services(self, load):
         wait_until("all unacknowledged registrations were repeated", lambda: all(registrar.settled() for registrar in load.registrars), 20)
@@ -146,8 +145,8 @@ class ThreeMachines(unittest.TestCase):
     def answers(server, names):
         """Returns "name port" for these services from an agent's SRV answers."""
         asked = [text for name in names for text in (f"{name}.service.roster.internal", "SRV")]
-        lines = subprocess.run(["dig", f"@{server.host}", "-p", str(server.dns_port), "+tries=1", "+time=2", "+noall", "+answer",
-                                *asked], capture_output=True, text=True, timeout=60).stdout.splitlines()
+        lines = subprocess.run([*DIG, f"@{server.host}", "-p", str(server.dns_port), "+noall", "+answer",
+                                *asked], capture_output=True, text=True, timeout=60 * PATIENCE).stdout.splitlines()
         rows = [line.split() for line in lines if not line.startswith(";")]
         return sorted(f"{row[0]} {row[6]}" for row in rows if len(row) > 6)
 

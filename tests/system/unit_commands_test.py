@@ -4,8 +4,9 @@
 import time
 
 import cases
+import private_host
 from roster import wait_until
-from systemd_host import InstalledAgent
+from systemd_host import SYSTEMD, InstalledAgent
 
 ROSTER = "/host/usr/local/bin/roster"
 
@@ -56,4 +57,5 @@ class UnitCommands(InstalledAgent):
 
 
 if __name__ == "__main__":
+    private_host.enter(*SYSTEMD)
     cases.main()

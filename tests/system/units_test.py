@@ -7,8 +7,9 @@ import subprocess
 import time
 
 import cases
+import private_host
 from roster import wait_until
-from systemd_host import InstalledAgent
+from systemd_host import SYSTEMD, InstalledAgent
 
 SERVER = "/usr/bin/python3 -m http.server --bind 127.0.0.1"
 
@@ -241,4 +242,5 @@ class Units(InstalledAgent):
 
 
 if __name__ == "__main__":
+    private_host.enter(*SYSTEMD)
     cases.main()
