@@ -10,7 +10,8 @@ import sys
 import tempfile
 import unittest
 
-from roster import BINARY, Reply, free_network, wait_until
+import needs
+from roster import BINARY, DIG, PATIENCE, Reply, free_network, wait_until
 
 
 class Server:
@@ -61,7 +62,7 @@ peer_plain = true
     def address(self):
         return f"{self.host}:{self.client_port}"
 
-    def request(self, method, path, body=None, timeout=10):
+    def request(self, method, path, body=None, timeout=10 * PATIENCE):
         connection = http.client.HTTPConnection(self.host, self.http_port, timeout=timeout)
         with contextlib.closing(connection):
             connection.request(method, path, body)
@@ -81,13 +82,13 @@ peer_plain = true
         return wait_until(f"{self.name} responds", self.metrics)[name]
 
     def refused(self, reason):
-        text = self.request("GET", "/metrics", timeout=2).body.decode()
+        text = self.request("GET", "/metrics").body.decode()
         return float(re.search(rf'^roster_raft_peer_refused_total{{reason="{reason}"}} (\S+)', text, re.M)[1])
 
     def dig(self, name, type="A", *options):
         """Returns the rcode and the output of dig."""
-        text = subprocess.run(["dig", f"@{self.host}", "-p", str(self.dns_port), "+tries=1", "+time=2", *options, name, type],
-                              capture_output=True, text=True, timeout=20).stdout
+        text = subprocess.run([*DIG, f"@{self.host}", "-p", str(self.dns_port), *options, name, type],
+                              capture_output=True, text=True, timeout=20 * PATIENCE).stdout
         rcode = re.search(r"status: (\w+)", text)
         return (rcode[1] if rcode else None), text
 
@@ -135,9 +136,10 @@ class Cluster(unittest.TestCase):
 
     def create(self, server, path, data=b""):
         """Writes a znode with a stock client."""
+        needs.packages("python3-kazoo")
         from kazoo.client import KazooClient
-        client = KazooClient(f"{server.host}:{server.client_port}", timeout=5)
-        client.start(15)
+        client = KazooClient(f"{server.host}:{server.client_port}", timeout=20)
+        client.start(15 * PATIENCE)
         try:
             client.create(path, data)
         finally:

@@ -10,6 +10,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
+from roster import PATIENCE
+
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)  # Broken connections are part of the tests.
 PACE = 0.004  # seconds between the writes of one client; throughput does not matter here
 ANSWER = 30.0  # seconds; waiting longer for a response is a failure
@@ -30,7 +32,7 @@ class Writer(threading.Thread):
         self.tried, self.created = 0, []        # the names are numbers
         self.set_tried, self.set_done, self.sets = 0, 0, 0
         self.client = KazooClient(addresses(servers), timeout=12.0, randomize_hosts=False)
-        self.client.start(20)
+        self.client.start(20 * PATIENCE)
         self.client.create(self.home, makepath=True)
         self.client.create(self.register, b"0")
         self.client.create(self.ephemeral, ephemeral=True)

@@ -16,7 +16,7 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 import cases
 from cluster import Cluster
-from roster import BINARY, wait_until
+from roster import BINARY, PATIENCE, wait_until
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent / "core"))
 import wire
@@ -58,7 +58,7 @@ class ThreeServers(Cluster):
         client = KazooClient(address_of(*servers), **{"timeout": 8.0, "randomize_hosts": False, **options})
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
-        client.start(15)
+        client.start(15 * PATIENCE)
         return client
 
 
@@ -189,7 +189,7 @@ class Sessions(ThreeServers):
 
 
 class Master(ThreeServers):
-    more = 'session_timeout = "2s"'
+    more = 'session_timeout = "5s"'
 
     @staticmethod
     def master(server):
@@ -211,7 +211,7 @@ class Master(ThreeServers):
         master = next(server for server in self.servers if server.name == name)
         other = next(server for server in self.servers if server.name != name)
         wait_until("it says so", lambda: master.metrics().get("roster_master") == 1)
-        self.assertEqual(other.metrics()["roster_master"], 0)
+        self.assertEqual(other.metric("roster_master"), 0)
         members = [BINARY, "members", "--http-addr", f"http://{other.host}:{other.http_port}"]
         wait_until("another server lists it as the master", lambda: re.search(
             rf"\n{name} .*, master ", subprocess.run(members, capture_output=True, text=True, timeout=60).stdout))

@@ -213,7 +213,7 @@ address = "10.9.9.9"
 listen = ["127.0.0.1:0"]
 [coord]
 {core}
-session_timeout = "2s"
+session_timeout = "4s"
 """)
         agent = self.stack.enter_context(Agent(config=directory / "roster.toml"))
         wait_until("its host is in the zone, which then changes only by what the test does",

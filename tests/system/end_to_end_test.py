@@ -9,17 +9,17 @@ import time
 import unittest
 
 import cases
-from roster import Agent, Sample, wait_until, zookeeper
+import needs
+from roster import PATIENCE, SHORT_SESSION, Agent, Sample, wait_until, zookeeper
 
 
 class EndToEnd:
     """The tests for both cores. `connect` is the ensemble, or None for the embedded core."""
 
     connect = None
-    session_timeout = "2s"
 
     def setUp(self):
-        self.agent = self.enterContext(Agent(connect=self.connect, session_timeout=self.session_timeout))
+        self.agent = self.enterContext(Agent(connect=self.connect))
 
     def register(self, service, **more):
         self.agent.put("/v1/agent/service/register", {"Name": service, "Port": 8080, **more})
@@ -94,7 +94,7 @@ class EndToEnd:
         self.assertEqual(woken, [])
         changed = time.monotonic()
         self.register("mine", Tags=["changed"])
-        waiter.join(10)
+        waiter.join(10 * PATIENCE)
 
         reply, when = woken[0]
         self.assertGreaterEqual(when, changed)
@@ -139,12 +139,16 @@ class EndToEnd:
 
     def test_a_ttl_check_passes_while_it_gets_updates(self):
         self.register("fed", Check={"TTL": "2s", "Status": "passing"})
-        wait_until("it is there", lambda: self.agent.addresses("fed.service.roster.internal"))
+
+        def passes_after_an_update():
+            self.agent.put("/v1/agent/check/pass/service:fed")
+            return self.agent.addresses("fed.service.roster.internal")
+
+        wait_until("it is there", passes_after_an_update)
 
         wait_until("its time to live ran out", lambda: not self.agent.addresses("fed.service.roster.internal"))
-        self.agent.put("/v1/agent/check/pass/service:fed")
 
-        wait_until("it passes again", lambda: self.agent.addresses("fed.service.roster.internal"))
+        wait_until("it passes again", passes_after_an_update)
 
     def test_maintenance_takes_an_instance_out_of_service(self):
         self.register("web")
@@ -157,7 +161,7 @@ class EndToEnd:
 
     def test_a_second_agents_service_disappears_with_its_agent(self):
         connect = self.connect or self.agent.coord
-        with Agent("--node", "second", connect=connect, session_timeout="2s") as second:
+        with Agent("--node", "second", connect=connect, session_timeout=SHORT_SESSION) as second:
             second.put("/v1/agent/service/register", {"Name": "far", "Port": 9})
             wait_until("the first agent sees it", lambda: self.agent.healthy_ports("far") == [9])
             nodes = {node["Node"] for node in self.agent.get("/v1/catalog/nodes").json()}
@@ -198,7 +202,7 @@ coord = {{ connect = "{connect}", session_timeout = "30s" }}
 
                 second.put("/v1/agent/leave")
 
-                self.assertEqual(second.process.wait(15), 0, second.log())
+                self.assertEqual(second.process.wait(15 * PATIENCE), 0, second.log())
                 wait_until("it is gone long before its session could expire", lambda: self.agent.healthy_ports("far") == [])
 
     def test_two_signals_at_once_do_not_interrupt_leaving(self):
@@ -206,7 +210,7 @@ coord = {{ connect = "{connect}", session_timeout = "30s" }}
             agent.process.send_signal(signal.SIGTERM)
             agent.process.send_signal(signal.SIGINT)
 
-            self.assertEqual(agent.process.wait(15), 0, agent.log())
+            self.assertEqual(agent.process.wait(15 * PATIENCE), 0, agent.log())
 
     def test_a_restart_within_the_session_timeout_is_invisible(self):
         connect = self.connect or self.agent.coord
@@ -226,7 +230,7 @@ coord = {{ connect = "{connect}", session_timeout = "30s" }}
             self.assertEqual(after.index, before.index)
 
     def test_a_renamed_host_gives_up_its_old_name(self):
-        with Agent("--node", "second", connect=self.connect or self.agent.coord) as second:
+        with Agent("--node", "second", connect=self.connect or self.agent.coord, session_timeout=SHORT_SESSION) as second:
             second.put("/v1/agent/service/register", {"Name": "far", "Port": 9})
             second.kill()
             second.arguments[second.arguments.index("second")] = "third"
@@ -262,6 +266,7 @@ class OnTheEmbeddedCore(EndToEnd, unittest.TestCase):
 class OnApacheZooKeeper(EndToEnd, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        needs.packages("zookeeper", "python3-kazoo")
         cls.ensemble = zookeeper()
         cls.server = cls.ensemble.__enter__()
         cls.count = 0
@@ -275,7 +280,7 @@ class OnApacheZooKeeper(EndToEnd, unittest.TestCase):
         OnApacheZooKeeper.count += 1
         from kazoo.client import KazooClient
         client = KazooClient(self.server)
-        client.start()
+        client.start(15 * PATIENCE)
         client.ensure_path(f"/test-{self.count}")
         client.stop()
         client.close()

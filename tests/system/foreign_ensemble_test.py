@@ -38,8 +38,6 @@ class Lookups:
 
 
 class OnThreeServers(EndToEnd, unittest.TestCase):
-    session_timeout = "10s"  # longer than an election
-
     @classmethod
     def setUpClass(cls):
         cls.ensemble = cls.enterClassContext(ApacheEnsemble())
@@ -108,7 +106,7 @@ class OnThreeServers(EndToEnd, unittest.TestCase):
         self.assertEqual(self.agent.get("/v1/status/peers").json(), self.ensemble.connect.split(","))
 
     def test_the_members_are_the_agents(self):
-        with Agent("--node", "second", connect=self.connect, session_timeout="2s"):
+        with Agent("--node", "second", connect=self.connect):
             def members():
                 return subprocess.run([BINARY, "members", "--http-addr", f"127.0.0.1:{self.agent.http_port}"],
                                       capture_output=True, text=True, timeout=20).stdout

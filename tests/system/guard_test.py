@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import cases
-from roster import BINARY, Agent, free_port, wait_until
+from roster import BINARY, SHORT_SESSION, Agent, free_port, wait_until
 
 
 class LostHosts(unittest.TestCase):
@@ -15,7 +15,7 @@ class LostHosts(unittest.TestCase):
 
     def setUp(self):
         self.near = self.enterContext(Agent("--node", "near"))
-        self.far = [self.enterContext(Agent("--node", name, connect=self.near.coord, session_timeout="2s")) for name in ("far1", "far2")]
+        self.far = [self.enterContext(Agent("--node", name, connect=self.near.coord, session_timeout=SHORT_SESSION)) for name in ("far1", "far2")]
 
     def listen(self):
         return self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]

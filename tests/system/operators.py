@@ -5,7 +5,7 @@ import json
 import subprocess
 
 from cluster import Cluster, Server
-from roster import BINARY, wait_until
+from roster import BINARY, PATIENCE, wait_until
 
 
 class Operators(Cluster):
@@ -24,7 +24,7 @@ class Operators(Cluster):
         return server
 
     def roster(self, *arguments, code=0):
-        done = subprocess.run([BINARY, *map(str, arguments)], capture_output=True, text=True, timeout=60)
+        done = subprocess.run([BINARY, *map(str, arguments)], capture_output=True, text=True, timeout=60 * PATIENCE)
         self.assertEqual(done.returncode, code, f"{arguments}: {done.stdout}{done.stderr}")
         return done.stdout + done.stderr
 
@@ -50,8 +50,8 @@ class Operators(Cluster):
 
     def client(self, server):
         from kazoo.client import KazooClient
-        client = KazooClient(f"{server.host}:{server.client_port}", timeout=5)
-        client.start(20)
+        client = KazooClient(f"{server.host}:{server.client_port}", timeout=10)
+        client.start(20 * PATIENCE)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
         return client

@@ -11,9 +11,10 @@ import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
+import roster  # noqa: E402
 from roster import Agent, wait_until, zookeeper  # noqa: E402,F401
 
-PATIENCE = 20
+PATIENCE = 10 * roster.PATIENCE  # seconds
 
 
 def apache_zookeeper():
