@@ -238,7 +238,7 @@ bool forge(const support::Message& query, std::uint16_t from, std::uint16_t to) 
 TEST_F(Udp, drops_queries_from_port_0_and_from_ourselves) {
     const auto query = question(support::web_name, rr::a);
     for (const std::uint16_t from : {std::uint16_t{0}, port}) {
-        if (!forge(query, from, port)) GTEST_SKIP() << "needs the right to forge datagrams";
+        if (!forge(query, from, port)) GTEST_SKIP() << "needs root";
     }
     send(query);
 
@@ -248,7 +248,7 @@ TEST_F(Udp, drops_queries_from_port_0_and_from_ourselves) {
 
 TEST_F(UdpWildcard, drops_queries_from_the_address_they_were_sent_to) {
     if (!forge(question(support::web_name, rr::a), port, port)) {
-        GTEST_SKIP() << "needs the right to forge datagrams";
+        GTEST_SKIP() << "needs root";
     }
     send(question(support::web_name, rr::a));
 

@@ -178,7 +178,7 @@ std::optional<CallerPlace> place_of_client(const OwnGroup& group, bool nested) {
 
 TEST(Callers, a_shell_in_a_scope_of_any_name_is_on_the_host_and_a_container_is_not) {
     const OwnGroup group("tmux-spawn-of-a-test.scope");
-    if (!group.exists()) GTEST_SKIP() << "making control groups needs root";
+    if (!group.exists()) GTEST_SKIP() << (::geteuid() != 0 ? "needs root" : "needs cgroup v2");
 
     const auto shell = place_of_client(group, false);
     const auto container = place_of_client(group, true);

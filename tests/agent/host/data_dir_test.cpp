@@ -58,7 +58,7 @@ TEST_F(DataDirTest, that_others_can_write_is_refused) {
 
 TEST_F(DataDirTest, of_another_user_is_refused) {
     fs::create_directory(path());
-    if (::chown(path().c_str(), 12345, 12345) != 0) GTEST_SKIP() << "only root can give it away";
+    if (::chown(path().c_str(), 12345, 12345) != 0) GTEST_SKIP() << "needs root";
 
     try {
         const DataDir directory(path());
@@ -227,7 +227,8 @@ TEST_F(DataDirTest, a_directory_is_replaced_where_the_file_system_cannot_exchang
     int end = 0;
     ::waitpid(child, &end, 0);
 
-    if (WEXITSTATUS(end) == 2) GTEST_SKIP() << "needs root and overlayfs";
+    if (WEXITSTATUS(end) == 2)
+        GTEST_SKIP() << (::geteuid() != 0 ? "needs root" : "needs overlayfs");
     EXPECT_EQ(end, 0);
 }
 

@@ -39,8 +39,8 @@ TEST(ProgramRights, a_set_user_id_file_of_another_user_runs_as_that_user) {
     const coord::TemporaryDirectory directory;
     struct ::statvfs mount {};
     ::statvfs(directory.path().c_str(), &mount);
-    if (::geteuid() != 0 || (mount.f_flag & ST_NOSUID) != 0)
-        GTEST_SKIP() << "only root can make one, and only where it has an effect";
+    if (::geteuid() != 0) GTEST_SKIP() << "needs root";
+    if ((mount.f_flag & ST_NOSUID) != 0) GTEST_SKIP() << "needs set-user-ID programs in /tmp";
     const auto make = [&](const std::string& name, const std::string& text, ::uid_t owner) {
         const auto path = write(directory / name, text);
         EXPECT_EQ(::chown(path.c_str(), owner, owner), 0);

@@ -55,7 +55,7 @@ TEST_F(SocketsTest, closes_only_connections_to_the_endpoint) {
 
     const auto closed = close_connections(counts);
 
-    if (!closed && ::geteuid() != 0) GTEST_SKIP() << "needs CAP_NET_ADMIN";
+    if (!closed && ::geteuid() != 0) GTEST_SKIP() << "needs root";
     ASSERT_TRUE(closed) << closed.error().message();
     EXPECT_EQ(counts.begin()->second, 1U);
     ConnectionCounts left{{at("127.0.0.1"), 0}, {at("127.0.0.2"), 0}};
@@ -121,7 +121,7 @@ TEST(ListeningPorts, the_ports_of_both_families_are_found) {
     const auto group = own_control_group();
     const bool is_visible = std::filesystem::exists("/sys/fs/cgroup" + group + "/cgroup.procs") ||
                             std::filesystem::exists("/sys/fs/cgroup/unified" + group);
-    if (group.empty() || !is_visible) GTEST_SKIP() << "no control groups of version 2";
+    if (group.empty() || !is_visible) GTEST_SKIP() << "needs cgroup v2";
     boost::asio::io_context io;
     const tcp::acceptor first(io, {boost::asio::ip::address_v4::loopback(), 0});
     const tcp::acceptor second(io, {boost::asio::ip::address_v6::loopback(), 0});

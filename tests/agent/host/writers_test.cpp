@@ -54,7 +54,7 @@ TEST_F(WritersTest, a_link_leads_to_a_file_that_counts_as_well) {
 }
 
 TEST_F(WritersTest, a_file_of_another_user_is_no_file_of_root) {
-    if (::geteuid() != 0) GTEST_SKIP() << "only root gives files away";
+    if (::geteuid() != 0) GTEST_SKIP() << "needs root";
     EXPECT_EQ(::chown(file_.c_str(), 1, 0), 0);
     EXPECT_NE(agent::host::find_other_writers(file_), "");
 }

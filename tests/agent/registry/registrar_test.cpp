@@ -491,7 +491,7 @@ TEST_F(RegistrarTest, lets_the_files_win_whenever_they_are_read) {
 }
 
 TEST(RegistrarOnApacheZookeeper, registers_keeps_and_removes) {
-    if (!coord::ZookeeperProcess::available()) GTEST_SKIP() << "no Apache ZooKeeper here";
+    if (!coord::ZookeeperProcess::available()) GTEST_SKIP() << "needs the package zookeeper";
     coord::ZookeeperProcess zookeeper;
     boost::asio::io_context io;
     AgentSettings settings;

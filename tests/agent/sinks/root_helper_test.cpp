@@ -102,14 +102,6 @@ TEST_F(RootHelperTest, a_broken_configuration_is_told) {
     EXPECT_TRUE(apply(1).starts_with(config_.string() + ":8: ")) << apply(1);
 }
 
-TEST_F(RootHelperTest, other_users_are_not_heard) {
-    if (::geteuid() == 0) GTEST_SKIP() << "root is heard always; the system test asks as others";
-    start({.config = config_, .user = ::geteuid() + 1});
-
-    EXPECT_NE(apply(1), "");
-    EXPECT_FALSE(std::filesystem::exists(out_));
-}
-
 TEST_F(RootHelperTest, it_ends_when_it_is_idle) {
     start({.config = config_, .idle = std::chrono::seconds(0)});
 

@@ -142,7 +142,8 @@ TEST(MetricsApi, leaves_the_services_to_the_servers_of_the_core) {
 }
 
 TEST(MetricsApi, passes_promtool) {
-    if (std::system("command -v promtool >/dev/null 2>&1") != 0) GTEST_SKIP() << "no promtool";
+    if (std::system("command -v promtool >/dev/null 2>&1") != 0)
+        GTEST_SKIP() << "needs the package prometheus";
     Face face;
     face.publish(web_publication(10));
     face.get("/v1/catalog/nodes");
