@@ -92,14 +92,19 @@ std::string read_file(const fs::path& path) {
     return {std::istreambuf_iterator<char>(in), {}};
 }
 
+// Returns the time in a file's header, or 0 if it is negative. No checksum covers it.
+std::int64_t take_begin(std::string_view header) {
+    const auto time_ms = static_cast<std::int64_t>(take(header.substr(magic.size()), time_bytes));
+    return std::max<std::int64_t>(time_ms, 0);
+}
+
 // When the file began; 0: it cannot be read.
 std::int64_t read_begin(const fs::path& path) {
     std::ifstream in(path, std::ios::binary);
     std::string header(header_bytes, '\0');
     in.read(header.data(), static_cast<std::streamsize>(header.size()));
     if (!in || !header.starts_with(magic)) return 0;
-    return static_cast<std::int64_t>(
-        take(std::string_view(header).substr(magic.size()), time_bytes));
+    return take_begin(header);
 }
 
 // Calls visit(entry) for each entry, up to the first damage.
@@ -112,8 +117,9 @@ Segment read_segment(std::string_view octets, Visit visit) {
                                                                   : "its first line is damaged";
         return segment;
     }
-    segment.begun_ms = static_cast<std::int64_t>(take(octets.substr(magic.size()), time_bytes));
+    segment.begun_ms = take_begin(octets);
     segment.intact = header_bytes;
+    std::vector<Entry> entries;  // of one batch
     while (segment.intact < octets.size()) {
         auto rest = octets.substr(segment.intact);
         const auto size = rest.size() < frame_bytes ? rest.size() : take(rest, 4);
@@ -126,12 +132,14 @@ Segment read_segment(std::string_view octets, Visit visit) {
         while (is_intact && !batch.empty()) {
             auto entry = segment.packer.unpack(batch);
             is_intact = entry.has_value();
-            if (entry) visit(std::move(*entry));
+            if (entry) entries.push_back(std::move(*entry));
         }
         if (!is_intact) {
             segment.fault = "it is damaged";
             return segment;
         }
+        for (auto& entry : entries) visit(std::move(entry));
+        entries.clear();
         segment.intact += frame_bytes + size;
     }
     return segment;
@@ -171,6 +179,9 @@ std::vector<Entry> Segments::open(std::size_t newest) {
                       file->path.string(),
                       octets.size() - segment.intact,
                       segment.fault);
+            // The packer may have learned texts and times from the batch that is left out.
+            const auto intact = std::string_view(octets).substr(0, segment.intact);
+            segment.packer = read_segment(intact, [](const Entry&) {}).packer;
         }
         if (file == listed.rbegin()) go_on(std::move(segment));
     }
@@ -284,6 +295,7 @@ bool asks_for(const EntryQuestion& question, const Entry& entry) {
 FoundEntries read_entries(const fs::path& folder, const EntryQuestion& question) {
     FoundEntries found;
     const auto files = list(folder);
+    const auto enough_ms = std::max<std::int64_t>(question.from_ms, 0) - wrong_clock_ms;
     std::deque<Entry> entries;
     for (auto file = files.rbegin(); file != files.rend() && !found.is_cut; ++file) {
         std::deque<Entry> here;
@@ -300,7 +312,7 @@ FoundEntries read_entries(const fs::path& folder, const EntryQuestion& question)
         entries.insert(
             entries.begin(), std::move_iterator(here.begin()), std::move_iterator(here.end()));
         const bool is_read = segment.intact > 0;
-        if (is_read && newest_ms < question.from_ms - wrong_clock_ms &&
+        if (is_read && newest_ms < enough_ms &&
             newest_ms != std::numeric_limits<std::int64_t>::min())
             break;
     }

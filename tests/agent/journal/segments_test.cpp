@@ -105,6 +105,34 @@ TEST_F(SegmentsTest, lose_only_an_end_that_is_cut_or_damaged) {
     }
 }
 
+TEST_F(SegmentsTest, go_on_after_a_batch_with_a_good_checksum_and_an_unknown_entry) {
+    {
+        Segments segments(folder_.path());
+        segments.open(10);
+        auto unknown = stored(3);
+        unknown.kind = Subject{200};
+        EXPECT_EQ(segments.append({stored(1)}, 1000), "");
+        EXPECT_EQ(segments.append({stored(2, 5000), unknown}, 1000), "");
+    }
+    Segments segments(folder_.path());
+
+    EXPECT_EQ(segments.open(10), std::vector{stored(1)});
+    EXPECT_EQ(segments.append({stored(2)}, 1000), "");
+
+    EXPECT_EQ(read_entries(folder_.path(), {}).entries, (std::vector{stored(1), stored(2)}));
+}
+
+TEST_F(SegmentsTest, take_any_time_in_a_header_or_a_question) {
+    EXPECT_EQ(Segments(folder_.path()).append({stored(1)}, 1000), "");
+    change(files().front(), 24, '\x80');  // the highest octet of the header's time
+    Segments segments(folder_.path());
+    segments.open(10);
+
+    EXPECT_EQ(segments.since_ms(), 0);
+    EXPECT_EQ(segments.append({stored(2)}, day_ms), "");
+    EXPECT_EQ(read({.from_ms = std::numeric_limits<std::int64_t>::min()}), (Indexes{1, 2}));
+}
+
 TEST_F(SegmentsTest, leave_files_of_later_versions_and_strangers_alone) {
     std::ofstream(folder_ / "0000000007.entries") << "roster journal 2\nsomething that is longer";
     std::ofstream(folder_ / "0000000003.entries") << "x";
