@@ -261,7 +261,8 @@ private:
 
     template <class Noun>
     void write_member(const WrittenMember& member) {
-        const auto& [key, value] = member;
+        const auto& key = member.key;
+        const auto& value = member.value;
         if (is_null(value) || is_one_of(silent_keys, key)) return;
         if (is_one_of(mesh_keys, key)) {
             if (says_nothing(value)) return;

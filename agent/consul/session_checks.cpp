@@ -66,12 +66,12 @@ std::optional<std::string> resolve_checks(Session& session, const catalog::Catal
     if (!session.service_checks.empty()) {
         catalog::SavedCatalog all;
         catalog.save(all);
-        for (auto& [id, name] : session.service_checks) {
+        for (auto& check : session.service_checks) {
             const auto service =
                 std::find_if(all.services.begin(), all.services.end(), [&](const auto& each) {
-                    return health_at(*each, session.node, id).has_value();
+                    return health_at(*each, session.node, check.id).has_value();
                 });
-            if (service != all.services.end()) name = (*service)->name;
+            if (service != all.services.end()) check.service = (*service)->name;
         }
     }
     return failed_check(session, catalog);

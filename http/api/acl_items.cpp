@@ -176,9 +176,10 @@ bool is_wanted(const Request& asked, const json::object& item) {
         if (wanted.empty()) return true;
         const auto* found = item.if_contains(json::string_view(list.data(), list.size()));
         const auto* all = found == nullptr ? nullptr : found->if_array();
-        return all != nullptr && std::any_of(all->begin(), all->end(), [&](const auto& each) {
-                   return agent::rights::text_in(each.as_object(), member) == wanted;
-               });
+        const auto is_wanted = [&, key = member](const auto& each) {
+            return agent::rights::text_in(each.as_object(), key) == wanted;
+        };
+        return all != nullptr && std::any_of(all->begin(), all->end(), is_wanted);
     });
 }
 
