@@ -5,11 +5,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 
 namespace agent::cli {
 namespace {
 
 constexpr std::int64_t whole_percent = 100;
+constexpr std::int64_t count_max = std::numeric_limits<std::uint32_t>::max();  // Sums must fit.
 
 ShownTurn read_turn(const JsonReader& in) {
     ShownTurn turn{in.text("Node"),
@@ -21,7 +23,7 @@ ShownTurn read_turn(const JsonReader& in) {
                    {},
                    in.text("Text")};
     if (const auto* state = in.find("State")) read_value(in, "State", *state, turn.state);
-    if (in.has("Percent")) turn.percent = in.number("Percent");
+    if (in.has("Percent")) turn.percent = in.number("Percent", 0, whole_percent);
     return turn;
 }
 
@@ -40,7 +42,8 @@ std::map<orders::TurnState, std::int64_t> read_counts(const JsonReader& in) {
     std::map<orders::TurnState, std::int64_t> counts;
     constexpr auto states = words(orders::TurnState());
     for (std::size_t i = 0; i < states.size(); ++i)
-        if (in.has(states[i])) counts[static_cast<orders::TurnState>(i)] = in.number(states[i]);
+        if (in.has(states[i]))
+            counts[static_cast<orders::TurnState>(i)] = in.number(states[i], 0, count_max);
     return counts;
 }
 
@@ -68,7 +71,7 @@ ShownProgress read_progress(const JsonReader& in) {
     return {in.text("Name"),
             in.text("Node"),
             in.text("State"),
-            in.number("Percent"),
+            in.number("Percent", 0, whole_percent),
             in.text("Text"),
             in.number("UpdatedMs")};
 }

@@ -63,7 +63,7 @@ std::optional<milliseconds> parse_time_span(std::string_view text) {
         if (digits == 0 || unit == units.end()) return std::nullopt;
         sum += std::strtod(word.c_str(), nullptr) * unit->second;
     }
-    if (is_empty) return std::nullopt;
+    if (is_empty || sum >= static_cast<double>(milliseconds::max().count())) return std::nullopt;
     return milliseconds(static_cast<milliseconds::rep>(sum));
 }
 

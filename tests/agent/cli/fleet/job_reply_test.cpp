@@ -17,6 +17,13 @@ TEST(JobReply, counts_begin_with_results_and_skipped_hosts_are_no_progress) {
     EXPECT_EQ(percent_of(*job.value), 30);
 }
 
+TEST(JobReply, refuses_numbers_whose_sum_would_overflow) {
+    const auto* const job = R"({"State":"running","Counts":{"done":9223372036854775807}})";
+
+    EXPECT_FALSE(decode_json<ShownJob>(job, read_job).value);
+    EXPECT_FALSE(decode_json<ShownProgress>(R"({"Percent":101})", read_progress).value);
+}
+
 TEST(JobReply, a_bar_has_one_width) {
     EXPECT_EQ(format_bar(40), "[########------------]  40%");
     EXPECT_EQ(format_bar(900), "[####################] 100%");

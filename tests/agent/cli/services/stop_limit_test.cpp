@@ -15,6 +15,7 @@ TEST(StopLimit, reads_time_spans_as_systemctl_prints_them) {
     EXPECT_EQ(parse_time_span("infinity"), std::nullopt);
     EXPECT_EQ(parse_time_span(""), std::nullopt);
     EXPECT_EQ(parse_time_span("5 apples"), std::nullopt);
+    EXPECT_EQ(parse_time_span("999999999999y"), std::nullopt);
 }
 
 TEST(StopLimit, finds_the_unit_of_a_control_group) {
