@@ -1,7 +1,8 @@
 // All outside input about sets of files: pushes, versions, decisions, histories,
-// reports, and requests to the root helper.
+// reports, manifests, and requests to the root helper.
 
 #include "agent/files/install.hpp"
+#include "agent/files/manifest.hpp"
 #include "agent/files/rollout.hpp"
 #include "agent/model/field_reader.hpp"
 #include "http/api/files.hpp"
@@ -38,5 +39,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     }
     files::decode_report(text);
     agent::decode_fields<files::InstallRequest>(text);
+    agent::decode_fields<files::Manifest>(text);
     return 0;
 }

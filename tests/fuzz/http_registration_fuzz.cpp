@@ -6,6 +6,7 @@
 #include "agent/model/check_rules.hpp"
 #include "agent/net/url.hpp"
 #include "coord/base/encoding.hpp"
+#include "http/api/acl_bodies.hpp"
 #include "http/api/api.hpp"
 #include "http/api/bodies.hpp"
 #include "http/api/json.hpp"
@@ -195,6 +196,10 @@ void read_body(std::string_view body) {
     check_decoded(http::decode_ttl_report(body));
     check_decoded(http::decode_catalog_registration(body));
     check_decoded(http::decode_catalog_deregistration(body));
+    check_decoded(http::decode_acl_token(body));
+    check_decoded(http::decode_acl_role(body));
+    check_decoded(http::decode_acl_policy(body));
+    check_decoded(http::decode_acl_bootstrap(body));
 }
 
 void read_words(std::string_view text) {

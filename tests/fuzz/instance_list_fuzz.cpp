@@ -1,6 +1,8 @@
-// The data of a service's own znode: any program may write there.
+// The data of a service's own znode: any program may write there. The input is also tried as
+// one address that a person has written.
 
 #include "agent/catalog/instance_list.hpp"
+#include "agent/net/written_host.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>
@@ -9,6 +11,9 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
     const std::string_view text(reinterpret_cast<const char*>(bytes), size);
+    if (const auto written = agent::net::read_host(text); written.fault.empty())
+        fuzz::expect(agent::net::read_host(written.host).host == written.host);
+
     const auto list = agent::catalog::parse_instance_list(text);
     if (!list) return 0;
     fuzz::expect(!list->places.empty());

@@ -1,13 +1,39 @@
 // What a host that was taken over may write into its turns, offers and progress, or send to its root
 // helper. The master must be able to plan with it, and to read what it writes itself.
+// The input is also tried as the body of a request that chooses hosts.
 
+#include "agent/model/field_reader.hpp"
 #include "agent/orders/allowed_command.hpp"
+#include "agent/orders/host_choice.hpp"
 #include "agent/orders/planner.hpp"
 #include "agent/orders/unit_launcher.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
+#include "tests/support/publications.hpp"
 
 #include <cstdint>
 #include <string>
+
+namespace {
+
+void choose_hosts(const agent::orders::Targets& targets) {
+    static const auto saved = [] {
+        agent::NodeRecord record;
+        record.zone = "a";
+        record.meta = {{"rack", "7"}};
+        record.version = "0.3.0";
+        const auto a = support::make_node("a", "10.0.0.1", record);
+        const auto b = support::make_node("b", "10.0.0.2", record);
+        return agent::catalog::collect(
+            {support::make_service("web", {{.node = a, .tags = {"canary"}}, {.node = b}})}, {a, b});
+    }();
+    const std::vector<agent::overview::AbsentHost> absent{{.node = "c", .services = {"web"}}};
+    const auto order = address({.steps = {"run"}}, targets, agent::orders::Fleet{saved, absent});
+    if (!order.value) return;
+    fuzz::expect(!order.value->hosts.empty() && order.value->hosts.size() <= 3);
+    fuzz::expect(agent::orders::decode_order(encode(*order.value)).value.has_value());
+}
+
+}  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
     namespace orders = agent::orders;
@@ -29,6 +55,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     }
     if (const auto turn = orders::decode_turn(text).value)
         fuzz::expect(orders::decode_turn(encode(*turn)).value == turn);
+    if (const auto targets = agent::decode_fields<orders::Targets>(text).value)
+        choose_hosts(*targets);
+    orders::read_progress_name(text);
 
     const agent::config::CommandConfig command{
         .name = "x", .run = {"/x", "{a}"}, .params = {{"a", "[a-z]*"}}};

@@ -1,12 +1,22 @@
 // What any program may write under /services and /roster, and everyone who then shows it.
 //
-// The first octet says which: an instance (0), a node (1), a key (2), a host's drains (3).
+// The first octet says which: an instance (0), a node (1), a key (2), a host's drains (3), bulletins
+// and reports (4), an order and its turns (5), the small records of other rooms (6).
 
+#include "agent/authority/founding.hpp"
+#include "agent/authority/invitation.hpp"
 #include "agent/catalog/kv.hpp"
 #include "agent/journal/changes.hpp"
+#include "agent/journal/packing.hpp"
 #include "agent/model/service.hpp"
+#include "agent/overview/findings.hpp"
+#include "agent/overview/host_book.hpp"
+#include "agent/overview/picture.hpp"
+#include "agent/overview/questions.hpp"
 #include "agent/registry/drained.hpp"
+#include "agent/registry/recent_drains.hpp"
 #include "dns/names/answer_compiler.hpp"
+#include "http/api/job_json.hpp"
 #include "http/api/json.hpp"
 #include "http/catalog_view.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
@@ -14,6 +24,7 @@
 
 #include <boost/json.hpp>
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -95,12 +106,113 @@ agent::InstanceRecord usual_instance() {
     return record;
 }
 
+// The first lines are the three bulletins. The others are reports of witnesses, or records of hosts.
+void show_overview(std::string_view lines) {
+    namespace overview = agent::overview;
+    constexpr std::int64_t now_ms = 1'800'000'000'000;
+    overview::Bulletins bulletins;
+    overview::Reports reports;
+    overview::HostRecords records;
+    for (std::size_t number = 0; !lines.empty(); ++number) {
+        const auto line = lines.substr(0, lines.find('\n'));
+        lines.remove_prefix(std::min(line.size() + 1, lines.size()));
+        const auto host = "host" + std::to_string(number);
+        const auto part = std::array{overview::core_part, overview::hosts_part, overview::ill_part};
+        if (number < part.size()) {
+            take(part.at(number), line, bulletins);
+            overview::may_replace(line, 7, 5);
+            continue;
+        }
+        if (const auto report = overview::decode_report(line).value)
+            reports[host] = std::make_shared<const overview::Report>(*report);
+        if (const auto record = overview::decode_host(line).value) records[host] = *record;
+    }
+    overview::review(records, {}, {}, overview::Judged::all, now_ms);
+    encode(overview::list_absent(records, {}));
+    overview::is_cut_off("host3", reports);
+
+    const auto node = support::make_node("host3", "10.0.0.3");
+    auto web = *support::make_service("web", {{.node = node, .health = agent::Health::critical}});
+    support::change_record(web.instances.front(), [](auto& record) {
+        auto& status = record.checks.emplace_back().status;
+        status.health = agent::Health::critical;
+        status.output = "connection refused";
+    });
+    auto step = support::publication(7);
+    step.nodes = {{.after = node}};
+    step.services = {{.after = std::make_shared<const agent::catalog::ServiceView>(web)}};
+    overview::Picture picture({});
+    picture.apply(step);
+    picture.apply(bulletins);
+    expect(!picture.look().text.empty());
+
+    overview::IllList ill;
+    ill.publish(step);
+    overview::Findings findings;
+    findings.restore(bulletins.ill.findings);
+    overview::Inquiry inquiry{ill, reports, bulletins.hosts, now_ms, {}, bulletins.core.servers};
+    findings.conclude(inquiry);
+    inquiry.now += overview::Findings::patience;
+    // Every agent can read what the master writes.
+    const auto written = encode(overview::IllBulletin{.findings = findings.conclude(inquiry)});
+    expect(take(overview::ill_part, written, bulletins).empty());
+}
+
+// The lines are an order, a host's turn in it, its offers, and its progress.
+void show_job(std::string_view lines) {
+    agent::orders::Ledger ledger;
+    for (const auto* path : {"/roster/orders/1",
+                             "/roster/turns/a/1",
+                             "/roster/turns/a",
+                             "/roster/progress/job%2F1@a"}) {
+        const auto line = lines.substr(0, lines.find('\n'));
+        lines.remove_prefix(std::min(line.size() + 1, lines.size()));
+        ledger.put({path, std::string(line), {}});
+    }
+    static const http::Gate gate(
+        std::make_shared<agent::rights::Permissions>(
+            agent::config::AccessControl::off, std::vector<agent::config::Grant>(), 0U),
+        [] { return std::int64_t{0}; });
+    const auto who = gate.meet(-1);
+    boost::json::parse(serialize(http::encode_jobs(ledger, *who)));
+    boost::json::parse(serialize(http::encode_commands(ledger, *who)));
+    if (ledger.find(1) != nullptr)
+        boost::json::parse(serialize(http::encode_job(ledger, 1, *who, 0)));
+}
+
+void read_small_records(std::string_view text) {
+    if (auto note = agent::decode_fields<agent::journal::Entry>(text).value) {
+        cut_texts(*note);
+        boost::json::parse(serialize(http::encode_journal(*note)));
+        std::string packed;
+        agent::journal::Packer().pack(*note, packed);
+        std::string_view rest = packed;
+        expect(agent::journal::Packer().unpack(rest) == note && rest.empty());
+    }
+    const auto invitation = agent::authority::decode_invitation(text);
+    expect(agent::authority::decode_invitation(encode(invitation)).used == invitation.used);
+    agent::authority::parse_servers(std::string(text));
+    if (const auto facts = agent::overview::decode_facts(text).value)
+        agent::overview::describe_full(facts->disks);
+    if (const auto questions = agent::overview::decode_questions(text).value)
+        expect(agent::overview::decode_questions(encode(*questions)).value == questions);
+    agent::overview::decode_question(text);
+    agent::overview::decode_answers(text);
+}
+
+void read_recent_drains(std::string_view lines) {
+    agent::registry::Drained drained;
+    std::vector<std::string> changed;
+    apply_recent(lines, drained, changed);
+    checked_again(drained, agent::registry::decode_drained);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
     fuzz::be_silent();
     fuzz::Input input(bytes, size);
-    const auto kind = input.byte() % 4;
+    const auto kind = input.byte() % 7;
     const auto text = input.rest();
     if (kind == 0) {
         const auto parsed = agent::decode_instance(text);
@@ -114,6 +226,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         const auto parsed = agent::registry::decode_drained(text);
         expect(parsed.value.has_value() == parsed.error.empty());
         if (parsed.value) checked_again(*parsed.value, agent::registry::decode_drained);
+        read_recent_drains(text);
+    } else if (kind == 4) {
+        show_overview(text);
+    } else if (kind == 5) {
+        show_job(text);
+    } else if (kind == 6) {
+        read_small_records(text);
     } else {
         const auto parsed = agent::catalog::decode_kv(text);
         expect(parsed.value.has_value() == parsed.error.empty());
