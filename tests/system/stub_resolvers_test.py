@@ -2,7 +2,7 @@
 """Unmodified programs find services with the agent as the only nameserver in resolv.conf, on port 53.
 
 The tests use the real stub resolvers of glibc, musl, Python, Node.js, Java and Go. They also measure the time: if the agent
-drops a query, the answer is still correct, but glibc retransmits only after five seconds.
+drops a query, the answer is still correct, but it comes only after the resolver's timeout.
 """
 
 import asyncio
@@ -33,6 +33,7 @@ LARGE_ADDRESSES = sorted(f"10.7.0.{i}" for i in range(1, 101))
 SIX_ADDRESSES = ["fd00::1", "fd00::2"]
 WEB_PORTS = [8000, 8001, 8002]
 MISSING = "no-such.service.roster.internal"
+SLOW_RETRY = "options timeout:30"  # This tells a retransmission from a busy machine. musl retransmits after half of it.
 
 MUSL = """
 #include <arpa/inet.h>
@@ -116,8 +117,8 @@ func main() {
 
 
 @contextlib.contextmanager
-def at_once(test, seconds=3):
-    """Fails if the block takes nearly as long as the five seconds after which stub resolvers retransmit."""
+def at_once(test, seconds=12):
+    """Fails if the block takes nearly as long as a retransmission would, see SLOW_RETRY."""
     start = time.monotonic()
     yield
     test.assertLess(time.monotonic() - start, seconds)
@@ -143,6 +144,7 @@ class StubResolvers(unittest.TestCase):
         write_file("/etc/resolv.conf", "nameserver 192.0.2.1\n")
         done = roster("resolver", "setup", "--for", "resolv.conf", "--write")
         self.assertEqual(done.returncode, 0, done.stderr)
+        write_file("/etc/resolv.conf", pathlib.Path("/etc/resolv.conf").read_text() + f"{SLOW_RETRY}\n")
 
     def run_program(self, *command, seconds=60, **options):
         done = subprocess.run(command, capture_output=True, text=True, timeout=seconds, **options)
@@ -151,7 +153,7 @@ class StubResolvers(unittest.TestCase):
 
     @staticmethod
     def resolv_conf(*lines):
-        write_file("/etc/resolv.conf", "".join(f"{line}\n" for line in ("nameserver 127.0.0.2", *lines)))
+        write_file("/etc/resolv.conf", "".join(f"{line}\n" for line in ("nameserver 127.0.0.2", SLOW_RETRY, *lines)))
 
     def test_glibc(self):
         with at_once(self):

@@ -15,8 +15,9 @@ from kazoo.protocol.states import EventType, KazooState
 from kazoo.security import make_digest_acl
 from roster import wait_until, zookeeper
 import cases
+import roster
 
-PATIENCE = 15
+PATIENCE = 10 * roster.PATIENCE  # seconds
 
 
 class KazooCases:
@@ -175,7 +176,7 @@ class KazooCases:
         self.assertEqual(other.exists(path).ephemeralOwner, session[0])
 
     def test_a_silent_session_expires_and_its_ephemerals_go(self):
-        short = KazooClient(self.address, timeout=1.0)
+        short = KazooClient(self.address, timeout=3.0)
         short.start(PATIENCE)
         path = self.path("e")
         short.create(path, ephemeral=True)

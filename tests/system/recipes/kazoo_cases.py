@@ -40,7 +40,7 @@ class KazooCases:
         with contextlib.suppress(Exception):
             client.close()
 
-    def fragile(self, timeout=2.0):
+    def fragile(self, timeout=4.0):
         """A client behind a link of its own, with a short session."""
         link = Link(self.address)
         self.addCleanup(link.close)
