@@ -224,8 +224,10 @@ class Programs(OneHost):
         answer = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "--noproxy", "*", "--max-time", "10"]
         self.assertEqual(self.output(*answer, f"http://{WEB}:{server.server_port}/"), "204")
 
-        write_file("/run/nginx.conf", f"""daemon off; pid /run/nginx.pid; error_log stderr; events {{}} user root;
-            http {{ access_log off; server {{ listen 127.0.0.1:8080; location / {{ proxy_pass http://{WEB}:{server.server_port}; }} }} }}""")
+        folders = "".join(f"{kind}_temp_path /run/nginx-{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        write_file("/run/nginx.conf", f"""daemon off; pid /run/nginx.pid; error_log stderr; events {{}} user root; master_process off;
+            http {{ access_log off; {folders}
+            server {{ listen 127.0.0.1:8080; location / {{ proxy_pass http://{WEB}:{server.server_port}; }} }} }}""")
         with Daemon("nginx", "-c", "/run/nginx.conf", "-e", "stderr") as daemon:
             daemon.wait_for(lambda: subprocess.run([*answer, "http://127.0.0.1:8080/"], capture_output=True, text=True).stdout == "204")
 
