@@ -138,7 +138,10 @@ class Quickstart(unittest.TestCase):
         shown = "".join(seen)
         self.assertRegex(shown, r"hello\.service\.roster\.internal\.\s+\d+\s+IN\s+SRV\s+1 1 \d+ ")
         self.assertRegex(shown, r"(?m)^127\.0\.0\.1$")
-        self.assertRegex(shown, r'"Service": "hello"')
+        self.assertRegex(shown, r"hello +127\.0\.0\.1 +\d+ +passing")
+        self.assertLess(len(seen), 25, shown)
+        page = subprocess.run(["curl", "-sf", seen[-1].split()[-1]], capture_output=True, text=True)
+        self.assertIn("<html", page.stdout)
         os.killpg(quickstart.pid, signal.SIGINT)  # A terminal does this on Ctrl-C.
         rest = quickstart.stdout.read()
         quickstart.stdout.close()
