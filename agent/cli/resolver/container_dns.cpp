@@ -85,11 +85,19 @@ std::vector<std::string> find_candidates(ContainerEngine engine,
     return found;
 }
 
+// Debian 12 has dockerd in /usr/sbin, Docker's own packages have it in /usr/bin.
+bool has_program(const fs::path& root, const char* name) {
+    std::error_code error;
+    return std::ranges::any_of(
+        std::array{"usr/bin", "usr/sbin", "usr/local/bin", "usr/local/sbin"},
+        [&](const char* folder) { return fs::exists(root / folder / name, error); });
+}
+
 EngineDns look_at_docker(const fs::path& root) {
     const auto path = root / docker_file.relative_path();
     EngineDns found;
     std::error_code error;
-    found.is_there = fs::exists(path, error) || fs::exists(root / "usr/bin/dockerd", error);
+    found.is_there = fs::exists(path, error) || has_program(root, "dockerd");
     const auto dns = find_member(read_file(path), dns_key);
     if (!dns.value) {
         found.fault = dns.error;
@@ -123,8 +131,7 @@ std::vector<fs::path> podman_files(const fs::path& root) {
 
 EngineDns look_at_podman(const fs::path& root) {
     EngineDns found;
-    std::error_code error;
-    found.is_there = fs::exists(root / "usr/bin/podman", error);
+    found.is_there = has_program(root, "podman");
     for (const auto& path : podman_files(root)) {
         const auto text = read_file(path);
         if (text.empty()) continue;

@@ -99,6 +99,15 @@ TEST(ContainerDns, servers_of_docker_are_those_of_daemon_json) {
               std::string::npos);
 }
 
+TEST(ContainerDns, an_engine_without_configuration_is_found_by_its_program) {
+    const coord::TemporaryDirectory root;
+    save_config(root / "usr/sbin/dockerd", "");
+    save_config(root / "usr/local/bin/podman", "");
+
+    EXPECT_TRUE(agent::cli::look_at(ContainerEngine::docker, root.path()).is_there);
+    EXPECT_TRUE(agent::cli::look_at(ContainerEngine::podman, root.path()).is_there);
+}
+
 TEST(ContainerDns, servers_of_podman_are_those_of_its_last_file) {
     const coord::TemporaryDirectory root;
     EXPECT_FALSE(agent::cli::look_at(ContainerEngine::podman, root.path()).is_there);
