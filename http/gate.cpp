@@ -3,7 +3,6 @@
 #include "coord/base/log.hpp"
 #include "http/cross_origin.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
 #include <cassert>
@@ -197,13 +196,7 @@ coord::Task<Who> Gate::complete(Who who) {
     if (is_placed && who->from == permissions_) co_return who;
     auto known = *who;
     if (!is_placed) {
-        auto look = [this, caller = known.caller]() -> coord::Task<agent::host::Caller> {
-            auto found = caller;
-            places_.complete(found);
-            co_return found;
-        };
-        known.caller = co_await boost::asio::co_spawn(
-            places_thread_, std::move(look), boost::asio::use_awaitable);
+        co_await coord::on_disk(places_thread_, [&] { places_.complete(known.caller); });
     }
     if (known.token.empty()) give_rules(known);
     co_return std::make_shared<const Principal>(std::move(known));

@@ -11,6 +11,7 @@
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/ssl.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http.hpp>
 
@@ -18,6 +19,7 @@
 #include <array>
 #include <memory>
 #include <optional>
+#include <sstream>
 
 namespace agent::net {
 namespace {
@@ -50,6 +52,13 @@ std::string read_sentence(const boost::system::error_code& error) {
         return "this is not HTTP: " + error.message();
     }
     return sentence(error);
+}
+
+// Beast's own async_write() takes seconds to compile for each kind of stream.
+std::string to_bytes(const Message& message) {
+    std::ostringstream bytes;
+    bytes << message;
+    return std::move(bytes).str();
 }
 
 // The core's TLS port serves several protocols.
@@ -232,9 +241,9 @@ private:
 
     template <class Stream>
     coord::Task<Answer> converse(Stream& stream, const Url& url) {
-        const auto request = message(url);
+        const auto request = to_bytes(message(url));
         const auto [unsent, sent] =
-            co_await beast::http::async_write(stream, request, coord::use_tuple);
+            co_await asio::async_write(stream, asio::buffer(request), coord::use_tuple);
         if (unsent) co_return HttpFailure{"sending the request: " + sentence(unsent)};
         beast::flat_buffer buffer;
         for (int interim = 0; interim <= interim_replies_max; ++interim) {
@@ -243,9 +252,12 @@ private:
             parser.body_limit(boost::none);
             parser.skip(request_.method == "HEAD");
             limit_silence();
-            const auto [unread, bytes] =
-                co_await beast::http::async_read_header(stream, buffer, parser, coord::use_tuple);
-            if (unread) co_return HttpFailure{read_sentence(unread)};
+            while (
+                !parser.is_header_done()) {  // The parser is not eager: it stops before the body.
+                const auto [unread, bytes] =
+                    co_await beast::http::async_read_some(stream, buffer, parser, coord::use_tuple);
+                if (unread) co_return HttpFailure{read_sentence(unread)};
+            }
             const auto status = parser.get().result_int();
             if (status >= 200 || status == 101) co_return co_await body(stream, buffer, parser);
         }

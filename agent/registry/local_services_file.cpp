@@ -6,7 +6,6 @@
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
@@ -93,8 +92,6 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     void start_syncing();
     coord::Task<void> sync_loop();
     coord::Task<void> rewrite();
-    template <class Work>
-    auto on_syncer(Work work);
 
     asio::io_context& io;
     std::filesystem::path path;
@@ -188,12 +185,6 @@ void RegistrationsFile::State::complain() {
                failures);
 }
 
-template <class Work>
-auto RegistrationsFile::State::on_syncer(Work work) {
-    auto task = [work = std::move(work)]() -> coord::Task<decltype(work())> { co_return work(); };
-    return asio::co_spawn(syncer, std::move(task), asio::use_awaitable);
-}
-
 // Lines that arrive during the rewrite go into both files. They are durable only after the next
 // fdatasync, which is on the new file.
 coord::Task<void> RegistrationsFile::State::rewrite() {
@@ -201,13 +192,13 @@ coord::Task<void> RegistrationsFile::State::rewrite() {
     added.emplace();
     // g++ 12 destroys a lambda's captures twice if the lambda is created within a co_await.
     auto write = [to = path, all = text()] { return write_next(to, all); };
-    auto next = co_await on_syncer(std::move(write));
+    auto next = co_await coord::on_disk(syncer, std::move(write));
     const auto late = *std::exchange(added, std::nullopt);
     if (!next.error) next.error = attempt([&] { next.file->write_at(next.bytes, late); });
     next.bytes += late.size();
     put_in_place(std::move(next));
     auto sync_folder = [to = path] { return sync_folder_of(to); };
-    if (!failed) failed = co_await on_syncer(std::move(sync_folder));
+    if (!failed) failed = co_await coord::on_disk(syncer, std::move(sync_folder));
 }
 
 void RegistrationsFile::State::start_syncing() {
@@ -225,7 +216,7 @@ coord::Task<void> RegistrationsFile::State::sync_loop() {
         if (!outcome) {
             // If the file is replaced during the sync, its lines are durable too.
             auto sync_same = [same = file] { return sync(*same); };
-            outcome = co_await on_syncer(std::move(sync_same));
+            outcome = co_await coord::on_disk(syncer, std::move(sync_same));
         }
         if (outcome) failed = outcome;
         for (const auto& each : served) each->set(outcome);

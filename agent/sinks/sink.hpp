@@ -11,7 +11,6 @@
 #include "agent/sinks/desired_set.hpp"
 #include "coord/base/async.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/thread_pool.hpp>
 
 #include <cstddef>
@@ -51,15 +50,6 @@ public:
     virtual coord::Task<Outcome> apply(DesiredSet set) = 0;
 };
 
-// Runs `work`, which may wait for a disk, on one of its threads. That thread still uses the caller's
-// io_context when the caller has the result: destroy the io_context after `disk`.
-template <class Work>
-coord::Task<std::invoke_result_t<Work>> on_disk(boost::asio::thread_pool& disk, Work work) {
-    const auto run = [](Work given) -> coord::Task<std::invoke_result_t<Work>> {
-        co_return given();
-    };
-    auto task = run(std::move(work));
-    co_return co_await boost::asio::co_spawn(disk, std::move(task), boost::asio::use_awaitable);
-}
+using coord::on_disk;
 
 }  // namespace agent::sinks

@@ -6,7 +6,6 @@
 #include "coord/server/backup_folder.hpp"
 #include "coord/server/stored_state.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <fmt/format.h>
@@ -54,22 +53,15 @@ struct Backups::State {
 
     static Task<void> run(std::shared_ptr<State> self) {
         Job job = [self] { return self->find_last(); };
-        auto wait = co_await self->on_disk(std::move(job));
+        auto wait = co_await on_disk(self->disk, std::move(job));
         while (!self->stopping) {
             self->timer.expires_after(wait);
             co_await self->timer.async_wait(use_tuple);
             if (self->stopping) co_return;
             const auto saved = co_await self->surroundings.save();
             job = [self, saved] { return self->keep(saved); };
-            wait = co_await self->on_disk(std::move(job));
+            wait = co_await on_disk(self->disk, std::move(job));
         }
-    }
-
-    // Runs a job on the thread for disk access.
-    Task<milliseconds> on_disk(Job job) {
-        auto start = [](Job work) -> Task<milliseconds> { co_return work(); };
-        auto task = start(std::move(job));
-        co_return co_await asio::co_spawn(disk, std::move(task), asio::use_awaitable);
     }
 
     [[nodiscard]] std::chrono::sys_seconds now() const {

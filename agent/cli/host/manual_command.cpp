@@ -4,7 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <fstream>
 #include <memory>
-#include <regex>
+#include <re2/re2.h>
 #include <string>
 #include <string_view>
 
@@ -98,16 +98,17 @@ std::string overview(const CLI::App& app) {
 
 // The commented configuration as a page: "#key = value   # what it is" below its [table].
 std::string configuration_page(std::istream& commented) {
-    static const std::regex table(R"(^#? *(\[\[?[a-z._]+\]\]?) *(?:# *(.*))?$)");
-    static const std::regex key(R"(^# *([a-z_]+ = .*?)(?: +# (.*))?$)");
+    static const RE2 table(R"(^#? *(\[\[?[a-z._]+\]\]?) *(?:# *(.*))?$)");
+    static const RE2 key(R"(^# *([a-z_]+ = .*?)(?: +# (.*))?$)");
     auto page =
         heading("roster.toml", '5', "configuration of the Roster agent") + ".SH DESCRIPTION\n";
     for (std::string line; std::getline(commented, line);) {
-        std::smatch part;
-        if (std::regex_match(line, part, table)) {
-            page += ".SH \"" + roff(part[1].str()) + "\"\n" + roff(part[2].str()) + "\n";
-        } else if (std::regex_match(line, part, key)) {
-            page += ".TP\n.B " + roff(part[1].str()) + "\n" + roff(part[2].str()) + "\n";
+        std::string name;
+        std::string comment;
+        if (RE2::FullMatch(line, table, &name, &comment)) {
+            page += ".SH \"" + roff(name) + "\"\n" + roff(comment) + "\n";
+        } else if (RE2::FullMatch(line, key, &name, &comment)) {
+            page += ".TP\n.B " + roff(name) + "\n" + roff(comment) + "\n";
         } else if (line.starts_with('#')) {
             page += roff(line.substr(line.find_first_not_of("# "))) + "\n.br\n";
         }
