@@ -1,6 +1,8 @@
 # If ccache is installed, building the same sources again takes a minute, even in a new clone at the same path.
 
-find_program(CCACHE ccache)
+if(NOT DEFINED CCACHE)  # Look only once: a build that began to use it later would compile everything again.
+  find_program(CCACHE ccache)
+endif()
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # The precompiled header is a different file in each build. ccache compares this checksum of its content
   # instead.
@@ -11,8 +13,11 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(ccache_is_used ON)
 endif()
 
-# precompile(TARGET HEADER): the header is precompiled for the target, and for all that reuse it.
+# precompile(TARGET HEADER): adds a target that precompiles the header, for others to reuse.
 function(precompile target header)
+  file(CONFIGURE OUTPUT ${target}.cpp CONTENT "")  # A target needs a source.
+  add_library(${target} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp)
+  target_link_libraries(${target} PRIVATE house_flags)
   target_precompile_headers(${target} PRIVATE ${header})
   if(NOT ccache_is_used)
     return()

@@ -1,7 +1,5 @@
-room(coord_base base)
-room(coord_proto proto USES coord_base)
-room(coord_tree tree USES coord_proto)
-room(coord_raft raft USES coord_base raft)
-room(coord_server server USES coord_tree coord_raft)
-room(coord_client client OPTIMISE -O1 USES coord_proto)
-room(coord_recipe recipe OPTIMISE -O1 USES coord_client)
+room(coord . UNITS 1 OPTIMISE -O2 USES raft)
+
+add_library(raft_bridge OBJECT raft/raft_bridge.c)  # C cannot use the precompiled header.
+target_link_libraries(raft_bridge PRIVATE house_flags raft)
+target_sources(coord PRIVATE $<TARGET_OBJECTS:raft_bridge>)

@@ -1,2 +1,1 @@
-room(dns . wire names answering forward update transfer
-  USES agent PkgConfig::urcu_qsbr PkgConfig::cares)
+room(dns . UNITS 1 OPTIMISE -O2 USES agent PkgConfig::urcu_qsbr PkgConfig::cares)

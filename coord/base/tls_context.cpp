@@ -31,7 +31,6 @@ namespace {
 
 namespace asio = boost::asio;
 namespace fs = std::filesystem;
-using File = TlsFault::File;
 using ContextPtr = std::shared_ptr<asio::ssl::context>;
 
 constexpr std::size_t file_bytes_max = std::size_t{4} << 20U;
@@ -47,7 +46,9 @@ struct FaultFound {
     TlsFault fault;
 };
 
-[[noreturn]] void fail(File file, std::string why) { throw FaultFound{{file, std::move(why)}}; }
+[[noreturn]] void fail(TlsFault::File file, std::string why) {
+    throw FaultFound{{file, std::move(why)}};
+}
 
 std::string last_openssl_error() {
     const auto* const reason = ::ERR_reason_error_string(::ERR_peek_last_error());
@@ -56,7 +57,7 @@ std::string last_openssl_error() {
     return text;
 }
 
-std::string read(File file, const fs::path& path) {
+std::string read(TlsFault::File file, const fs::path& path) {
     std::error_code unknown;
     const auto kind = fs::status(path, unknown).type();
     if (kind == fs::file_type::directory) fail(file, "is a directory");
@@ -83,7 +84,7 @@ Bio bio_of(const std::string& text) {
 }
 
 // All certificates of a PEM file, in order.
-std::vector<Certificate> certificates_in(File file, const fs::path& path) {
+std::vector<Certificate> certificates_in(TlsFault::File file, const fs::path& path) {
     const auto text = read(file, path);
     const auto bio = bio_of(text);
     std::vector<Certificate> found;
@@ -103,36 +104,36 @@ std::vector<Certificate> certificates_in(File file, const fs::path& path) {
 int no_password(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*user*/) { return -1; }
 
 void use_certificate(SSL_CTX* tls, const TlsOptions& options) {
-    const auto chain = certificates_in(File::certificate, options.certificate);
+    const auto chain = certificates_in(TlsFault::File::certificate, options.certificate);
     if (::SSL_CTX_use_certificate(tls, chain.front().get()) != 1) {
-        fail(File::certificate, "cannot be used: " + last_openssl_error());
+        fail(TlsFault::File::certificate, "cannot be used: " + last_openssl_error());
     }
     for (std::size_t i = 1; i < chain.size(); ++i) {
         if (::SSL_CTX_add1_chain_cert(tls, chain[i].get()) != 1) {
-            fail(File::certificate, "its chain cannot be used: " + last_openssl_error());
+            fail(TlsFault::File::certificate, "its chain cannot be used: " + last_openssl_error());
         }
     }
 }
 
 void use_key(SSL_CTX* tls, const TlsOptions& options) {
-    const auto text = read(File::key, options.key);
+    const auto text = read(TlsFault::File::key, options.key);
     const auto bio = bio_of(text);
     const Key key(::PEM_read_bio_PrivateKey(bio.get(), nullptr, no_password, nullptr));
     if (!key) {
         ::ERR_clear_error();
         const bool is_encrypted = text.find("ENCRYPTED") != std::string::npos;
-        fail(File::key,
+        fail(TlsFault::File::key,
              is_encrypted ? "is encrypted: only a key without a password can be used"
                           : "contains no private key in PEM format");
     }
     if (::X509_check_private_key(::SSL_CTX_get0_certificate(tls), key.get()) != 1) {
         ::ERR_clear_error();
-        fail(File::key,
+        fail(TlsFault::File::key,
              "does not belong to the certificate in " + options.certificate.string() +
                  ": the public keys differ");
     }
     if (::SSL_CTX_use_PrivateKey(tls, key.get()) != 1) {
-        fail(File::key, "cannot be used: " + last_openssl_error());
+        fail(TlsFault::File::key, "cannot be used: " + last_openssl_error());
     }
 }
 
@@ -142,9 +143,9 @@ void trust(SSL_CTX* tls, TlsRole role, const TlsOptions& options) {
         return;
     }
     auto* const store = ::SSL_CTX_get_cert_store(tls);
-    for (const auto& one : certificates_in(File::authorities, options.authorities)) {
+    for (const auto& one : certificates_in(TlsFault::File::authorities, options.authorities)) {
         if (::X509_STORE_add_cert(store, one.get()) != 1) {
-            fail(File::authorities, "cannot be used: " + last_openssl_error());
+            fail(TlsFault::File::authorities, "cannot be used: " + last_openssl_error());
         }
         // A client with several certificates chooses one by the authorities that the server names.
         if (role == TlsRole::server) ::SSL_CTX_add_client_CA(tls, one.get());
@@ -225,11 +226,11 @@ std::variant<ContextPtr, TlsFault> load(TlsRole role, const TlsOptions& options)
     }
 }
 
-const fs::path& path_of(File file, const TlsOptions& options) {
+const fs::path& path_of(TlsFault::File file, const TlsOptions& options) {
     switch (file) {
-        case File::certificate: return options.certificate;
-        case File::key: return options.key;
-        case File::authorities: break;
+        case TlsFault::File::certificate: return options.certificate;
+        case TlsFault::File::key: return options.key;
+        case TlsFault::File::authorities: break;
     }
     return options.authorities;
 }

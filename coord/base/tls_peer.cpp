@@ -78,7 +78,7 @@ std::string escaped(std::string_view text) {
 }
 
 // RFC 2253 §2.4: "#" and the encoded value in hexadecimal.
-std::string encoded(const ASN1_STRING* value) {
+std::string hex_dump(const ASN1_STRING* value) {
     unsigned char* der = nullptr;
     const int size = ::i2d_ASN1_PRINTABLE(value, &der);
     auto out = "#" + to_hex({reinterpret_cast<const char*>(der), static_cast<std::size_t>(size)});
@@ -114,8 +114,8 @@ std::string attribute(const X509_NAME_ENTRY* entry) {
     const auto nid = ::OBJ_obj2nid(type);
     const auto* const keyword = std::find_if(
         keywords.begin(), keywords.end(), [&](const auto& known) { return known.first == nid; });
-    if (keyword == keywords.end()) return number_of(type) + "=" + encoded(value);
-    const auto text = has_text(value) ? escaped(as_java_reads(bytes_of(value))) : encoded(value);
+    if (keyword == keywords.end()) return number_of(type) + "=" + hex_dump(value);
+    const auto text = has_text(value) ? escaped(as_java_reads(bytes_of(value))) : hex_dump(value);
     return std::string(keyword->second) + "=" + text;
 }
 

@@ -102,7 +102,7 @@ private:
     Encoder out_;
 };
 
-MultiResult decode_multi(Decoder& in, const ClientSession& session, std::size_t size) {
+MultiResult decode_multi_result(Decoder& in, const ClientSession& session, std::size_t size) {
     MultiResult result;
     result.errors.reserve(size);
     while (!in.failed()) {
@@ -308,7 +308,7 @@ Task<Result<MultiResult>> Client::multi(std::vector<Op> ops) {
     const auto size = ops.size();
     auto decode = [session, size](const ReplyView& reply) -> Result<MultiResult> {
         auto result = decoded<MultiResult>(
-            [&](Decoder& in) { return decode_multi(in, *session, size); })(reply);
+            [&](Decoder& in) { return decode_multi_result(in, *session, size); })(reply);
         if (result && result->errors.size() != size) return Errc::marshalling_error;
         return result;
     };

@@ -41,7 +41,7 @@ ConnectString parsed(const std::string& connect) {
     return *parsed;
 }
 
-std::string hex(SessionId id) { return fmt::format("0x{:x}", static_cast<std::uint64_t>(id)); }
+std::string to_text(SessionId id) { return fmt::format("0x{:x}", static_cast<std::uint64_t>(id)); }
 
 // Returns the event that a recursive watch would have sent.
 std::optional<EventType> event_type_of(const FeedChange& change) {
@@ -288,7 +288,7 @@ void ClientSession::joined(const ConnectResponse& response) {
     logger("coord.client")
         .log(state_callbacks_.empty() ? spdlog::level::debug : spdlog::level::info,
              "session connected session={} new={} timeout_ms={}",
-             hex(identity_.id),
+             to_text(identity_.id),
              fresh,
              response.timeout_ms);
     // A new session has seen no changes yet, so the server reports every watched znode that exists.
@@ -304,7 +304,8 @@ Task<void> ClientSession::serve(std::shared_ptr<Link> link) {
             const auto frame = link->in.next();
             if (!frame) {
                 bad_frames_.add();
-                logger("coord.client").warn("invalid frame length session={}", hex(identity_.id));
+                logger("coord.client")
+                    .warn("invalid frame length session={}", to_text(identity_.id));
                 co_return;
             }
             if (!frame->has_value()) break;
@@ -332,7 +333,8 @@ void ClientSession::lost() {
     outstanding_.set(waiting_.size());
     if (!over_) {
         logger("coord.client")
-            .warn("connection lost session={} in_flight={}", hex(identity_.id), in_flight.size());
+            .warn(
+                "connection lost session={} in_flight={}", to_text(identity_.id), in_flight.size());
         state_ = SessionState::connecting;
     }
     for (auto& request : in_flight) fail(std::move(request.done), Errc::connection_loss);
@@ -341,7 +343,7 @@ void ClientSession::lost() {
 }
 
 void ClientSession::expire() {
-    logger("coord.client").warn("session expired session={}", hex(identity_.id));
+    logger("coord.client").warn("session expired session={}", to_text(identity_.id));
     identity_ = {};
     attached_ = false;
     last_zxid_ =
@@ -364,7 +366,7 @@ void ClientSession::refused() {
     logger("coord.client")
         .warn("no server has accepted this session for its whole timeout: resetting the last zxid "
               "session={} zxid=0x{:x}",
-              hex(identity_.id),
+              to_text(identity_.id),
               static_cast<std::int64_t>(last_zxid_));
     last_zxid_ = {};
 }
@@ -531,7 +533,7 @@ bool ClientSession::take_reply(const ReplyHeader& header, std::string_view body)
     if (in_flight_.empty() || in_flight_.front().xid != header.xid) {
         bad_frames_.add();
         logger("coord.client")
-            .warn("reply out of order session={} xid={}", hex(identity_.id), header.xid);
+            .warn("reply out of order session={} xid={}", to_text(identity_.id), header.xid);
         return false;
     }
     const auto done = std::move(in_flight_.front().done);
@@ -613,7 +615,7 @@ void ClientSession::check_connection() {
     const auto third = std::max(timeout_ / 3, ping_interval_min);
     auto wake = connected ? heard_ + 2 * third : join_by_;
     if (now >= wake) {
-        logger("coord.client").debug("server is silent session={}", hex(identity_.id));
+        logger("coord.client").debug("server is silent session={}", to_text(identity_.id));
         return link_->close();
     }
     if (connected) {
@@ -633,7 +635,7 @@ void ClientSession::check_connection() {
 void ClientSession::leave_if_silent(std::chrono::milliseconds silence) {
     if (!hosts_.has_another()) return;
     if (state_ != SessionState::connected || Clock::now() < heard_ + silence) return;
-    logger("coord.client").debug("server is silent session={}", hex(identity_.id));
+    logger("coord.client").debug("server is silent session={}", to_text(identity_.id));
     link_->close();
 }
 
@@ -644,7 +646,7 @@ void ClientSession::rank_hosts(std::vector<EnsembleHost> hosts, std::chrono::mil
 
 bool ClientSession::move_to(const EnsembleHost& host) {
     if (state_ != SessionState::connected || closing_ || !in_flight_.empty()) return false;
-    logger("coord.client").info("session moves session={} to={}", hex(identity_.id), host.name);
+    logger("coord.client").info("session moves session={} to={}", to_text(identity_.id), host.name);
     moves_.add();
     hosts_.move_to(host);
     is_moving_ = true;

@@ -10,7 +10,7 @@ namespace coord {
 namespace {
 
 constexpr std::size_t usual_bytes = std::size_t{64} << 10U;
-constexpr std::size_t length_bytes = 4;
+constexpr std::size_t prefix_bytes = 4;
 
 }  // namespace
 
@@ -43,18 +43,18 @@ void ReplyBuffer::commit(std::size_t size) {
 Result<std::optional<std::string_view>> ReplyBuffer::next() {
     wanted_ = 0;
     const auto bytes = filled();
-    if (bytes.size() < length_bytes) return std::optional<std::string_view>();
+    if (bytes.size() < prefix_bytes) return std::optional<std::string_view>();
     const auto length = Decoder(bytes).int32();
     if (length < 0 || static_cast<std::size_t>(length) > frame_bytes_max_) {
         return Errc::marshalling_error;
     }
-    const auto size = length_bytes + static_cast<std::size_t>(length);
+    const auto size = prefix_bytes + static_cast<std::size_t>(length);
     if (bytes.size() < size) {
         wanted_ = size;
         return std::optional<std::string_view>();
     }
     begin_ += size;
-    return std::optional(bytes.substr(length_bytes, size - length_bytes));
+    return std::optional(bytes.substr(prefix_bytes, size - prefix_bytes));
 }
 
 }  // namespace coord

@@ -14,7 +14,7 @@ namespace {
 // Magic, cluster id, length of the founders' configuration, the configuration, checksum.
 constexpr std::string_view identity_magic = "RSTRCLU1";
 constexpr std::size_t fixed_bytes = 24;
-constexpr std::size_t file_bytes_max = std::size_t{1} << 20U;
+constexpr std::size_t identity_bytes_max = std::size_t{1} << 20U;
 
 // From Steele, Lea, Flood: Fast splittable pseudorandom number generators. A bijection that mixes
 // well.
@@ -67,7 +67,7 @@ void write_cluster_identity(const std::filesystem::path& path, const ClusterIden
 std::optional<ClusterIdentity> read_cluster_identity(const std::filesystem::path& path) {
     if (!std::filesystem::exists(path)) return {};
     const auto identity =
-        decode_cluster_identity(File(path, File::Mode::read).read(0, file_bytes_max));
+        decode_cluster_identity(File(path, File::Mode::read).read(0, identity_bytes_max));
     if (identity) return identity;
     throw std::runtime_error(path.string() +
                              ": it does not say which cluster this is. Nothing was changed. "

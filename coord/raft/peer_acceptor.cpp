@@ -17,16 +17,16 @@ using asio::ip::tcp;
 
 constexpr std::chrono::milliseconds retry{100};
 
-[[noreturn]] void cannot_listen(const std::string& where, const std::string& why) {
+[[noreturn]] void cannot_accept(const std::string& where, const std::string& why) {
     throw std::runtime_error("cannot listen for peers on " + where + ": " + why);
 }
 
-tcp::acceptor listen_on(asio::io_context& io, const std::string& where) {
+tcp::acceptor listen_for_peers(asio::io_context& io, const std::string& where) {
     const auto place = parse_peer_address(where);
-    if (!place) cannot_listen(where, "expected host:port");
+    if (!place) cannot_accept(where, "expected host:port");
     Error error;
     const auto found = tcp::resolver(io).resolve(place->host, place->port, error);
-    if (error || found.empty()) cannot_listen(where, "unknown host");
+    if (error || found.empty()) cannot_accept(where, "unknown host");
     const auto endpoint = found.begin()->endpoint();
     tcp::acceptor acceptor(io);
     acceptor.open(endpoint.protocol(), error);
@@ -34,9 +34,9 @@ tcp::acceptor listen_on(asio::io_context& io, const std::string& where) {
     if (!error) acceptor.bind(endpoint, error);
     if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
     if (error == asio::error::address_in_use) {
-        cannot_listen(where, "address already in use (is another roster running?)");
+        cannot_accept(where, "address already in use (is another roster running?)");
     }
-    if (error) cannot_listen(where, error.message());
+    if (error) cannot_accept(where, error.message());
     return acceptor;
 }
 
@@ -44,7 +44,7 @@ tcp::acceptor listen_on(asio::io_context& io, const std::string& where) {
 
 PeerAcceptor::PeerAcceptor(asio::io_context& io, const std::string& where)
     : io_(io),
-      acceptor_(listen_on(io, where)),
+      acceptor_(listen_for_peers(io, where)),
       pause_(io),
       port_(acceptor_.local_endpoint().port()) {}
 

@@ -31,7 +31,7 @@ struct SegmentHeader {
 std::string encode(const SegmentHeader& header);
 std::optional<SegmentHeader> decode_header(std::string_view segment);
 
-struct Record {
+struct SegmentRecord {
     Index index{};
     LogEntry entry;
     std::size_t end = 0;  // offset of the first byte after it
@@ -47,7 +47,7 @@ void append_record(std::string& out,
 struct SegmentScan {
     enum class End { clean, torn, damaged };
 
-    std::vector<Record> records;
+    std::vector<SegmentRecord> records;
     std::size_t end = 0;       // offset after the last valid record
     std::size_t torn_end = 0;  // offset after the last byte that is not zero
     End state = End::clean;

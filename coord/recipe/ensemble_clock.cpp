@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 
 constexpr std::chrono::minutes look_every{10};
 constexpr milliseconds wrong_min{2000};
-constexpr auto unknown = std::numeric_limits<std::int64_t>::min();
+constexpr auto not_known = std::numeric_limits<std::int64_t>::min();
 
 // Goes on while the machine sleeps, and nobody can set it.
 std::int64_t since_boot_ms() {
@@ -38,7 +38,7 @@ struct EnsembleClock::State : std::enable_shared_from_this<State> {
 
     [[nodiscard]] std::int64_t now_ms() const {
         const auto boot = booted_ms.load();
-        return boot == unknown ? own_ms() : boot + since_boot_ms();
+        return boot == not_known ? own_ms() : boot + since_boot_ms();
     }
     [[nodiscard]] milliseconds ahead() const {
         const milliseconds by(own_ms() - now_ms());
@@ -53,7 +53,7 @@ struct EnsembleClock::State : std::enable_shared_from_this<State> {
     std::string path;
     std::function<std::int64_t()> own_ms;
     boost::asio::steady_timer timer;
-    std::atomic<std::int64_t> booted_ms{unknown};  // when this machine did, by the core's clock
+    std::atomic<std::int64_t> booted_ms{not_known};  // when this machine did, by the core's clock
     std::function<void(milliseconds)> told;
     milliseconds last_told{0};
     bool stopped = false;
@@ -81,7 +81,7 @@ Task<void> EnsembleClock::State::measure() {
     if (stopped) co_return;
     if (written)
         note(written->mtime, sent, since_boot_ms());
-    else if (booted_ms == unknown && client.state() == SessionState::connected)
+    else if (booted_ms == not_known && client.state() == SessionState::connected)
         booted_ms = own_ms() - since_boot_ms();
     tell();
 }
@@ -120,7 +120,7 @@ void EnsembleClock::stop() {
 }
 
 std::int64_t EnsembleClock::now_ms() const { return state_->now_ms(); }
-bool EnsembleClock::is_known() const { return state_->booted_ms != unknown; }
+bool EnsembleClock::is_known() const { return state_->booted_ms != not_known; }
 milliseconds EnsembleClock::ahead() const { return state_->ahead(); }
 
 }  // namespace coord

@@ -15,11 +15,11 @@ namespace {
 
 // Beyond this number, no contender may enter the queue: after 2^31 the numbers turn negative, and a
 // negative one would come first.
-constexpr std::int64_t number_max = (std::int64_t{1} << 31U) - (std::int64_t{1} << 20U);
+constexpr std::int64_t sequence_max = (std::int64_t{1} << 31U) - (std::int64_t{1} << 20U);
 
 constexpr std::chrono::milliseconds retry_release_after{500};
 
-std::int64_t number_of(std::string_view name) {
+std::int64_t sequence_in(std::string_view name) {
     const auto contender = parse_contender(name);
     return contender ? contender->number : 0;
 }
@@ -113,8 +113,8 @@ Task<Result<void>> Lock::enter() {
     const auto refused = made->first_error();
     if (refused == Errc::no_node) co_return co_await client_.ensure_path(request_.path);
     if (refused != Errc::ok) co_return refused;
-    const auto number = number_of(node_name(made->paths.back()));
-    if (number >= 0 && number <= number_max) co_return Result<void>();
+    const auto number = sequence_in(node_name(made->paths.back()));
+    if (number >= 0 && number <= sequence_max) co_return Result<void>();
     logger("coord.lock").error("no numbers left path={}", request_.path);
     co_await release();
     co_return Errc::quota_exceeded;

@@ -76,7 +76,7 @@ std::optional<AddressRange> parse_range(std::string_view text) {
     return AddressRange{*address, static_cast<std::size_t>(*bits)};
 }
 
-bool is_within(std::string_view text, std::string_view range_text) {
+bool is_in_range(std::string_view text, std::string_view range_text) {
     const auto range = parse_range(range_text);
     const auto address = parse_address(text);
     if (!range || !address || address->size != range->address.size) return false;
@@ -112,7 +112,7 @@ std::size_t bytes_of(const Id& id) { return entry_bytes_min + id.scheme.size() +
 
 bool matches(const Id& who, const Id& entry) {
     if (who.scheme != entry.scheme) return false;
-    return who.scheme == "ip" ? is_within(who.id, entry.id) : who.id == entry.id;
+    return who.scheme == "ip" ? is_in_range(who.id, entry.id) : who.id == entry.id;
 }
 
 bool permits(const Acl& entry, const std::vector<Id>& ids) {

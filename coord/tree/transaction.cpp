@@ -71,7 +71,7 @@ Errc refuse_reconfig(std::string_view body) {
 }
 
 template <class Request>
-std::optional<Request> decoded(std::string_view body) {
+std::optional<Request> request_in(std::string_view body) {
     Decoder in(body);
     auto request = Request::decode(in);
     if (in.failed()) return std::nullopt;
@@ -104,15 +104,15 @@ Errc Transaction::apply(OpCode op, std::string_view body, Encoder& reply) {
             return in.failed() ? Errc::marshalling_error : create(op, request, reply);
         }
         case OpCode::remove: {
-            const auto request = decoded<RemoveRequest>(body);
+            const auto request = request_in<RemoveRequest>(body);
             return request ? remove(*request) : Errc::marshalling_error;
         }
         case OpCode::set_data: {
-            const auto request = decoded<SetDataRequest>(body);
+            const auto request = request_in<SetDataRequest>(body);
             return request ? set_data(*request, reply) : Errc::marshalling_error;
         }
         case OpCode::set_acl: {
-            const auto request = decoded<SetAclRequest>(body);
+            const auto request = request_in<SetAclRequest>(body);
             return request ? set_acl(*request, reply) : Errc::marshalling_error;
         }
         case OpCode::delete_container: {

@@ -43,8 +43,6 @@ bool leads_to_address(std::uint16_t type) {
     return type == rr::a || type == rr::aaaa || type == rr::https;
 }
 
-bool is_address(std::uint16_t type) { return type == rr::a || type == rr::aaaa; }
-
 // The kernel drops datagrams from the network with a loopback source, so these clients are on this
 // host.
 bool is_local(const Client& client, const Transport& transport) {

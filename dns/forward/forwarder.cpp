@@ -61,7 +61,7 @@ std::string read_whole(const char* path) {
     return {std::istreambuf_iterator<char>(in), {}};
 }
 
-struct Outcome {
+struct AttemptOutcome {
     PendingQueries::AttemptId attempt = 0;
     bool replied = false;
     std::vector<std::uint8_t> message;
@@ -70,7 +70,7 @@ struct Outcome {
 // Polls the sockets of all calls, and collects their results until the callbacks have returned.
 struct Poller {
     int epoll = -1;
-    std::vector<Outcome> outcomes;
+    std::vector<AttemptOutcome> outcomes;
     std::unordered_map<int, PendingQueries::AttemptId> attempts;  // by socket
     std::vector<std::uint8_t> datagram = std::vector<std::uint8_t>(message_bytes_max);
 
@@ -174,13 +174,13 @@ private:
         }
     }
 
-    void finish(Outcome outcome) {
+    void finish(AttemptOutcome outcome) {
         if (std::exchange(over_, true)) return;
         poller_.outcomes.push_back(std::move(outcome));
     }
     // For replies over TCP. Restores the ID of the query, which c-ares 1.28 and later replace.
     void finish(Octets reply) {
-        Outcome outcome{attempt_, true, {reply.begin(), reply.end()}};
+        AttemptOutcome outcome{attempt_, true, {reply.begin(), reply.end()}};
         write_u16(outcome.message.data(), read_u16(query_, 0));
         finish(std::move(outcome));
     }
@@ -395,7 +395,7 @@ private:
         if (call != calls_.end()) call->second.process(event.data.fd, event.events);
     }
 
-    void conclude(const Outcome& outcome) {
+    void conclude(const AttemptOutcome& outcome) {
         calls_.erase(outcome.attempt);
         const auto now = Clock::now();
         if (outcome.replied) {

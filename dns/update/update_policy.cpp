@@ -9,7 +9,7 @@ namespace dns {
 namespace {
 
 // "*" matches all names, "*.office" matches all names below office.
-bool matches(const std::string& pattern, const std::string& name) {
+bool matches_grant(const std::string& pattern, const std::string& name) {
     if (pattern == "*") return true;
     return pattern.starts_with("*.") ? name.ends_with(pattern.substr(1)) : name == pattern;
 }
@@ -50,7 +50,7 @@ const UpdateRule* UpdatePolicy::find_rule(const TsigKey& key, Covers covers) con
 const UpdateRule* UpdatePolicy::find(const TsigKey& key, const std::string& name) const {
     return find_rule(key, [&](const UpdateRule& rule) {
         return std::any_of(rule.names.begin(), rule.names.end(), [&](const auto& pattern) {
-            return matches(pattern, name);
+            return matches_grant(pattern, name);
         });
     });
 }

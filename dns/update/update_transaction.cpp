@@ -261,10 +261,9 @@ void UpdateTransaction::remove(const UpdateTarget& target, const ZoneRecord& whi
         std::erase_if(records, [&](const auto& record) { return record.path == which.path; });
         return;
     }
-    const bool is_address = which.type == rr::a || which.type == rr::aaaa;
     std::erase_if(records, [&](const ZoneRecord& record) {
         if (!record.is_own()) return false;
-        if (is_address && srv_address(record) == which.rdata) return true;
+        if (is_address(which.type) && srv_address(record) == which.rdata) return true;
         return record.type == which.type && record.rdata == which.rdata;
     });
     const auto address = srv_address(which);

@@ -25,8 +25,6 @@ std::uint16_t number_at(std::string_view rdata, std::size_t at) {
     return read_u16(octets(rdata), at);
 }
 
-bool is_address(std::uint16_t type) { return type == rr::a || type == rr::aaaa; }
-
 std::uint32_t ttl_of(const agent::InstanceRecord& record) {
     const auto found = record.service.meta.find(std::string(ttl_key));
     const auto ttl = found == record.service.meta.end() ? std::nullopt

@@ -111,6 +111,8 @@ inline constexpr std::uint16_t maila = 254;
 inline constexpr std::uint16_t any = 255;
 }  // namespace rr
 
+constexpr bool is_address(std::uint16_t type) { return type == rr::a || type == rr::aaaa; }
+
 inline constexpr std::uint16_t class_in = 1;
 inline constexpr std::uint16_t class_chaos = 3;
 inline constexpr std::uint16_t class_any = 255;

@@ -105,7 +105,7 @@ std::string mac_of(const TsigKey& key, const DigestInput& digest_input) {
 }
 
 // Whether `given`, which may be truncated, is the start of the MAC. Compares in constant time.
-bool matches(const std::string& mac, const std::string& given) {
+bool is_same_mac(const std::string& mac, const std::string& given) {
     return given.size() <= mac.size() && CRYPTO_memcmp(mac.data(), given.data(), given.size()) == 0;
 }
 
@@ -270,7 +270,7 @@ verify(Octets octets, const Message& message, const TsigKeyring& keys, std::uint
     DigestInput digest_input;
     append_unsigned(digest_input, octets, message.tsig->at, record.original_id);
     append_variables(digest_input, record);
-    if (!matches(mac_of(key, digest_input), record.mac)) {
+    if (!is_same_mac(mac_of(key, digest_input), record.mac)) {
         return finish(Rcode::not_auth, TsigError::bad_signature);
     }
     if (!is_within_fudge(record, now)) return finish(Rcode::not_auth, TsigError::bad_time);
@@ -345,7 +345,7 @@ bool TsigVerifier::verify(Octets octets, const Message& message, std::uint64_t n
     } else {
         append_timers(digest_input, *tsig);
     }
-    if (!matches(mac_of(*key_, digest_input), tsig->mac)) return false;
+    if (!is_same_mac(mac_of(*key_, digest_input), tsig->mac)) return false;
     is_first_ = false;
     prior_mac_ = std::move(tsig->mac);
     return is_within_fudge(*tsig, now);

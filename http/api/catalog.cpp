@@ -134,7 +134,7 @@ json::value services_in_list(const Api& api, const std::string& node, const Sele
 
 using ByNode = json::value (*)(const Api&, const std::string&, const Selection&);
 
-coord::Task<Response> read_node(Api& api, const Request& request, ByNode encode) {
+coord::Task<Response> answer_node(Api& api, const Request& request, ByNode encode) {
     if (request.parameter.empty()) co_return plain(400, "Missing node name");
     auto selection = parse_selection(api, request, Filtered::service);
     if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
@@ -273,11 +273,11 @@ coord::Task<Response> get_catalog_service(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_node(Api& api, const Request& request) {
-    return read_node(api, request, services_by_id);
+    return answer_node(api, request, services_by_id);
 }
 
 coord::Task<Response> get_node_services(Api& api, const Request& request) {
-    return read_node(api, request, services_in_list);
+    return answer_node(api, request, services_in_list);
 }
 
 coord::Task<Response> get_mesh_services(Api& api, const Request& request) {

@@ -21,7 +21,7 @@ json::object encode_event(const agent::consul::UserEvent& event, std::uint64_t l
             {"LTime", lamport_time}};
 }
 
-Answer list_events(const Api& api, const Request& request) {
+Answer answer_events(const Api& api, const Request& request) {
     const auto name = request.query("name");
     json::array out;
     std::uint64_t index = 1;
@@ -67,7 +67,7 @@ coord::Task<Response> get_events(Api& api, const Request& request) {
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
     const auto& wanted = std::get<ReadOptions>(options);
     const auto deadline = std::chrono::steady_clock::now() + api.queries.jittered(wanted.wait);
-    auto answer = list_events(api, request);
+    auto answer = answer_events(api, request);
     while (wanted.index == answer.index) {
         const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
             deadline - std::chrono::steady_clock::now());
@@ -80,7 +80,7 @@ coord::Task<Response> get_events(Api& api, const Request& request) {
         if (!co_await api.queries.park_until_touched(
                 std::string(events_key), left, request.on_hangup))
             break;
-        answer = list_events(api, request);
+        answer = answer_events(api, request);
     }
     add_read_headers(api, "stale", answer.index, answer.response);
     co_return std::move(answer.response);

@@ -1,56 +1,35 @@
-# Benchmarks. The tests below only check that they run.
-add_executable(tree_bench tree_bench.cpp)
-target_link_libraries(tree_bench PRIVATE coord_tree house)
-target_precompile_headers(tree_bench REUSE_FROM house)
+# Benchmarks: the target `benchmarks` builds them. The tests below only check that they run.
+add_compile_options(-O2)
+add_custom_target(benchmarks)
+add_dependencies(all_tests benchmarks)
 
-add_executable(coord_load coord_load.cpp load_client.cpp)
-target_link_libraries(coord_load PRIVATE coord_proto house)
-target_precompile_headers(coord_load REUSE_FROM house)
+# benchmark(NAME [MORE SOURCES...] USES rooms...)
+function(benchmark name)
+  cmake_parse_arguments(arg "" "" "USES" ${ARGN})
+  add_executable(${name} ${name}.cpp ${arg_UNPARSED_ARGUMENTS})
+  add_dependencies(benchmarks ${name})
+  target_link_libraries(${name} PRIVATE ${arg_USES})
+  target_precompile_headers(${name} REUSE_FROM house_pch)
+endfunction()
 
-add_test(NAME bench.coord_smoke
-  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/coord_bench.py --smoke ${CMAKE_BINARY_DIR})
-set_tests_properties(bench.coord_smoke PROPERTIES LABELS system TIMEOUT ${hanging} COST 20
-  ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
+add_library(load_client STATIC load_client.cpp)
+target_link_libraries(load_client PUBLIC coord)
+target_precompile_headers(load_client REUSE_FROM house_pch)
 
-add_test(NAME bench.cluster_smoke
-  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_bench.py --smoke --build ${CMAKE_BINARY_DIR}
-    cut snapshot dns)
-set_tests_properties(bench.cluster_smoke PROPERTIES LABELS system TIMEOUT ${hanging} COST 20
-  ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
-
-add_executable(reread_bench reread_bench.cpp load_client.cpp)
-target_link_libraries(reread_bench PRIVATE coord_recipe coord_server tests_support house)
-target_precompile_headers(reread_bench REUSE_FROM house)
-
-add_executable(follow_bench follow_bench.cpp simulated_followers.cpp)
-target_link_libraries(follow_bench PRIVATE coord_recipe coord_server tests_support house)
-target_precompile_headers(follow_bench REUSE_FROM house)
-
-add_executable(journal_bench journal_bench.cpp)
-target_link_libraries(journal_bench PRIVATE agent house)
-target_precompile_headers(journal_bench REUSE_FROM house)
-
-add_executable(simulated_hosts simulated_hosts.cpp)
-target_link_libraries(simulated_hosts PRIVATE agent house)
-target_precompile_headers(simulated_hosts REUSE_FROM house)
-
-add_executable(dns_face dns_face.cpp)
-target_link_libraries(dns_face PRIVATE dns house)
-target_precompile_headers(dns_face REUSE_FROM house)
-
-add_executable(registration_load registration_load.cpp load_client.cpp)
-target_link_libraries(registration_load PRIVATE agent coord_proto house)
-target_precompile_headers(registration_load REUSE_FROM house)
-
-add_executable(fresh_connections fresh_connections.cpp)
-target_link_libraries(fresh_connections PRIVATE house)
-target_precompile_headers(fresh_connections REUSE_FROM house)
+benchmark(tree_bench USES coord)
+benchmark(coord_load USES load_client)
+benchmark(reread_bench USES load_client tests_support)
+benchmark(follow_bench simulated_followers.cpp USES tests_support)
+benchmark(journal_bench USES agent)
+benchmark(simulated_hosts USES agent)
+benchmark(dns_face USES dns)
+benchmark(registration_load USES load_client agent)
+benchmark(fresh_connections USES house)
 
 add_executable(udp_echo udp_echo.c)
+add_dependencies(benchmarks udp_echo)
 target_compile_options(udp_echo PRIVATE -Wall -Wextra -Wpedantic)
 
-add_test(NAME bench.dns_smoke
-  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/dns_bench.py compare --smoke --servers echo,roster
-    --build ${CMAKE_BINARY_DIR})
-set_tests_properties(bench.dns_smoke PROPERTIES LABELS system TIMEOUT ${hanging} COST 20
-  ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
+script_test(bench.coord_smoke all coord_bench.py --smoke ${CMAKE_BINARY_DIR})
+script_test(bench.cluster_smoke all cluster_bench.py --smoke --build ${CMAKE_BINARY_DIR} cut snapshot dns)
+script_test(bench.dns_smoke all dns_bench.py compare --smoke --servers echo,roster --build ${CMAKE_BINARY_DIR})

@@ -73,22 +73,22 @@ TEST(BlockingQueries, forget_the_oldest_results_when_there_are_too_many) {
     EXPECT_EQ(again.index, 7U);  // The result was forgotten, so it gets the scope's index.
 }
 
-constexpr std::string_view web = "/v1/health/service/web";
+constexpr std::string_view web_path = "/v1/health/service/web";
 
 TEST(BlockingQuery, answers_at_once_without_an_index_or_with_an_old_one) {
     Face face;
     face.publish(web_publication(10));
 
-    EXPECT_EQ(face.get(web).index(), 10U);
-    EXPECT_EQ(face.get(std::string(web) + "?index=9").index(), 10U);
-    EXPECT_EQ(face.get(std::string(web) + "?index=0").index(), 10U);
+    EXPECT_EQ(face.get(web_path).index(), 10U);
+    EXPECT_EQ(face.get(std::string(web_path) + "?index=9").index(), 10U);
+    EXPECT_EQ(face.get(std::string(web_path) + "?index=0").index(), 10U);
 }
 
 TEST(BlockingQuery, wakes_when_its_result_changes) {
     Face face;
     face.publish(web_publication(10));
     auto client = face.client();
-    client.ask("GET", std::string(web) + "?index=10");
+    client.ask("GET", std::string(web_path) + "?index=10");
     ASSERT_TRUE(face.parked(1));
 
     face.publish(web_publication(11, agent::Health::critical));
@@ -105,7 +105,8 @@ TEST(BlockingQuery, sleeps_on_when_only_what_it_filters_out_changed) {
     face.publish(web_publication(10, agent::Health::warning));
     auto passing = face.client();
     auto primary = face.client();
-    passing.ask("GET", std::string(web) + "?passing&index=10&filter=Service.ID%20==%20%22web-2%22");
+    passing.ask("GET",
+                std::string(web_path) + "?passing&index=10&filter=Service.ID%20==%20%22web-2%22");
     primary.ask("GET", "/v1/catalog/service/web?tag=nobody&index=10");
     ASSERT_TRUE(face.parked(2));
 
@@ -122,7 +123,7 @@ TEST(BlockingQuery, is_not_looked_at_when_another_service_changes) {
     Face face;
     face.publish(web_publication(10));
     auto client = face.client();
-    client.ask("GET", std::string(web) + "?index=10");
+    client.ask("GET", std::string(web_path) + "?index=10");
     ASSERT_TRUE(face.parked(1));
 
     auto other = support::publication(11);
@@ -137,9 +138,9 @@ TEST(BlockingQuery, is_not_looked_at_when_another_service_changes) {
 TEST(BlockingQuery, returns_the_same_index_and_body_when_time_is_up) {
     Face face;
     face.publish(web_publication(10));
-    const auto before = face.get(web);
+    const auto before = face.get(web_path);
 
-    const auto after = face.get(std::string(web) + "?index=10&wait=20ms");
+    const auto after = face.get(std::string(web_path) + "?index=10&wait=20ms");
 
     EXPECT_EQ(after.index(), 10U);
     EXPECT_EQ(after.body, before.body);
@@ -148,7 +149,7 @@ TEST(BlockingQuery, returns_the_same_index_and_body_when_time_is_up) {
 TEST(BlockingQuery, that_slept_through_a_change_it_filters_out_keeps_its_index) {
     Face face;
     face.publish(web_publication(10, agent::Health::warning));
-    const auto target = std::string(web) + "?passing&filter=Service.ID%20==%20%22web-2%22";
+    const auto target = std::string(web_path) + "?passing&filter=Service.ID%20==%20%22web-2%22";
     const auto first = face.get(target);
     face.publish(web_publication(11, agent::Health::critical));
 
@@ -161,11 +162,11 @@ TEST(BlockingQuery, that_slept_through_a_change_it_filters_out_keeps_its_index) 
 TEST(BlockingQuery, on_a_missing_service_has_an_index_and_wakes_when_it_comes) {
     Face face;
     face.publish(support::publication(10));
-    const auto missing = face.get(web);
+    const auto missing = face.get(web_path);
     EXPECT_EQ(missing.body, "[]");
     EXPECT_EQ(missing.index(), 10U);
     auto client = face.client();
-    client.ask("GET", std::string(web) + "?index=10");
+    client.ask("GET", std::string(web_path) + "?index=10");
     ASSERT_TRUE(face.parked(1));
 
     face.publish(web_publication(11));
@@ -177,7 +178,7 @@ TEST(BlockingQuery, does_not_go_back_when_its_service_vanishes) {
     Face face;
     face.publish(web_publication(10));
     auto client = face.client();
-    client.ask("GET", std::string(web) + "?index=10");
+    client.ask("GET", std::string(web_path) + "?index=10");
     ASSERT_TRUE(face.parked(1));
     auto gone = support::publication(11);
     gone.services = {support::gone_service("web")};
@@ -193,14 +194,14 @@ TEST(BlockingQuery, with_an_index_from_the_future_returns_at_once_with_ours) {
     Face face;
     face.publish(web_publication(10));
 
-    EXPECT_EQ(face.get(std::string(web) + "?index=5000").index(), 10U);
+    EXPECT_EQ(face.get(std::string(web_path) + "?index=5000").index(), 10U);
 }
 
 TEST(BlockingQuery, is_answered_when_the_ensemble_was_restored) {
     Face face;
     face.publish(web_publication(10));
     auto client = face.client();
-    client.ask("GET", std::string(web) + "?index=10");
+    client.ask("GET", std::string(web_path) + "?index=10");
     ASSERT_TRUE(face.parked(1));
 
     face.publish(web_publication(4));
@@ -212,7 +213,7 @@ TEST(BlockingQuery, ends_when_its_client_hangs_up) {
     Face face;
     face.publish(web_publication(10));
     auto client = face.client();
-    client.ask("GET", std::string(web) + "?index=10");
+    client.ask("GET", std::string(web_path) + "?index=10");
     ASSERT_TRUE(face.parked(1));
 
     client.shutdown();
@@ -227,10 +228,10 @@ TEST(BlockingQuery, above_the_limit_is_refused) {
     Face face(std::move(options));
     face.publish(web_publication(10));
     auto first = face.client();
-    first.ask("GET", std::string(web) + "?index=10");
+    first.ask("GET", std::string(web_path) + "?index=10");
     ASSERT_TRUE(face.parked(1));
 
-    EXPECT_EQ(face.get(std::string(web) + "?index=10").status, 429);
+    EXPECT_EQ(face.get(std::string(web_path) + "?index=10").status, 429);
     EXPECT_EQ(face.metric("roster_http_waiting_refused_total"), 1);
 }
 
@@ -240,7 +241,7 @@ TEST(BlockingQuery, wakes_many_at_once) {
     std::vector<std::unique_ptr<RawClient>> clients;
     for (int i = 0; i < 200; ++i) {
         clients.push_back(std::make_unique<RawClient>(face.server().ports().front()));
-        clients.back()->ask("GET", std::string(web) + "?index=10");
+        clients.back()->ask("GET", std::string(web_path) + "?index=10");
     }
     ASSERT_TRUE(face.parked(200));
 

@@ -5,7 +5,8 @@
 namespace http {
 namespace {
 
-std::shared_ptr<const agent::catalog::KvEntry> entry(const std::string& key, std::uint64_t index) {
+std::shared_ptr<const agent::catalog::KvEntry> kv_entry(const std::string& key,
+                                                        std::uint64_t index) {
     agent::catalog::KvEntry made;
     made.key = key;
     made.modify_index = agent::catalog::CatalogIndex{index};
@@ -19,7 +20,7 @@ agent::catalog::KvPublication step(std::int64_t zxid,
 
 TEST(KvView, holds_entries_in_byte_order) {
     KvView view;
-    view.apply(step(3, {{{}, entry("b", 1)}, {{}, entry("a/z", 2)}, {{}, entry("a", 3)}}));
+    view.apply(step(3, {{{}, kv_entry("b", 1)}, {{}, kv_entry("a/z", 2)}, {{}, kv_entry("a", 3)}}));
 
     std::vector<std::string> keys;
     for (auto at = view.lower_bound("a"); at != view.end(); ++at) keys.push_back(at->first);
@@ -30,9 +31,9 @@ TEST(KvView, holds_entries_in_byte_order) {
 
 TEST(KvView, names_the_keys_that_changed) {
     KvView view;
-    view.apply(step(1, {{{}, entry("a", 1)}}));
+    view.apply(step(1, {{{}, kv_entry("a", 1)}}));
 
-    const auto change = view.apply(step(2, {{{}, entry("b", 2)}, {entry("a", 1), {}}}));
+    const auto change = view.apply(step(2, {{{}, kv_entry("b", 2)}, {kv_entry("a", 1), {}}}));
 
     EXPECT_EQ(change.keys, (std::vector<std::string>{"b", "a"}));
     EXPECT_EQ(view.find("a"), nullptr);

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <sstream>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
@@ -46,6 +47,7 @@ void work(const SeedRun& run,
           std::uint64_t workers,
           Slot& slot,
           int tally_to) {
+    ::setpriority(PRIO_PROCESS, 0, 19);  // Tests that wait for a leader need the processors more.
     std::map<std::string, std::uint64_t> tally;
     for (auto i = worker; i < run.seeds_max; i += workers) {
         if (i >= run.seeds_min && std::chrono::microseconds(std::clock()) > run.time) break;

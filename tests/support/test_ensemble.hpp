@@ -2,7 +2,7 @@
 // A server for tests of clients: Apache ZooKeeper or our own core. Clients must behave in the same
 // way with both, so a suite runs with each of them:
 //
-//   INSTANTIATE_TEST_SUITE_P(Ensemble, SuiteTest, testing::Values(Oracle::apache));
+//   INSTANTIATE_TEST_SUITE_P(Apache, SuiteTest, testing::Values(Oracle::apache));
 //   INSTANTIATE_TEST_SUITE_P(Core, SuiteTest, testing::Values(Oracle::core));
 
 #include "tests/support/running_core.hpp"
@@ -50,7 +50,7 @@ protected:
 
     void SetUp() override {
         if (GetParam() == Oracle::apache && !ZookeeperProcess::available()) {
-            GTEST_SKIP() << "Apache ZooKeeper is not installed";
+            GTEST_SKIP() << "needs the package zookeeper";
         }
         if (!ensemble) ensemble = std::make_unique<TestEnsemble>(GetParam());
     }

@@ -2,16 +2,32 @@
 # They wait more than they compute and share nothing, so ctest -j runs them side by side, the longest (COST) first.
 # core/ has those of the coordination core alone, with stock clients; recipes/ what others built upon those.
 find_program(SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
-add_subdirectory(core)
+
+# script_test(NAME LABEL SCRIPT ARGUMENTS...)
+function(script_test name label script)
+  add_test(NAME ${name} COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN}
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${hanging} COST 30
+    ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;PYTHONDONTWRITEBYTECODE=1")
+endfunction()
+
+add_subdirectory(core EXCLUDE_FROM_ALL)
 add_subdirectory(recipes)
 
-file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
+set(main_job main_job_test command_line_test configuration_test summary_test)
+file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.py)
+list(REMOVE_ITEM scripts end_to_end_test.py)
 foreach(script ${scripts})
-  get_filename_component(name ${script} NAME_WE)
-  add_test(NAME system.${name} COMMAND ${SYSTEM_PYTHON} ${script} -v WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(system.${name} PROPERTIES LABELS system TIMEOUT ${hanging} COST 30
-    ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;PYTHONDONTWRITEBYTECODE=1")
+  cmake_path(GET script STEM name)
+  if(name IN_LIST main_job)
+    script_test(system.${name} main ${script} -v)
+  else()
+    script_test(system.${name} all ${script} -v)
+  endif()
 endforeach()
+script_test(system.end_to_end_test main end_to_end_test.py -v OnTheEmbeddedCore)
+script_test(system.apache.end_to_end_test all end_to_end_test.py -v OnApacheZooKeeper)
+
 option(ROSTER_TEST_ASKED "Run all tests of DNS and HTTP also with agents that follow what they are asked for" OFF)
 set(ASKED dns_names dns_routes dns_stranger consul_clients guard
   bad_input command_line dns_secondaries dns_update drain end_to_end forwarder haproxy host_resolvers journal lock
@@ -19,12 +35,9 @@ set(ASKED dns_names dns_routes dns_stranger consul_clients guard
 if(NOT ROSTER_TEST_ASKED)
   list(SUBLIST ASKED 0 5 ASKED)
 endif()
-list(TRANSFORM ASKED APPEND _test)
 foreach(name ${ASKED})
-  add_test(NAME system.asked.${name} COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py -v
-    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(system.asked.${name} PROPERTIES LABELS system TIMEOUT ${hanging} COST 30
-    ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;PYTHONDONTWRITEBYTECODE=1;TEST_FOLLOW=asked")
+  script_test(system.asked.${name}_test all ${name}_test.py -v)
+  set_property(TEST system.asked.${name}_test APPEND PROPERTY ENVIRONMENT TEST_FOLLOW=asked)
 endforeach()
 set_tests_properties(system.sinks_test PROPERTIES COST 200)
 set_tests_properties(system.readme_test system.rolling_test system.standby_test PROPERTIES COST 100)

@@ -93,7 +93,7 @@ protected:
     std::vector<SessionState> states;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, ClientTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, ClientTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, ClientTest, testing::Values(Oracle::core));
 
 TEST_P(ClientTest, creates_reads_changes_and_removes_a_znode) {

@@ -25,23 +25,23 @@ std::string from_hex(std::string_view hex) {
     return bytes;
 }
 
-struct Frame {
+struct GoldenFrame {
     bool from_client = false;
     int connection = 0;
     std::string body;
 };
 
 // Recorded between real clients and Apache ZooKeeper; see the first lines of that file.
-std::vector<Frame> golden_frames() {
+std::vector<GoldenFrame> golden_frames() {
     const auto tests = std::filesystem::path(__FILE__).parent_path().parent_path().parent_path();
     std::ifstream in(tests / "golden" / "frames.txt");
-    std::vector<Frame> frames;
+    std::vector<GoldenFrame> frames;
     for (std::string line; std::getline(in, line);) {
         if (line.starts_with('#')) continue;
         std::istringstream words(line);
         std::string direction;
         std::string hex;
-        Frame frame;
+        GoldenFrame frame;
         words >> direction >> frame.connection >> hex;
         frame.from_client = direction == ">";
         const auto bytes = from_hex(hex);

@@ -17,11 +17,11 @@ namespace {
 namespace fs = std::filesystem;
 using testing::HasSubstr;
 
-constexpr std::size_t segment_bytes = 4096;
+constexpr std::size_t small_segment = 4096;
 
 // Creates the directory of a member that has led in term 2 and written entries up to `last`.
 void live(const fs::path& path, std::uint64_t last) {
-    DataDirectory directory(path, "here", segment_bytes);
+    DataDirectory directory(path, "here", small_segment);
     directory.metadata().save({Term{2}, directory.metadata().id()});
     const auto have = directory.log().last();
     directory.log().append(next(have), Term{1}, numbered_entries(number(have) + 1, last, Term{2}));
@@ -37,7 +37,7 @@ void write_snapshot(const fs::path& path, std::uint64_t index) {
 
 std::string refusal(const fs::path& path) {
     try {
-        const DataDirectory directory(path, "here", segment_bytes);
+        const DataDirectory directory(path, "here", small_segment);
     } catch (const std::runtime_error& error) {
         return error.what();
     }
@@ -46,7 +46,7 @@ std::string refusal(const fs::path& path) {
 
 TEST(DataDirectory, an_empty_one_becomes_a_cluster_of_one) {
     const TemporaryDirectory path;
-    DataDirectory directory(path / "data", "here", segment_bytes);
+    DataDirectory directory(path / "data", "here", small_segment);
 
     const auto& restored = directory.restored();
     ASSERT_EQ(restored.entries.size(), 1U);
@@ -59,9 +59,9 @@ TEST(DataDirectory, an_empty_one_becomes_a_cluster_of_one) {
 
 TEST(DataDirectory, an_interrupted_first_start_is_completed) {
     const TemporaryDirectory path;
-    const auto id = DataDirectory(path.path(), "here", segment_bytes).metadata().id();
+    const auto id = DataDirectory(path.path(), "here", small_segment).metadata().id();
 
-    DataDirectory again(path.path(), "here", segment_bytes);
+    DataDirectory again(path.path(), "here", small_segment);
 
     EXPECT_EQ(again.metadata().id(), id);
     EXPECT_EQ(again.restored().entries.size(), 1U);
@@ -70,7 +70,7 @@ TEST(DataDirectory, an_interrupted_first_start_is_completed) {
 
 TEST(DataDirectory, is_used_by_one_process_at_a_time) {
     const TemporaryDirectory path;
-    DataDirectory first(path.path(), "here", segment_bytes);
+    DataDirectory first(path.path(), "here", small_segment);
     EXPECT_THAT(refusal(path.path()), HasSubstr("pid " + std::to_string(::getpid())));
 
     first.unlock();
@@ -82,7 +82,7 @@ TEST(DataDirectory, restores_vote_and_entries) {
     const TemporaryDirectory path;
     live(path.path(), 10);
 
-    DataDirectory directory(path.path(), "here", segment_bytes);
+    DataDirectory directory(path.path(), "here", small_segment);
 
     EXPECT_EQ(directory.restored().vote.term, Term{2});
     EXPECT_EQ(directory.restored().entries.size(), 10U);
@@ -94,7 +94,7 @@ TEST(DataDirectory, counts_only_the_log_after_the_snapshot) {
     live(path.path(), 10);
     write_snapshot(path.path(), 9);
 
-    DataDirectory directory(path.path(), "here", segment_bytes);
+    DataDirectory directory(path.path(), "here", small_segment);
 
     EXPECT_EQ(directory.bytes_since_snapshot(), record_size(numbered_entry(10, Term{2})));
     EXPECT_EQ(directory.restored().snapshot->index, Index{9});
@@ -106,7 +106,7 @@ TEST(DataDirectory, a_log_that_ends_before_the_snapshot_is_replaced) {
     live(path.path(), 10);
     write_snapshot(path.path(), 50);
 
-    DataDirectory directory(path.path(), "here", segment_bytes);
+    DataDirectory directory(path.path(), "here", small_segment);
 
     EXPECT_EQ(directory.restored().first, Index{51});
     EXPECT_TRUE(directory.restored().entries.empty());
@@ -147,7 +147,7 @@ TEST(DataDirectory, inconsistent_parts_are_refused) {
         {[](const fs::path& p) {
              const auto log = p / "raft/log/00000000000000000001";
              File(log, File::Mode::update)
-                 .write_at(0, encode(SegmentHeader{Index{5}, Term{1}, false, 1, segment_bytes}));
+                 .write_at(0, encode(SegmentHeader{Index{5}, Term{1}, false, 1, small_segment}));
              File file(log, File::Mode::update);
              file.zero(SegmentHeader::size, file.size());
          },
@@ -165,29 +165,29 @@ TEST(DataDirectory, inconsistent_parts_are_refused) {
 TEST(DataDirectory, an_empty_one_can_wait_for_a_cluster) {
     const TemporaryDirectory path;
     const auto id =
-        DataDirectory(path.path(), "here", segment_bytes, WhenEmpty::wait).metadata().id();
+        DataDirectory(path.path(), "here", small_segment, WhenEmpty::wait).metadata().id();
 
-    DataDirectory again(path.path(), "here", segment_bytes, WhenEmpty::wait);
+    DataDirectory again(path.path(), "here", small_segment, WhenEmpty::wait);
 
     EXPECT_EQ(again.metadata().id(), id);
     EXPECT_TRUE(again.restored().entries.empty());
     again.metadata().save({Term{5}, MemberId{0}});
     again.unlock();
-    EXPECT_NO_THROW(DataDirectory(path.path(), "here", segment_bytes, WhenEmpty::wait))
+    EXPECT_NO_THROW(DataDirectory(path.path(), "here", small_segment, WhenEmpty::wait))
         << "it has heard of a term, but of no entry yet";
 }
 
 TEST(DataDirectory, a_log_that_contradicts_the_snapshot_is_replaced) {
     const TemporaryDirectory path;
     {
-        DataDirectory directory(path.path(), "here", segment_bytes);
+        DataDirectory directory(path.path(), "here", small_segment);
         directory.metadata().save({Term{2}, MemberId{0}});
         directory.log().append(Index{2}, Term{1}, numbered_entries(2, 20));
         directory.log().sync();
     }
     write_snapshot(path.path(), 10);  // of term 2
 
-    DataDirectory directory(path.path(), "here", segment_bytes);
+    DataDirectory directory(path.path(), "here", small_segment);
 
     EXPECT_EQ(directory.restored().first, Index{11});
     EXPECT_TRUE(directory.restored().entries.empty());
@@ -196,17 +196,17 @@ TEST(DataDirectory, a_log_that_contradicts_the_snapshot_is_replaced) {
 TEST(DataDirectory, a_cluster_of_one_keeps_its_own_id) {
     const TemporaryDirectory one;
     const TemporaryDirectory other;
-    const auto identity = DataDirectory(one.path(), "here", segment_bytes).cluster().value();
+    const auto identity = DataDirectory(one.path(), "here", small_segment).cluster().value();
 
-    EXPECT_EQ(DataDirectory(one.path(), "here", segment_bytes).cluster(), identity);
-    EXPECT_NE(DataDirectory(other.path(), "here", segment_bytes).cluster(), identity);
+    EXPECT_EQ(DataDirectory(one.path(), "here", small_segment).cluster(), identity);
+    EXPECT_NE(DataDirectory(other.path(), "here", small_segment).cluster(), identity);
 }
 
 TEST(DataDirectory, a_founders_log_starts_with_the_founders) {
     const TemporaryDirectory path;
     ClusterIdentity identity{ClusterId{7}, {}};
     {
-        DataDirectory directory(path.path(), "a:1", segment_bytes, WhenEmpty::wait);
+        DataDirectory directory(path.path(), "a:1", small_segment, WhenEmpty::wait);
         EXPECT_EQ(directory.cluster(), std::nullopt);
         identity.founders = {{directory.metadata().id(), "a:1", MemberRole::voter},
                              {MemberId{1}, "b:1", MemberRole::voter}};
@@ -214,7 +214,7 @@ TEST(DataDirectory, a_founders_log_starts_with_the_founders) {
         EXPECT_EQ(directory.restored().vote.term, Term{1});
     }
 
-    DataDirectory again(path.path(), "a:1", segment_bytes, WhenEmpty::wait);
+    DataDirectory again(path.path(), "a:1", small_segment, WhenEmpty::wait);
 
     EXPECT_EQ(again.cluster(), identity);
     ASSERT_EQ(again.restored().entries.size(), 1U);
@@ -225,11 +225,11 @@ TEST(DataDirectory, a_founders_log_starts_with_the_founders) {
 TEST(DataDirectory, an_interrupted_founding_is_completed) {
     const TemporaryDirectory path;
     const auto id =
-        DataDirectory(path.path(), "a:1", segment_bytes, WhenEmpty::wait).metadata().id();
+        DataDirectory(path.path(), "a:1", small_segment, WhenEmpty::wait).metadata().id();
     const ClusterIdentity identity{ClusterId{7}, {{id, "a:1", MemberRole::voter}}};
     write_cluster_identity(path / "raft/cluster", identity);
 
-    DataDirectory directory(path.path(), "a:1", segment_bytes, WhenEmpty::wait);
+    DataDirectory directory(path.path(), "a:1", small_segment, WhenEmpty::wait);
 
     EXPECT_EQ(directory.restored().entries.size(), 1U);
     EXPECT_EQ(directory.restored().vote.term, Term{1});
@@ -238,9 +238,9 @@ TEST(DataDirectory, an_interrupted_founding_is_completed) {
 TEST(DataDirectory, a_member_added_later_starts_with_an_empty_log) {
     const TemporaryDirectory path;
     const ClusterIdentity identity{ClusterId{7}, {{MemberId{1}, "b:1", MemberRole::voter}}};
-    DataDirectory(path.path(), "a:1", segment_bytes, WhenEmpty::wait).set_cluster(identity);
+    DataDirectory(path.path(), "a:1", small_segment, WhenEmpty::wait).set_cluster(identity);
 
-    DataDirectory again(path.path(), "a:1", segment_bytes, WhenEmpty::wait);
+    DataDirectory again(path.path(), "a:1", small_segment, WhenEmpty::wait);
 
     EXPECT_EQ(again.cluster(), identity);
     EXPECT_TRUE(again.restored().entries.empty());
@@ -252,19 +252,19 @@ TEST(DataDirectory, data_without_a_cluster_id_gets_one) {
     live(path.path(), 5);
     fs::remove(path / "raft/cluster");
 
-    const auto identity = DataDirectory(path.path(), "here", segment_bytes).cluster();
+    const auto identity = DataDirectory(path.path(), "here", small_segment).cluster();
 
     ASSERT_TRUE(identity.has_value());
     EXPECT_NE(identity->id, ClusterId{0});
     EXPECT_TRUE(identity->founders.empty());
-    EXPECT_EQ(DataDirectory(path.path(), "here", segment_bytes).cluster(), identity);
+    EXPECT_EQ(DataDirectory(path.path(), "here", small_segment).cluster(), identity);
 }
 
 TEST(DataDirectory, damaged_configurations_are_refused) {
     const TemporaryDirectory path;
     live(path / "a", 5);
     {
-        DataDirectory directory(path / "a", "here", segment_bytes);
+        DataDirectory directory(path / "a", "here", small_segment);
         const std::vector<LogEntry> bad{
             {Term{2}, EntryType::configuration, std::make_shared<const std::string>("nobody")}};
         directory.log().append(Index{6}, Term{2}, bad);

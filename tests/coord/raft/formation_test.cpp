@@ -15,11 +15,11 @@ namespace {
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-const std::vector<std::string> three{"a:1", "b:1", "c:1"};
+const std::vector<std::string> three_addresses{"a:1", "b:1", "c:1"};
 
 Hello hello_of(std::uint64_t id,
                const std::string& address,
-               std::vector<std::string> servers = three) {
+               std::vector<std::string> servers = three_addresses) {
     Hello hello;
     hello.id = MemberId{id};
     hello.address = address;
@@ -44,7 +44,7 @@ TEST(Formation, announces_the_members_only_when_all_have_been_seen) {
 }
 
 TEST(Formation, founds_a_cluster_when_all_announce_the_same_members) {
-    Formation a(MemberId{1}, "a:1", three);
+    Formation a(MemberId{1}, "a:1", three_addresses);
     auto b = hello_of(2, "b:1");
     auto c = hello_of(3, "c:1");
     a.heard("b:1", b);
@@ -61,7 +61,7 @@ TEST(Formation, founds_a_cluster_when_all_announce_the_same_members) {
 }
 
 TEST(Formation, an_unreachable_server_no_longer_counts_as_seen) {
-    Formation a(MemberId{1}, "a:1", three);
+    Formation a(MemberId{1}, "a:1", three_addresses);
     a.heard("b:1", hello_of(2, "b:1"));
     a.heard("c:1", hello_of(3, "c:1"));
 
@@ -78,7 +78,7 @@ TEST(Formation, of_one_server_is_decided_at_once) {
 }
 
 TEST(Formation, joins_the_cluster_that_lists_it_as_a_member) {
-    Formation c(MemberId{3}, "c:1", three);
+    Formation c(MemberId{3}, "c:1", three_addresses);
     auto a = hello_of(1, "a:1", {});
     a.cluster = derive_cluster_id(table);
     a.members = a.founders = table;
@@ -89,7 +89,7 @@ TEST(Formation, joins_the_cluster_that_lists_it_as_a_member) {
 }
 
 TEST(Formation, waits_to_be_added_to_an_existing_cluster) {
-    Formation late(MemberId{9}, "c:1", three);
+    Formation late(MemberId{9}, "c:1", three_addresses);
     auto a = hello_of(1, "a:1");
     a.cluster = derive_cluster_id(table);
     a.members = a.founders = table;
@@ -121,7 +121,7 @@ TEST(Formation, a_new_server_names_the_command_that_adds_it) {
 }
 
 TEST(Formation, different_lists_of_servers_are_reported) {
-    Formation a(MemberId{1}, "a:1", three);
+    Formation a(MemberId{1}, "a:1", three_addresses);
     a.heard("b:1", hello_of(2, "b:1", {"a:1", "b:1"}));
     a.heard("c:1", hello_of(3, "c:1"));
 
@@ -132,7 +132,7 @@ TEST(Formation, different_lists_of_servers_are_reported) {
 }
 
 TEST(Formation, a_copied_data_directory_is_reported) {
-    Formation a(MemberId{1}, "a:1", three);
+    Formation a(MemberId{1}, "a:1", three_addresses);
     a.heard("b:1", hello_of(2, "b:1"));
     a.heard("c:1", hello_of(2, "c:1"));
 
@@ -142,7 +142,7 @@ TEST(Formation, a_copied_data_directory_is_reported) {
 }
 
 TEST(Formation, a_server_with_another_address_than_configured_is_reported) {
-    Formation a(MemberId{1}, "a:1", three);
+    Formation a(MemberId{1}, "a:1", three_addresses);
     a.heard("b:1", hello_of(2, "c:1"));
     a.heard("c:1", hello_of(3, "c:1"));
 

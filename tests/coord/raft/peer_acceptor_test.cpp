@@ -34,7 +34,7 @@ TEST(PeerAcceptor, accepts_connections_until_it_is_stopped) {
     EXPECT_TRUE(refused);
 }
 
-std::string refusal(const std::string& where) {
+std::string why_not_listening(const std::string& where) {
     boost::asio::io_context io;
     try {
         const PeerAcceptor acceptor(io, where);
@@ -48,9 +48,10 @@ TEST(PeerAcceptor, reports_why_it_cannot_listen) {
     boost::asio::io_context io;
     const PeerAcceptor taken(io, "127.0.0.1:0");
 
-    EXPECT_THAT(refusal("127.0.0.1:" + std::to_string(taken.port())), HasSubstr("in use"));
-    EXPECT_THAT(refusal("here"), HasSubstr("host:port"));
-    EXPECT_THAT(refusal("192.0.2.1:2888"), HasSubstr("192.0.2.1:2888"));
+    EXPECT_THAT(why_not_listening("127.0.0.1:" + std::to_string(taken.port())),
+                HasSubstr("in use"));
+    EXPECT_THAT(why_not_listening("here"), HasSubstr("host:port"));
+    EXPECT_THAT(why_not_listening("192.0.2.1:2888"), HasSubstr("192.0.2.1:2888"));
 }
 
 }  // namespace

@@ -12,7 +12,7 @@
 namespace coord {
 namespace {
 
-constexpr MemberId peer{7};
+constexpr MemberId linked{7};
 
 class PeerLinkTest : public testing::Test {
 protected:
@@ -43,7 +43,7 @@ protected:
         [this](MemberId, std::string_view message) { app_messages.emplace_back(message); },
         [this](PeerLink&, std::string_view why) { ends.emplace_back(why); },
         nullptr});
-    const std::shared_ptr<PeerLink> link = std::make_shared<PeerLink>(host, pair.accepted, peer);
+    const std::shared_ptr<PeerLink> link = std::make_shared<PeerLink>(host, pair.accepted, linked);
 };
 
 Message vote(MemberId candidate) {
@@ -52,14 +52,14 @@ Message vote(MemberId candidate) {
 
 TEST_F(PeerLinkTest, messages_are_delivered_with_the_peers_id) {
     std::string bytes;
-    encode_message(vote(peer), bytes);
+    encode_message(vote(linked), bytes);
     encode_app_message("a message", bytes);
 
     say(bytes);
 
     ASSERT_TRUE(run_until(io, [&] { return !app_messages.empty(); }));
     ASSERT_EQ(messages.size(), 1U);
-    EXPECT_EQ(messages[0].peer, peer);
+    EXPECT_EQ(messages[0].peer, linked);
     EXPECT_EQ(app_messages[0], "a message");
     EXPECT_EQ(counters.frames_received.value(), 2U);
 }
@@ -103,7 +103,7 @@ TEST_F(PeerLinkTest, ends_when_the_peer_requests_a_vote_for_another_member) {
 TEST_F(PeerLinkTest, ends_at_a_refused_message_and_reports_why) {
     wrong = "no such entry";
     std::string bytes;
-    encode_message(vote(peer), bytes);
+    encode_message(vote(linked), bytes);
     say(bytes);
 
     EXPECT_EQ(ended(), "no such entry");

@@ -23,7 +23,7 @@ PeerRegister member_one(std::vector<std::string> servers = {}) {
     return one;
 }
 
-Hello hello_of(std::uint64_t id, std::string address, ClusterId cluster = ClusterId{7}) {
+Hello hello_from(std::uint64_t id, std::string address, ClusterId cluster = ClusterId{7}) {
     Hello hello;
     hello.id = MemberId{id};
     hello.cluster = cluster;
@@ -67,7 +67,7 @@ TEST(PeerRegister, an_invalid_address_is_not_dialled) {
 
 TEST(PeerRegister, a_members_own_address_counts_until_a_configuration_changes_it) {
     auto one = member_one();
-    one.learn(hello_of(2, "new:1"));
+    one.learn(hello_from(2, "new:1"));
     EXPECT_EQ(one.address_of(MemberId{2}), "new:1");
     EXPECT_EQ(one.member_at("new:1"), MemberId{2});
     EXPECT_EQ(one.member_at("b:1"), MemberId{0});
@@ -83,17 +83,17 @@ TEST(PeerRegister, a_members_own_address_counts_until_a_configuration_changes_it
 
 TEST(PeerRegister, another_cluster_cannot_change_a_members_address) {
     auto one = member_one();
-    one.learn(hello_of(2, "trap:1", ClusterId{8}));
-    one.learn(hello_of(2, "trap:1", ClusterId{0}));
-    one.learn(hello_of(2, "no address"));
+    one.learn(hello_from(2, "trap:1", ClusterId{8}));
+    one.learn(hello_from(2, "trap:1", ClusterId{0}));
+    one.learn(hello_from(2, "no address"));
 
     EXPECT_EQ(one.address_of(MemberId{2}), "b:1");
 }
 
 TEST(PeerRegister, remembers_which_server_answered_at_an_address) {
     auto one = member_one({"d:1"});
-    one.answered(hello_of(9, "x:1", ClusterId{8}), "d:1");
-    one.answered(hello_of(9, "x:1", ClusterId{8}), "elsewhere:1");
+    one.answered(hello_from(9, "x:1", ClusterId{8}), "d:1");
+    one.answered(hello_from(9, "x:1", ClusterId{8}), "elsewhere:1");
 
     EXPECT_EQ(one.answered_at("d:1"), MemberId{9});
     EXPECT_EQ(one.answered_at("elsewhere:1"), MemberId{0});
@@ -102,52 +102,52 @@ TEST(PeerRegister, remembers_which_server_answered_at_an_address) {
 TEST(PeerRegister, a_member_proves_its_identity_by_its_configured_address) {
     const auto one = member_one({"a:1", "c:1"});
 
-    EXPECT_THAT(one.provable_addresses(hello_of(2, "b:1")), ElementsAre("b:1"));
-    EXPECT_THAT(one.provable_addresses(hello_of(2, "trap:1")), ElementsAre("b:1"));
-    EXPECT_THAT(one.provable_addresses(hello_of(2, "c:1")), ElementsAre("b:1"))
+    EXPECT_THAT(one.provable_addresses(hello_from(2, "b:1")), ElementsAre("b:1"));
+    EXPECT_THAT(one.provable_addresses(hello_from(2, "trap:1")), ElementsAre("b:1"));
+    EXPECT_THAT(one.provable_addresses(hello_from(2, "c:1")), ElementsAre("b:1"))
         << "another member has that address";
-    EXPECT_THAT(one.provable_addresses(hello_of(9, "d:1")), IsEmpty());
+    EXPECT_THAT(one.provable_addresses(hello_from(9, "d:1")), IsEmpty());
 }
 
 TEST(PeerRegister, a_moved_member_can_use_an_address_that_an_operator_has_listed) {
     const auto one = member_one({"a:1", "new:1"});
 
-    EXPECT_THAT(one.provable_addresses(hello_of(2, "new:1")), ElementsAre("b:1", "new:1"));
-    EXPECT_THAT(one.provable_addresses(hello_of(9, "new:1")), IsEmpty()) << "unknown member";
+    EXPECT_THAT(one.provable_addresses(hello_from(2, "new:1")), ElementsAre("b:1", "new:1"));
+    EXPECT_THAT(one.provable_addresses(hello_from(9, "new:1")), IsEmpty()) << "unknown member";
 }
 
 TEST(PeerRegister, unknown_members_are_learned_from_members_and_listed_servers) {
     auto one = member_one({"a:1", "d:1"});
-    auto told = hello_of(2, "b:1");
+    auto told = hello_from(2, "b:1");
     told.members = {{MemberId{4}, "e:1", MemberRole::voter}};
 
     one.answered(told, "b:1");
-    EXPECT_THAT(one.provable_addresses(hello_of(4, "e:1")), IsEmpty())
+    EXPECT_THAT(one.provable_addresses(hello_from(4, "e:1")), IsEmpty())
         << "it has not proven its identity";
     one.learn(told);
-    EXPECT_THAT(one.provable_addresses(hello_of(4, "e:1")), ElementsAre("e:1"));
+    EXPECT_THAT(one.provable_addresses(hello_from(4, "e:1")), ElementsAre("e:1"));
     one.set_members(members);
-    EXPECT_THAT(one.provable_addresses(hello_of(4, "e:1")), IsEmpty()) << "this is newer";
+    EXPECT_THAT(one.provable_addresses(hello_from(4, "e:1")), IsEmpty()) << "this is newer";
     one.answered(told, "d:1");
-    EXPECT_THAT(one.provable_addresses(hello_of(4, "e:1")), ElementsAre("e:1"));
+    EXPECT_THAT(one.provable_addresses(hello_from(4, "e:1")), ElementsAre("e:1"));
 }
 
 TEST(PeerRegister, checks_id_cluster_and_membership) {
     auto one = member_one();
-    EXPECT_EQ(one.check(hello_of(2, "b:1")), std::nullopt);
-    EXPECT_EQ(one.check(hello_of(4, "d:1")), std::nullopt);  // it may have just been added
-    EXPECT_EQ(one.check(hello_of(9, "d:1", ClusterId{0})), std::nullopt);
-    EXPECT_EQ(one.check(hello_of(1, "a:1")), PeerRefusal::same_id);
-    EXPECT_EQ(one.check(hello_of(2, "b:1", ClusterId{8})), PeerRefusal::other_cluster);
+    EXPECT_EQ(one.check(hello_from(2, "b:1")), std::nullopt);
+    EXPECT_EQ(one.check(hello_from(4, "d:1")), std::nullopt);  // it may have just been added
+    EXPECT_EQ(one.check(hello_from(9, "d:1", ClusterId{0})), std::nullopt);
+    EXPECT_EQ(one.check(hello_from(1, "a:1")), PeerRefusal::same_id);
+    EXPECT_EQ(one.check(hello_from(2, "b:1", ClusterId{8})), PeerRefusal::other_cluster);
 
     one.set_members({members[0], members[1]});
-    EXPECT_EQ(one.check(hello_of(3, "c:1")), PeerRefusal::removed);
-    EXPECT_FALSE(one.is_peer(hello_of(3, "c:1")));
+    EXPECT_EQ(one.check(hello_from(3, "c:1")), PeerRefusal::removed);
+    EXPECT_FALSE(one.is_peer(hello_from(3, "c:1")));
     EXPECT_TRUE(one.is_removed(MemberId{3}));
 
     one.set_members(members);
-    EXPECT_EQ(one.check(hello_of(3, "c:1")), std::nullopt);
-    EXPECT_TRUE(one.is_peer(hello_of(3, "c:1")));
+    EXPECT_EQ(one.check(hello_from(3, "c:1")), std::nullopt);
+    EXPECT_TRUE(one.is_peer(hello_from(3, "c:1")));
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ SnapshotTaker::Slices items(std::size_t count, std::size_t& slices) {
     };
 }
 
-bool run_until(boost::asio::io_context& io, const std::optional<bool>& done) {
+bool run_until_set(boost::asio::io_context& io, const std::optional<bool>& done) {
     const auto work = boost::asio::make_work_guard(io);  // the loop must wait for the other thread
     const auto deadline = std::chrono::steady_clock::now() + test_patience;
     while (!done && std::chrono::steady_clock::now() < deadline) io.run_one_for(1s);
@@ -46,7 +46,7 @@ TEST(SnapshotTaker, writes_slice_by_slice_and_then_reports_success) {
 
     taker.take(metadata, items(95, slices), [&](bool good) { done = good; });
     EXPECT_TRUE(taker.is_taking());
-    ASSERT_TRUE(run_until(io, done));
+    ASSERT_TRUE(run_until_set(io, done));
 
     EXPECT_TRUE(*done);
     EXPECT_FALSE(taker.is_taking());
@@ -67,7 +67,7 @@ TEST(SnapshotTaker, other_events_are_handled_between_two_slices) {
 
     taker.take(metadata, items(100, slices), [&](bool good) { done = good; });
     boost::asio::post(io, [&] { slices_before_event = slices; });
-    ASSERT_TRUE(run_until(io, done));
+    ASSERT_TRUE(run_until_set(io, done));
 
     EXPECT_LE(slices_before_event.value(), 3U);
 }
@@ -80,7 +80,7 @@ TEST(SnapshotTaker, a_failed_write_ends_the_snapshot) {
     std::optional<bool> done;
 
     taker.take(metadata, items(95, slices), [&](bool good) { done = good; });
-    ASSERT_TRUE(run_until(io, done));
+    ASSERT_TRUE(run_until_set(io, done));
 
     EXPECT_FALSE(*done);
     EXPECT_EQ(slices, 1U);

@@ -18,7 +18,7 @@ namespace errc = boost::system::errc;
 namespace fs = std::filesystem;
 using std::chrono_literals::operator""ms;
 
-const SnapshotMetadata metadata{Index{7}, Term{2}, Index{1}, "configuration"};
+const SnapshotMetadata transferred{Index{7}, Term{2}, Index{1}, "configuration"};
 
 class SnapshotTransferTest : public testing::Test {
 protected:
@@ -27,7 +27,7 @@ protected:
         options.retry = 1ms;
         options.patience = 2000ms;
         fs::create_directories(options.directory);
-        SnapshotFileWriter writer(options.directory, metadata);
+        SnapshotFileWriter writer(options.directory, transferred);
         for (int i = 0; i < 20; ++i) writer.write(std::string(100'000, static_cast<char>('a' + i)));
         writer.finish();
     }
@@ -65,7 +65,7 @@ protected:
         return File(directory / "fetched", File::Mode::read).read(0, 10'000'000);
     }
     std::string original() const {
-        return File(snapshot_path(options.directory, metadata.index), File::Mode::read)
+        return File(snapshot_path(options.directory, transferred.index), File::Mode::read)
             .read(0, 10'000'000);
     }
     void await_done() {
@@ -85,7 +85,7 @@ private:
 };
 
 TEST_F(SnapshotTransferTest, transfers_the_whole_file) {
-    const auto under_way = fetch(metadata, 0);
+    const auto under_way = fetch(transferred, 0);
     await_done();
 
     EXPECT_TRUE(done->has_value());
@@ -95,7 +95,7 @@ TEST_F(SnapshotTransferTest, transfers_the_whole_file) {
 
 TEST_F(SnapshotTransferTest, resumes_after_a_broken_connection) {
     options.bytes_per_second = 20'000'000;
-    const auto under_way = fetch(metadata, 2);
+    const auto under_way = fetch(transferred, 2);
     await_done();
 
     EXPECT_TRUE(done->has_value());
@@ -106,14 +106,14 @@ TEST_F(SnapshotTransferTest, resumes_after_a_broken_connection) {
 
 TEST_F(SnapshotTransferTest, replaces_an_earlier_file) {
     File(directory / "fetched", File::Mode::create).write_at(0, std::string(9'000'000, 'x'));
-    const auto under_way = fetch(metadata, 0);
+    const auto under_way = fetch(transferred, 0);
     await_done();
 
     EXPECT_EQ(fetched(), original());
 }
 
 TEST_F(SnapshotTransferTest, does_not_retry_for_a_missing_snapshot) {
-    auto other = metadata;
+    auto other = transferred;
     other.index = Index{8};
     const auto under_way = fetch(other, 0);
     await_done();
@@ -123,23 +123,23 @@ TEST_F(SnapshotTransferTest, does_not_retry_for_a_missing_snapshot) {
 }
 
 TEST_F(SnapshotTransferTest, refuses_a_damaged_or_different_snapshot) {
-    auto other = metadata;
+    auto other = transferred;
     other.term = Term{3};
     const auto first = fetch(other, 0);
     await_done();
     EXPECT_EQ(done->error(), errc::bad_message);
 
     done.reset();
-    File(snapshot_path(options.directory, metadata.index), File::Mode::update)
+    File(snapshot_path(options.directory, transferred.index), File::Mode::update)
         .write_at(1'000'000, "damage");
-    const auto second = fetch(metadata, 0);
+    const auto second = fetch(transferred, 0);
     await_done();
     EXPECT_EQ(done->error(), errc::bad_message);
 }
 
 TEST_F(SnapshotTransferTest, fails_if_the_file_cannot_be_written) {
     fs::create_directories(directory / "fetched" / "in the way");
-    const auto under_way = fetch(metadata, 0);
+    const auto under_way = fetch(transferred, 0);
     await_done();
 
     EXPECT_FALSE(done->has_value());
@@ -148,7 +148,7 @@ TEST_F(SnapshotTransferTest, fails_if_the_file_cannot_be_written) {
 
 TEST_F(SnapshotTransferTest, does_not_call_back_after_cancel) {
     options.bytes_per_second = 1'000'000;
-    const auto under_way = fetch(metadata, 0);
+    const auto under_way = fetch(transferred, 0);
     ASSERT_TRUE(run_until(io, [&] { return counters.snapshot_bytes_received.value() > 0; }));
 
     under_way->cancel();

@@ -28,7 +28,7 @@ protected:
     std::list<Party> parties;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, BarrierTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, BarrierTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, BarrierTest, testing::Values(Oracle::core));
 
 TEST_P(BarrierTest, can_be_used_by_two_groups_in_turn) {

@@ -8,7 +8,7 @@ namespace coord {
 namespace {
 
 using ContainerTest = RecipeTest;
-INSTANTIATE_TEST_SUITE_P(Ensemble, ContainerTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, ContainerTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, ContainerTest, testing::Values(Oracle::core));
 
 TEST_P(ContainerTest, is_created_once_with_its_parents) {

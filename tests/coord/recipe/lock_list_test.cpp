@@ -21,7 +21,7 @@ protected:
     LockState state() { return run(read_lock(clients.front(), path_of_test())).value(); }
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, LockListTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, LockListTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, LockListTest, testing::Values(Oracle::core));
 
 TEST_P(LockListTest, lists_owners_and_waiting_contenders) {

@@ -62,7 +62,7 @@ protected:
     std::vector<std::unique_ptr<Party>> parties;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, LockTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, LockTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, LockTest, testing::Values(Oracle::core));
 
 TEST_P(LockTest, after_a_release_the_next_owner_gets_a_higher_fencing_number) {

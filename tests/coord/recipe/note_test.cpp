@@ -26,7 +26,7 @@ protected:
     int refused_ = 0;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, NoteTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, NoteTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, NoteTest, testing::Values(Oracle::core));
 
 TEST_P(NoteTest, is_committed_in_the_transaction_of_the_write) {

@@ -10,7 +10,7 @@ namespace {
 
 class QueueTest : public RecipeTest {};
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, QueueTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, QueueTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, QueueTest, testing::Values(Oracle::core));
 
 TEST_P(QueueTest, entries_are_taken_in_the_order_of_their_arrival) {

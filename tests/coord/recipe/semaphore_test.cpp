@@ -51,7 +51,7 @@ protected:
     std::list<Party> parties;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, SemaphoreTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, SemaphoreTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, SemaphoreTest, testing::Values(Oracle::core));
 
 TEST_P(SemaphoreTest, two_own_it_and_the_third_waits_until_one_leaves) {

@@ -30,7 +30,7 @@ protected:
         } else if (ZookeeperProcess::available()) {
             zookeeper.emplace();
         } else {
-            GTEST_SKIP() << "Apache ZooKeeper is not installed";
+            GTEST_SKIP() << "needs the package zookeeper";
         }
         const auto port = core ? core->port() : zookeeper->port();
         link.emplace(io, port);
@@ -105,7 +105,7 @@ protected:
     std::optional<TreeCache> cache;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, ChosenTest, testing::Values(ServerKind::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, ChosenTest, testing::Values(ServerKind::apache));
 INSTANTIATE_TEST_SUITE_P(Core,
                          ChosenTest,
                          testing::Values(ServerKind::with_feeds, ServerKind::without_feeds));

@@ -97,7 +97,7 @@ protected:
     std::unique_ptr<TreeCache> cache;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, TreeCacheTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, TreeCacheTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, TreeCacheTest, testing::Values(Oracle::core));
 
 TEST_P(TreeCacheTest, creates_its_root_and_is_synced_with_nothing) {
@@ -235,8 +235,11 @@ TEST_P(TreeCacheTest, tells_what_changed_while_it_was_cut_off_and_nothing_else) 
     EXPECT_TRUE(cache->synced());
 }
 
-TEST_P(TreeCacheTest, reads_only_what_changed_if_the_server_is_ours) {
-    if (GetParam() == Oracle::apache) GTEST_SKIP() << "it tells only what happens while connected";
+// Apache ZooKeeper reports only what happens while a client is connected.
+class TreeCacheOnCoreTest : public TreeCacheTest {};
+INSTANTIATE_TEST_SUITE_P(Core, TreeCacheOnCoreTest, testing::Values(Oracle::core));
+
+TEST_P(TreeCacheOnCoreTest, reads_only_what_changed_if_the_server_is_ours) {
     create("");
     for (int i = 0; i < 40; ++i) create("/" + std::to_string(i), std::string(10'000, 'x'));
     follow(2);

@@ -28,7 +28,7 @@ protected:
     std::optional<UniqueIds> ids;
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, UniqueIdsTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, UniqueIdsTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, UniqueIdsTest, testing::Values(Oracle::core));
 
 TEST_P(UniqueIdsTest, each_type_has_its_own_ids) {

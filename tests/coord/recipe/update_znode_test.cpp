@@ -15,7 +15,7 @@ protected:
     }
 };
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, UpdateZnodeTest, testing::Values(Oracle::apache));
+INSTANTIATE_TEST_SUITE_P(Apache, UpdateZnodeTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, UpdateZnodeTest, testing::Values(Oracle::core));
 
 TEST_P(UpdateZnodeTest, creates_it_with_its_parents_changes_it_and_removes_it) {

@@ -8,7 +8,7 @@ namespace {
 using std::chrono::milliseconds;
 using Sessions = std::vector<SessionId>;
 
-SessionTracker::Time at(int ms) { return SessionTracker::Time(milliseconds(ms)); }
+SessionTracker::Time tracker_time(int ms) { return SessionTracker::Time(milliseconds(ms)); }
 
 struct SessionTrackerTest : testing::Test {
     SessionTracker tracker{milliseconds(2000)};
@@ -17,115 +17,115 @@ struct SessionTrackerTest : testing::Test {
 };
 
 TEST_F(SessionTrackerTest, a_session_expires_within_a_tick_after_its_timeout) {
-    tracker.open(one, milliseconds(4000), at(100));
+    tracker.open(one, milliseconds(4000), tracker_time(100));
 
-    EXPECT_EQ(tracker.expire(at(5999)), Sessions{});
-    EXPECT_EQ(tracker.expire(at(6000)), Sessions{one});
-    EXPECT_EQ(tracker.expire(at(60000)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(5999)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(6000)), Sessions{one});
+    EXPECT_EQ(tracker.expire(tracker_time(60000)), Sessions{});
 }
 
 TEST_F(SessionTrackerTest, a_touch_restarts_the_timeout) {
-    tracker.open(one, milliseconds(4000), at(0));
+    tracker.open(one, milliseconds(4000), tracker_time(0));
 
-    EXPECT_TRUE(tracker.touch(one, at(4100)));
+    EXPECT_TRUE(tracker.touch(one, tracker_time(4100)));
 
-    EXPECT_EQ(tracker.expire(at(8000)), Sessions{});
-    EXPECT_EQ(tracker.expire(at(9999)), Sessions{});
-    EXPECT_EQ(tracker.expire(at(10000)), Sessions{one});
+    EXPECT_EQ(tracker.expire(tracker_time(8000)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(9999)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(10000)), Sessions{one});
 }
 
 // Each session is on the server with its number.
 std::uint64_t server_of(SessionId id) { return static_cast<std::uint64_t>(id); }
 
 TEST_F(SessionTrackerTest, the_timeout_counts_from_the_last_report_of_a_silent_server) {
-    tracker.open(one, milliseconds(10000), at(0));
-    tracker.open(two, milliseconds(10000), at(0));
-    tracker.reported(1, at(5000));
-    tracker.reported(2, at(11000));
+    tracker.open(one, milliseconds(10000), tracker_time(0));
+    tracker.open(two, milliseconds(10000), tracker_time(0));
+    tracker.reported(1, tracker_time(5000));
+    tracker.reported(2, tracker_time(11000));
 
-    EXPECT_EQ(tracker.expire(at(12000), server_of), Sessions{two});
-    EXPECT_EQ(tracker.expire(at(15999), server_of), Sessions{});
-    EXPECT_EQ(tracker.expire(at(16000), server_of), Sessions{one});
+    EXPECT_EQ(tracker.expire(tracker_time(12000), server_of), Sessions{two});
+    EXPECT_EQ(tracker.expire(tracker_time(15999), server_of), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(16000), server_of), Sessions{one});
 }
 
 TEST_F(SessionTrackerTest, a_server_that_reports_rarely_extends_a_session_once_for_each_touch) {
-    tracker.open(one, milliseconds(10000), at(0));
-    tracker.reported(1, at(9000));
-    EXPECT_EQ(tracker.expire(at(12000), server_of), Sessions{});
-    tracker.touch(one, at(13000));
-    tracker.reported(1, at(21000));
-    EXPECT_EQ(tracker.expire(at(24000), server_of), Sessions{});
-    tracker.reported(1, at(29000));
+    tracker.open(one, milliseconds(10000), tracker_time(0));
+    tracker.reported(1, tracker_time(9000));
+    EXPECT_EQ(tracker.expire(tracker_time(12000), server_of), Sessions{});
+    tracker.touch(one, tracker_time(13000));
+    tracker.reported(1, tracker_time(21000));
+    EXPECT_EQ(tracker.expire(tracker_time(24000), server_of), Sessions{});
+    tracker.reported(1, tracker_time(29000));
 
-    EXPECT_EQ(tracker.expire(at(32000), server_of), Sessions{one});
+    EXPECT_EQ(tracker.expire(tracker_time(32000), server_of), Sessions{one});
 }
 
 TEST_F(SessionTrackerTest, sessions_that_are_due_together_expire_together) {
-    tracker.open(one, milliseconds(4000), at(100));
-    tracker.open(two, milliseconds(5000), at(200));
+    tracker.open(one, milliseconds(4000), tracker_time(100));
+    tracker.open(two, milliseconds(5000), tracker_time(200));
 
     EXPECT_EQ(tracker.sets().size(), 1U);
-    EXPECT_EQ(tracker.expire(at(6000)), (Sessions{one, two}));
+    EXPECT_EQ(tracker.expire(tracker_time(6000)), (Sessions{one, two}));
 }
 
 TEST_F(SessionTrackerTest, a_late_call_returns_all_expired_sessions) {
-    tracker.open(one, milliseconds(4000), at(0));
-    tracker.open(two, milliseconds(8000), at(0));
-    tracker.touch(one, at(3000));
+    tracker.open(one, milliseconds(4000), tracker_time(0));
+    tracker.open(two, milliseconds(8000), tracker_time(0));
+    tracker.touch(one, tracker_time(3000));
 
-    EXPECT_EQ(tracker.expire(at(100000)), (Sessions{one, two}));
+    EXPECT_EQ(tracker.expire(tracker_time(100000)), (Sessions{one, two}));
 }
 
 TEST_F(SessionTrackerTest, a_closing_session_cannot_be_touched_and_does_not_expire_again) {
-    tracker.open(one, milliseconds(4000), at(0));
+    tracker.open(one, milliseconds(4000), tracker_time(0));
     tracker.begin_closing(one);
 
-    EXPECT_FALSE(tracker.touch(one, at(1)));
+    EXPECT_FALSE(tracker.touch(one, tracker_time(1)));
     EXPECT_FALSE(tracker.is_open(one));
-    EXPECT_EQ(tracker.expire(at(100000)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(100000)), Sessions{});
 }
 
 TEST_F(SessionTrackerTest, a_closed_session_is_unknown) {
-    tracker.open(one, milliseconds(4000), at(0));
+    tracker.open(one, milliseconds(4000), tracker_time(0));
     tracker.close(one);
 
-    EXPECT_FALSE(tracker.touch(one, at(1)));
-    EXPECT_EQ(tracker.expire(at(100000)), Sessions{});
+    EXPECT_FALSE(tracker.touch(one, tracker_time(1)));
+    EXPECT_EQ(tracker.expire(tracker_time(100000)), Sessions{});
     EXPECT_EQ(tracker.size(), 0U);
 }
 
 TEST_F(SessionTrackerTest, a_shorter_timeout_takes_effect_at_once) {
-    tracker.open(one, milliseconds(40000), at(0));
-    tracker.set_timeout(one, milliseconds(4000), at(1000));
+    tracker.open(one, milliseconds(40000), tracker_time(0));
+    tracker.set_timeout(one, milliseconds(4000), tracker_time(1000));
 
     EXPECT_EQ(tracker.timeout(one), milliseconds(4000));
-    EXPECT_EQ(tracker.expire(at(6000)), Sessions{one});
-    EXPECT_EQ(tracker.expire(at(50000)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(6000)), Sessions{one});
+    EXPECT_EQ(tracker.expire(tracker_time(50000)), Sessions{});
 }
 
 TEST_F(SessionTrackerTest, a_new_leader_gives_every_session_its_full_timeout) {
-    tracker.open(one, milliseconds(4000), at(0));
-    tracker.open(two, milliseconds(4000), at(0));
+    tracker.open(one, milliseconds(4000), tracker_time(0));
+    tracker.open(two, milliseconds(4000), tracker_time(0));
     tracker.begin_closing(two);
 
-    tracker.restart(at(5900));
+    tracker.restart(tracker_time(5900));
 
     EXPECT_TRUE(tracker.is_open(two));
-    EXPECT_EQ(tracker.expire(at(9999)), Sessions{});
-    EXPECT_EQ(tracker.expire(at(10000)).size(), 2U);
+    EXPECT_EQ(tracker.expire(tracker_time(9999)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(10000)).size(), 2U);
 }
 
 TEST_F(SessionTrackerTest, lists_sessions_by_expiry) {
-    tracker.open(two, milliseconds(4000), at(0));
-    tracker.open(one, milliseconds(4000), at(0));
-    tracker.touch(one, at(3000));
+    tracker.open(two, milliseconds(4000), tracker_time(0));
+    tracker.open(one, milliseconds(4000), tracker_time(0));
+    tracker.touch(one, tracker_time(3000));
 
     const auto sets = tracker.sets();
 
     ASSERT_EQ(sets.size(), 2U);
-    EXPECT_EQ(sets.begin()->first, at(6000));
+    EXPECT_EQ(sets.begin()->first, tracker_time(6000));
     EXPECT_EQ(sets.begin()->second, Sessions{two});
-    EXPECT_EQ(sets.rbegin()->first, at(8000));
+    EXPECT_EQ(sets.rbegin()->first, tracker_time(8000));
 }
 
 }  // namespace

@@ -7,11 +7,11 @@
 namespace coord {
 namespace {
 
-constexpr std::uint64_t self = 5;
+constexpr std::uint64_t own_id = 5;
 constexpr std::uint64_t life = 77;
 
 struct WriteQueueTest : testing::Test {
-    WriteQueueTest() { queue.set_origin(self, life); }
+    WriteQueueTest() { queue.set_origin(own_id, life); }
 
     bool send(const WriteQueue::Entry& entry) {
         if (!has_leader) return false;
@@ -19,7 +19,7 @@ struct WriteQueueTest : testing::Test {
         return true;
     }
     static Origin own(std::uint64_t sequence, std::uint64_t of_life = life) {
-        return {self, of_life, sequence};
+        return {own_id, of_life, sequence};
     }
 
     void push(int count, std::string_view body = "x") {
@@ -70,8 +70,8 @@ TEST_F(WriteQueueTest, each_entry_has_an_origin_with_the_next_sequence_number) {
     std::string_view entry = entries.at(1);
     EXPECT_EQ(take_origin(entry), own(2));
     EXPECT_TRUE(queue.is_own(own(2)));
-    EXPECT_FALSE(queue.is_own({self + 1, life, 2}));
-    EXPECT_FALSE(queue.is_own({self, life + 1, 2}));
+    EXPECT_FALSE(queue.is_own({own_id + 1, life, 2}));
+    EXPECT_FALSE(queue.is_own({own_id, life + 1, 2}));
 }
 
 TEST_F(WriteQueueTest, writes_during_an_entry_in_flight_are_packed_into_the_next) {

@@ -52,7 +52,7 @@ TEST(SnapshotCut, leaves_no_trace_if_it_is_dropped_halfway) {
     EXPECT_EQ(to_hex(cut_often.snapshot()), to_hex(never_cut.snapshot()));
 }
 
-struct Tree {
+struct ChangingTree {
     SessionTable sessions;
     DataTree tree{sessions};
 
@@ -64,7 +64,7 @@ struct Tree {
 };
 
 TEST(SnapshotCut, keeps_only_unvisited_znodes_that_changed) {
-    Tree tree;
+    ChangingTree tree;
     const auto a = tree.create(ZnodeStore::root, "/a", 1);
     const auto b = tree.create(a, "/a/b", 2);
     const auto cut = tree.tree.cut(Zxid{2});
@@ -89,7 +89,7 @@ TEST(SnapshotCut, keeps_only_unvisited_znodes_that_changed) {
 }
 
 TEST(SnapshotCut, visits_znodes_removed_since_but_not_new_ones) {
-    Tree tree;
+    ChangingTree tree;
     const auto a = tree.create(ZnodeStore::root, "/a", 1);
     const auto b = tree.create(a, "/a/b", 2);
     const auto cut = tree.tree.cut(Zxid{2});

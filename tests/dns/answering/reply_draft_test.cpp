@@ -16,8 +16,8 @@ using std::string_literals::operator""s;
 using support::question;
 
 // A query in a buffer, and the draft of the reply that overwrites it.
-struct Drafting {
-    explicit Drafting(const support::Message& message, std::size_t room = 512) : buffer(room) {
+struct DraftedReply {
+    explicit DraftedReply(const support::Message& message, std::size_t room = 512) : buffer(room) {
         std::copy(message.bytes.begin(), message.bytes.end(), buffer.begin());
         EXPECT_EQ(parse_query(message.bytes, query), QueryFault::none);
     }
@@ -29,10 +29,10 @@ struct Drafting {
     Query query;
 };
 
-constexpr std::array<std::uint8_t, 4> address{192, 0, 2, 1};
+constexpr std::array<std::uint8_t, 4> some_address{192, 0, 2, 1};
 
 TEST(ReplyDraft, can_have_every_option) {
-    Drafting drafting(question("web.example", rr::a).with_opt(1232));
+    DraftedReply drafting(question("web.example", rr::a).with_opt(1232));
     const Cookie cookie{1, 2, 3};
     const OptContent opt{.payload = 1400, .identity = "host1", .cookie = &cookie, .keepalive = 300};
     ReplyDraft draft(drafting.buffer, 512, drafting.query, opt);
@@ -51,9 +51,9 @@ TEST(ReplyDraft, reserves_room_for_opt_and_leaves_out_records_that_do_not_fit) {
     const std::size_t question_end = message.bytes.size() - 11;
     const OptContent opt{.payload = 1232, .identity = "host1"};
     const auto answers = [&](std::size_t limit) {
-        Drafting drafting(message);
+        DraftedReply drafting(message);
         ReplyDraft draft(drafting.buffer, limit, drafting.query, opt);
-        draft.add(Section::answer, 12, rr::a, class_in, 1, address);
+        draft.add(Section::answer, 12, rr::a, class_in, 1, some_address);
         return drafting.reply(draft.finish());
     };
     const std::size_t exact = question_end + 16 + 11 + 4 + 5;
@@ -66,17 +66,17 @@ TEST(ReplyDraft, reserves_room_for_opt_and_leaves_out_records_that_do_not_fit) {
 }
 
 TEST(ReplyDraft, does_not_set_tc_for_a_missing_additional_record) {
-    Drafting drafting(question("web.example", rr::a));
+    DraftedReply drafting(question("web.example", rr::a));
     ReplyDraft draft(drafting.buffer, drafting.query.question_end + 15, drafting.query, {});
 
-    draft.add(Section::additional, 12, rr::a, class_in, 1, address);
+    draft.add(Section::additional, 12, rr::a, class_in, 1, some_address);
 
     EXPECT_FALSE(drafting.reply(draft.finish()).tc());
 }
 
 TEST(ReplyDraft, pads_to_whole_blocks_within_the_limit) {
     const auto padded = [](std::size_t limit) {
-        Drafting drafting(question("web.example", rr::a).with_opt(1232), 1000);
+        DraftedReply drafting(question("web.example", rr::a).with_opt(1232), 1000);
         const OptContent opt{.payload = 1232, .padded = true};
         ReplyDraft draft(drafting.buffer, limit, drafting.query, opt);
         return draft.finish().bytes;
@@ -87,10 +87,10 @@ TEST(ReplyDraft, pads_to_whole_blocks_within_the_limit) {
 }
 
 TEST(CutShort, keeps_the_question_and_opt_and_sets_tc) {
-    Drafting drafting(question("web.example", rr::a).with_opt(1232));
+    DraftedReply drafting(question("web.example", rr::a).with_opt(1232));
     ReplyDraft draft(drafting.buffer, 512, drafting.query, {.payload = 1232});
     draft.set_authoritative(true);
-    draft.add(Section::answer, 12, rr::a, class_in, 1, address);
+    draft.add(Section::answer, 12, rr::a, class_in, 1, some_address);
     auto finished = draft.finish();
 
     cut_short(drafting.buffer, finished);
@@ -104,7 +104,7 @@ TEST(CutShort, keeps_the_question_and_opt_and_sets_tc) {
 }
 
 TEST(CutShort, removes_the_signature) {
-    Drafting drafting(question("web.example", rr::a).with_opt(1232));
+    DraftedReply drafting(question("web.example", rr::a).with_opt(1232));
     ReplyDraft draft(drafting.buffer, 512, drafting.query, {.payload = 1232});
     auto finished = draft.finish();
     const auto bytes = finished.bytes;
@@ -118,11 +118,11 @@ TEST(CutShort, removes_the_signature) {
 }
 
 TEST(CutShort, replies_badcookie_with_a_new_cookie_to_clients_with_cookies) {
-    Drafting drafting(question("web.example", rr::a).with_opt(1232, 0, "\0\12\0\10abcdefgh"s));
+    DraftedReply drafting(question("web.example", rr::a).with_opt(1232, 0, "\0\12\0\10abcdefgh"s));
     const Cookie cookie{9};
     const OptContent opt{.payload = 1232, .cookie = &cookie};
     ReplyDraft draft(drafting.buffer, 512, drafting.query, opt);
-    draft.add(Section::answer, 12, rr::a, class_in, 1, address);
+    draft.add(Section::answer, 12, rr::a, class_in, 1, some_address);
     auto finished = draft.finish();
 
     cut_short(drafting.buffer, finished);

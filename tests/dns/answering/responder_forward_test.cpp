@@ -19,7 +19,7 @@ using std::string_literals::operator""s;
 using support::question;
 using support::wire;
 
-class Source : public ForwardSource {
+class TestSource : public ForwardSource {
 public:
     bool reply(const ForwardedQuery&, Octets) override { return true; }
     [[nodiscard]] const Transport& transport() const override { return of; }
@@ -92,7 +92,7 @@ protected:
          .forwards = true,
          .recursion = support::DnsFace::prefixes({"192.0.2.0/24", "198.51.100.0/24"})}};
     const Responder* asked_of = &responder;
-    Source source;
+    TestSource source;
     std::vector<std::uint8_t> buffer;
     std::optional<ForwardedQuery> next;
 };

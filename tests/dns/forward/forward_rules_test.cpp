@@ -11,13 +11,13 @@
 namespace dns {
 namespace {
 
-using Kind = ForwardRules::Kind;
+using RuleKind = ForwardRules::Kind;
 
 constexpr auto nobody_is_own = [](const ServerAddress&) { return false; };
 
 ServerAddress server(const std::string& text) { return parse_server(text).value(); }
 
-QueryName name(const std::string& text) {
+QueryName query_name(const std::string& text) {
     QueryName read;
     EXPECT_TRUE(read_name(octets(parse_name(text).value()), 0, read));
     return read;
@@ -26,13 +26,13 @@ QueryName name(const std::string& text) {
 struct Rules {
     explicit Rules(agent::config::DnsForwardConfig config) : rules(config, {}, nobody_is_own) {}
 
-    Kind kind(const std::string& text, std::uint16_t type = rr::a) {
-        return rules.decide(name(text), type).kind;
+    RuleKind kind(const std::string& text, std::uint16_t type = rr::a) {
+        return rules.decide(query_name(text), type).kind;
     }
     // Returns the chosen servers as text.
     std::vector<std::string> servers(const std::string& text) {
         std::vector<std::string> found;
-        const auto decision = rules.decide(name(text), rr::a);
+        const auto decision = rules.decide(query_name(text), rr::a);
         if (decision.route == nullptr) return found;
         for (const auto i : decision.route->servers) found.push_back(format(rules.servers()[i]));
         return found;
@@ -89,20 +89,20 @@ TEST(ForwardRules, choose_the_servers_of_the_longest_matching_domain) {
 TEST(ForwardRules, refuse_names_that_no_server_is_configured_for) {
     Rules rules({.domains = {{"corp.example", {"10.0.0.2"}}}});
 
-    EXPECT_EQ(rules.kind("www.corp.example"), Kind::ask);
-    EXPECT_EQ(rules.kind("www.example"), Kind::refuse);
+    EXPECT_EQ(rules.kind("www.corp.example"), RuleKind::ask);
+    EXPECT_EQ(rules.kind("www.example"), RuleKind::refuse);
 }
 
 TEST(ForwardRules, answer_special_names_locally) {
     for (const auto& config : {at_public, at_private}) {
         Rules rules(config);
-        EXPECT_EQ(rules.kind("localhost"), Kind::localhost);
-        EXPECT_EQ(rules.kind("www.localhost"), Kind::localhost);
-        EXPECT_EQ(rules.kind("x.invalid"), Kind::no_such_name);
-        EXPECT_EQ(rules.kind("printer.local"), Kind::no_such_name);
-        EXPECT_EQ(rules.kind("x.onion"), Kind::no_such_name);
-        EXPECT_EQ(rules.kind("_dns.resolver.arpa"), Kind::no_data);
-        EXPECT_EQ(rules.kind("www.example"), Kind::ask);
+        EXPECT_EQ(rules.kind("localhost"), RuleKind::localhost);
+        EXPECT_EQ(rules.kind("www.localhost"), RuleKind::localhost);
+        EXPECT_EQ(rules.kind("x.invalid"), RuleKind::no_such_name);
+        EXPECT_EQ(rules.kind("printer.local"), RuleKind::no_such_name);
+        EXPECT_EQ(rules.kind("x.onion"), RuleKind::no_such_name);
+        EXPECT_EQ(rules.kind("_dns.resolver.arpa"), RuleKind::no_data);
+        EXPECT_EQ(rules.kind("www.example"), RuleKind::ask);
     }
 }
 
@@ -124,8 +124,8 @@ TEST(ForwardRules, send_local_names_only_to_private_servers) {
                              "1.0.d.f.ip6.arpa",
                              "8.e.f.ip6.arpa",
                              "b.e.f.ip6.arpa"}) {
-        EXPECT_EQ(outside.kind(text), Kind::no_such_name) << text;
-        EXPECT_EQ(inside.kind(text), Kind::ask) << text;
+        EXPECT_EQ(outside.kind(text), RuleKind::no_such_name) << text;
+        EXPECT_EQ(inside.kind(text), RuleKind::ask) << text;
     }
     for (const auto* text : {"1.1.15.172.in-addr.arpa",
                              "1.1.32.172.in-addr.arpa",
@@ -134,9 +134,9 @@ TEST(ForwardRules, send_local_names_only_to_private_servers) {
                              "c.e.f.ip6.arpa",
                              "e.f.ip6.arpa",
                              "."}) {
-        EXPECT_EQ(outside.kind(text), Kind::ask) << text;
+        EXPECT_EQ(outside.kind(text), RuleKind::ask) << text;
     }
-    EXPECT_EQ(outside.kind("com", rr::ns), Kind::ask) << "validating resolvers query this";
+    EXPECT_EQ(outside.kind("com", rr::ns), RuleKind::ask) << "validating resolvers query this";
 }
 
 TEST(ForwardRules, send_local_names_to_the_servers_configured_for_them) {
@@ -149,14 +149,14 @@ TEST(ForwardRules, send_local_names_to_the_servers_configured_for_them) {
     for (const auto* text : {"db.internal", "1.0.0.10.in-addr.arpa", "x.local", "printer"}) {
         EXPECT_EQ(rules.servers(text), Words{"192.0.2.54:53"}) << text;
     }
-    EXPECT_EQ(rules.kind("scanner"), Kind::no_such_name);
+    EXPECT_EQ(rules.kind("scanner"), RuleKind::no_such_name);
 }
 
 TEST(ForwardRules, name_the_zone_that_denies_a_name) {
     constexpr std::uint16_t mx = 15;
     const ForwardRules rules(at_public, {}, nobody_is_own);
     const auto zone = [&](const std::string& text) {
-        const auto of = name(text);
+        const auto of = query_name(text);
         return format_name(of.whole().subspan(rules.decide(of, mx).zone_at));
     };
 
@@ -172,8 +172,8 @@ TEST(ForwardRules, name_the_zone_that_denies_a_name) {
 TEST(ForwardRules, hide_private_addresses_in_answers_of_any_server) {
     const auto hides = [](const agent::config::DnsForwardConfig& config, const std::string& text) {
         const ForwardRules rules(config, {}, nobody_is_own);
-        const auto decision = rules.decide(name(text), rr::a);
-        return rules.hidden(name(text), *decision.route) != nullptr;
+        const auto decision = rules.decide(query_name(text), rr::a);
+        return rules.hidden(query_name(text), *decision.route) != nullptr;
     };
 
     EXPECT_TRUE(hides(at_public, "www.example"));
@@ -192,8 +192,8 @@ TEST(ForwardRules, hide_private_addresses_in_answers_of_any_server) {
 
 TEST(ForwardRules, hide_every_form_of_private_address) {
     const ForwardRules rules(at_public, {}, nobody_is_own);
-    const auto decision = rules.decide(name("www.example"), rr::a);
-    const auto* hidden = rules.hidden(name("www.example"), *decision.route);
+    const auto decision = rules.decide(query_name("www.example"), rr::a);
+    const auto* hidden = rules.hidden(query_name("www.example"), *decision.route);
 
     ASSERT_NE(hidden, nullptr);
     for (const auto* text : {"10.0.0.1",
@@ -223,8 +223,8 @@ TEST(ForwardRules, can_allow_loopback_addresses_for_all_names) {
     auto config = at_private;
     config.rebind_localhost_ok = true;
     const ForwardRules rules(config, {}, nobody_is_own);
-    const auto decision = rules.decide(name("www.example"), rr::a);
-    const auto* hidden = rules.hidden(name("www.example"), *decision.route);
+    const auto decision = rules.decide(query_name("www.example"), rr::a);
+    const auto* hidden = rules.hidden(query_name("www.example"), *decision.route);
 
     ASSERT_NE(hidden, nullptr);
     for (const auto* text : {"127.0.0.2", "::1"}) {

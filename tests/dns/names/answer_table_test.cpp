@@ -19,7 +19,7 @@ namespace {
 constexpr std::uint16_t a = 1;
 
 // Returns `count` addresses that all end in `value`.
-AnswerSet addresses(std::uint8_t value, std::size_t count = 1) {
+AnswerSet address_set(std::uint8_t value, std::size_t count = 1) {
     AnswerBuilder builder;
     for (std::size_t i = 0; i < count; ++i) {
         builder.add(a, 5, std::array<std::uint8_t, 4>{10, 0, static_cast<std::uint8_t>(i), value});
@@ -52,9 +52,9 @@ std::string found(const AnswerTable& table, const std::string& name, Space space
 TEST(AnswerTable, returns_the_answers_that_were_put_last) {
     AnswerTable table;
 
-    table.put(Space::forward, key("web.service"), addresses(1));
+    table.put(Space::forward, key("web.service"), address_set(1));
     EXPECT_EQ(found(table, "web.service"), "1");
-    table.put(Space::forward, key("web.service"), addresses(2));
+    table.put(Space::forward, key("web.service"), address_set(2));
     EXPECT_EQ(found(table, "web.service"), "2");
     table.put(Space::forward, key("web.service"), {});
     EXPECT_EQ(found(table, "web.service"), "");
@@ -62,7 +62,7 @@ TEST(AnswerTable, returns_the_answers_that_were_put_last) {
 
 TEST(AnswerTable, does_not_find_names_that_were_never_put_or_were_removed) {
     AnswerTable table;
-    table.put(Space::forward, key("web.service"), addresses(1));
+    table.put(Space::forward, key("web.service"), address_set(1));
 
     table.remove(Space::forward, key("web.service"));
 
@@ -74,15 +74,15 @@ TEST(AnswerTable, does_not_find_names_that_were_never_put_or_were_removed) {
 TEST(AnswerTable, can_add_answers_of_another_kind_to_a_name) {
     AnswerTable table;
     const auto name = key("web.service");
-    table.put(Space::forward, key("below.web.service"), addresses(9));
-    table.put(Space::forward, name, addresses(1));
+    table.put(Space::forward, key("below.web.service"), address_set(9));
+    table.put(Space::forward, name, address_set(1));
     {
         const ReadSection section;
         const auto* before = table.find(Space::forward, octets(name));
         const auto* answer = before->find(Slot::a);
 
-        auto both = addresses(1);
-        both[Slot::txt] = std::move(addresses(2)[Slot::a]);
+        auto both = address_set(1);
+        both[Slot::txt] = std::move(address_set(2)[Slot::a]);
         table.put(Space::forward, name, std::move(both));
         table.commit(1, Freshness::current);
 
@@ -101,7 +101,7 @@ TEST(AnswerTable, can_add_answers_of_another_kind_to_a_name) {
 
 TEST(AnswerTable, keeps_forward_and_reverse_names_apart) {
     AnswerTable table;
-    table.put(Space::reverse, key("1.in-addr"), addresses(1));
+    table.put(Space::reverse, key("1.in-addr"), address_set(1));
 
     EXPECT_EQ(found(table, "1.in-addr", Space::reverse), "1");
     EXPECT_EQ(found(table, "1.in-addr"), "-");
@@ -109,8 +109,8 @@ TEST(AnswerTable, keeps_forward_and_reverse_names_apart) {
 
 TEST(AnswerTable, has_every_ancestor_of_an_existing_name) {
     AnswerTable table;
-    table.put(Space::forward, key("a.b.c.node"), addresses(1));
-    table.put(Space::forward, key("x.c.node"), addresses(2));
+    table.put(Space::forward, key("a.b.c.node"), address_set(1));
+    table.put(Space::forward, key("x.c.node"), address_set(2));
     for (const auto* ancestor : {"b.c.node", "c.node", "node"})
         EXPECT_EQ(found(table, ancestor), "");
 
@@ -125,8 +125,8 @@ TEST(AnswerTable, has_every_ancestor_of_an_existing_name) {
 
 TEST(AnswerTable, keeps_a_removed_name_that_has_names_below_it) {
     AnswerTable table;
-    table.put(Space::forward, key("web.service"), addresses(1));
-    table.put(Space::forward, key("primary.web.service"), addresses(2));
+    table.put(Space::forward, key("web.service"), address_set(1));
+    table.put(Space::forward, key("primary.web.service"), address_set(2));
 
     table.remove(Space::forward, key("web.service"));
 
@@ -237,8 +237,8 @@ TEST(AnswerTable, shows_readers_complete_answers_during_changes) {
         if (remove) {
             table.remove(Space::forward, name);
         } else {
-            auto set = addresses(static_cast<std::uint8_t>(choose()), 50);
-            if (choose() % 4 == 0) set[Slot::txt] = std::move(addresses(1)[Slot::a]);
+            auto set = address_set(static_cast<std::uint8_t>(choose()), 50);
+            if (choose() % 4 == 0) set[Slot::txt] = std::move(address_set(1)[Slot::a]);
             table.put(Space::forward, name, std::move(set));
         }
         is_in[i] = !remove;

@@ -8,10 +8,10 @@
 namespace dns {
 namespace {
 
-using Kind = Place::Kind;
+using PlaceKind = Place::Kind;
 
 struct Located {
-    Kind kind;
+    PlaceKind kind;
     std::string key;  // as text with a final dot
     std::string apex;
     std::string address;
@@ -30,11 +30,11 @@ Located locate(const Grammar& grammar, const std::string& name) {
     EXPECT_TRUE(read_name(octets(wire), 0, query));
     Place place;
     grammar.locate(query, place);
-    if (place.kind == Kind::outside) return {Kind::outside, "", "", ""};
+    if (place.kind == PlaceKind::outside) return {PlaceKind::outside, "", "", ""};
     return {place.kind,
             place.key.empty() ? "" : format_name(place.key),
             format_name(query.whole().subspan(place.apex_at)),
-            place.kind == Kind::address ? format_hex(place.address) : ""};
+            place.kind == PlaceKind::address ? format_hex(place.address) : ""};
 }
 
 Grammar roster() { return {"Roster.internal", "DC1", {"10.0.0.0/8"}}; }
@@ -45,39 +45,40 @@ TEST(Grammar, returns_the_labels_before_the_domain_as_key) {
     const auto grammar = roster();
 
     EXPECT_EQ(locate(grammar, "Web.Service.Roster.Internal"),
-              (Located{Kind::key, "web.service.", apex, ""}));
+              (Located{PlaceKind::key, "web.service.", apex, ""}));
     EXPECT_EQ(locate(grammar, "primary.web.service.roster.internal"),
-              (Located{Kind::key, "primary.web.service.", apex, ""}));
+              (Located{PlaceKind::key, "primary.web.service.", apex, ""}));
     EXPECT_EQ(locate(grammar, "host1.node.roster.internal"),
-              (Located{Kind::key, "host1.node.", apex, ""}));
+              (Located{PlaceKind::key, "host1.node.", apex, ""}));
     EXPECT_EQ(locate(grammar, "nonsense.roster.internal"),
-              (Located{Kind::key, "nonsense.", apex, ""}));
+              (Located{PlaceKind::key, "nonsense.", apex, ""}));
 }
 
 TEST(Grammar, accepts_only_the_own_datacenter_before_the_domain) {
     const auto grammar = roster();
 
     EXPECT_EQ(locate(grammar, "web.service.dc1.roster.internal"),
-              (Located{Kind::key, "web.service.", apex, ""}));
+              (Located{PlaceKind::key, "web.service.", apex, ""}));
     EXPECT_EQ(locate(grammar, "web.service.dc2.roster.internal"),
-              (Located{Kind::key, "web.service.dc2.", apex, ""}));
-    EXPECT_EQ(locate(grammar, "dc1.roster.internal"), (Located{Kind::implied, "", apex, ""}));
+              (Located{PlaceKind::key, "web.service.dc2.", apex, ""}));
+    EXPECT_EQ(locate(grammar, "dc1.roster.internal"), (Located{PlaceKind::implied, "", apex, ""}));
     EXPECT_EQ(locate(grammar, "web.service.dc1.dc.roster.internal"),
-              (Located{Kind::key, "web.service.", apex, ""}));
+              (Located{PlaceKind::key, "web.service.", apex, ""}));
     EXPECT_EQ(locate(grammar, "web.service.dc2.dc.roster.internal"),
-              (Located{Kind::key, "web.service.dc2.dc.", apex, ""}));
-    EXPECT_EQ(locate(grammar, "dc1.dc.roster.internal"), (Located{Kind::implied, "", apex, ""}));
+              (Located{PlaceKind::key, "web.service.dc2.dc.", apex, ""}));
+    EXPECT_EQ(locate(grammar, "dc1.dc.roster.internal"),
+              (Located{PlaceKind::implied, "", apex, ""}));
 }
 
 TEST(Grammar, uses_dns_sd_names_as_keys) {
     const auto grammar = roster();
 
     EXPECT_EQ(locate(grammar, "Web-1@host1._web._tcp.dc1.roster.internal"),
-              (Located{Kind::key, "web-1@host1._web._tcp.", apex, ""}));
+              (Located{PlaceKind::key, "web-1@host1._web._tcp.", apex, ""}));
     EXPECT_EQ(locate(grammar, "_dns-sd._udp.roster.internal"),
-              (Located{Kind::key, "_dns-sd._udp.", apex, ""}));
+              (Located{PlaceKind::key, "_dns-sd._udp.", apex, ""}));
     EXPECT_EQ(locate(grammar, "_dns-sd._tcp.roster.internal"),
-              (Located{Kind::key, "dns-sd.service.", apex, ""}));
+              (Located{PlaceKind::key, "dns-sd.service.", apex, ""}));
 }
 
 TEST(Grammar, has_no_key_for_names_that_start_with_an_asterisk) {
@@ -90,27 +91,28 @@ TEST(Grammar, has_no_key_for_names_that_start_with_an_asterisk) {
 
 TEST(Grammar, maps_underscored_names_to_the_services_key) {
     const auto grammar = roster();
-    const Located web{Kind::key, "web.service.", apex, ""};
-    const Located primary{Kind::key, "primary.web.service.", apex, ""};
+    const Located web{PlaceKind::key, "web.service.", apex, ""};
+    const Located primary{PlaceKind::key, "primary.web.service.", apex, ""};
 
     EXPECT_EQ(locate(grammar, "_web._tcp.roster.internal"), web);
     EXPECT_EQ(locate(grammar, "_web._tcp.service.roster.internal"), web);
     EXPECT_EQ(locate(grammar, "_web._TCP.dc1.roster.internal"), web);
     EXPECT_EQ(locate(grammar, "_web._primary.service.dc1.roster.internal"), primary);
     EXPECT_EQ(locate(grammar, "_web._primary.roster.internal"), primary);
-    EXPECT_EQ(locate(grammar, "_._tcp.roster.internal").kind, Kind::missing);
-    EXPECT_EQ(locate(grammar, "_tcp.roster.internal"), (Located{Kind::key, "_tcp.", apex, ""}));
+    EXPECT_EQ(locate(grammar, "_._tcp.roster.internal").kind, PlaceKind::missing);
+    EXPECT_EQ(locate(grammar, "_tcp.roster.internal"),
+              (Located{PlaceKind::key, "_tcp.", apex, ""}));
 }
 
 TEST(Grammar, maps_all_orders_of_tags_to_one_key) {
     const auto grammar = roster();
-    const Located both{Kind::key, "a.b.web.service.", apex, ""};
+    const Located both{PlaceKind::key, "a.b.web.service.", apex, ""};
 
     EXPECT_EQ(locate(grammar, "a.b.web.service.roster.internal"), both);
     EXPECT_EQ(locate(grammar, "B.A.Web.service.dc1.roster.internal"), both);
     EXPECT_EQ(locate(grammar, "b.a.b.a.web.service.roster.internal"), both);
     EXPECT_EQ(locate(grammar, "d.c.b.a.web.service.roster.internal").key, "a.b.c.d.web.service.");
-    EXPECT_EQ(locate(grammar, "e.d.c.b.a.web.service.roster.internal").kind, Kind::missing);
+    EXPECT_EQ(locate(grammar, "e.d.c.b.a.web.service.roster.internal").kind, PlaceKind::missing);
     EXPECT_EQ(locate(grammar, "b.a.web.node.roster.internal").key, "b.a.web.node.");
 }
 
@@ -120,44 +122,44 @@ TEST(Grammar, handles_the_longest_underscored_name) {
 
     const auto located = locate(grammar, "_" + label + "._" + label + ".roster.internal");
 
-    EXPECT_EQ(located, (Located{Kind::key, label + "." + label + ".service.", apex, ""}));
+    EXPECT_EQ(located, (Located{PlaceKind::key, label + "." + label + ".service.", apex, ""}));
 }
 
 TEST(Grammar, parses_addresses_in_labels) {
     const auto grammar = roster();
 
     EXPECT_EQ(locate(grammar, "0A000001.addr.dc1.roster.internal"),
-              (Located{Kind::address, "", apex, "0a000001"}));
-    EXPECT_EQ(locate(grammar, "0a00000.addr.roster.internal").kind, Kind::missing);
-    EXPECT_EQ(locate(grammar, "x.0a000001.addr.roster.internal").kind, Kind::missing);
+              (Located{PlaceKind::address, "", apex, "0a000001"}));
+    EXPECT_EQ(locate(grammar, "0a00000.addr.roster.internal").kind, PlaceKind::missing);
+    EXPECT_EQ(locate(grammar, "x.0a000001.addr.roster.internal").kind, PlaceKind::missing);
     EXPECT_EQ(locate(grammar, "addr.roster.internal").key, "addr.");
 }
 
 TEST(Grammar, compares_the_domain_only_at_label_boundaries) {
     const auto grammar = roster();
 
-    EXPECT_EQ(locate(grammar, "roster.internal").kind, Kind::apex);
-    EXPECT_EQ(locate(grammar, "internal").kind, Kind::outside);
-    EXPECT_EQ(locate(grammar, "web.service.consul").kind, Kind::outside);
-    EXPECT_EQ(locate(grammar, "xroster.internal").kind, Kind::outside);
+    EXPECT_EQ(locate(grammar, "roster.internal").kind, PlaceKind::apex);
+    EXPECT_EQ(locate(grammar, "internal").kind, PlaceKind::outside);
+    EXPECT_EQ(locate(grammar, "web.service.consul").kind, PlaceKind::outside);
+    EXPECT_EQ(locate(grammar, "xroster.internal").kind, PlaceKind::outside);
     // This is one label whose last octets are equal to the domain.
-    EXPECT_EQ(locate(grammar, "a\\006roster\\008internal").kind, Kind::outside);
-    EXPECT_EQ(locate(grammar, ".").kind, Kind::outside);
+    EXPECT_EQ(locate(grammar, "a\\006roster\\008internal").kind, PlaceKind::outside);
+    EXPECT_EQ(locate(grammar, ".").kind, PlaceKind::outside);
 }
 
 TEST(Grammar, owns_the_reverse_names_of_the_prefixes_and_loopback) {
     const auto grammar = roster();
 
     EXPECT_EQ(locate(grammar, "1.2.3.10.in-addr.arpa"),
-              (Located{Kind::key, "1.2.3.10.in-addr.", "10.in-addr.arpa.", ""}));
+              (Located{PlaceKind::key, "1.2.3.10.in-addr.", "10.in-addr.arpa.", ""}));
     EXPECT_EQ(locate(grammar, "1.0.0.127.IN-ADDR.ARPA").apex, "127.in-addr.arpa.");
-    EXPECT_EQ(locate(grammar, "10.in-addr.arpa").kind, Kind::apex);
-    EXPECT_EQ(locate(grammar, "1.2.3.11.in-addr.arpa").kind, Kind::outside);
-    EXPECT_EQ(locate(grammar, "arpa").kind, Kind::outside);
+    EXPECT_EQ(locate(grammar, "10.in-addr.arpa").kind, PlaceKind::apex);
+    EXPECT_EQ(locate(grammar, "1.2.3.11.in-addr.arpa").kind, PlaceKind::outside);
+    EXPECT_EQ(locate(grammar, "arpa").kind, PlaceKind::outside);
     std::string loopback = "1.";
     for (int i = 0; i < 31; ++i) loopback += "0.";
     const auto located = locate(grammar, loopback + "ip6.arpa");
-    EXPECT_EQ(located.kind, Kind::apex);
+    EXPECT_EQ(located.kind, PlaceKind::apex);
     EXPECT_EQ(located.key, loopback + "ip6.");
 }
 
@@ -167,10 +169,10 @@ TEST(Grammar, splits_a_prefix_that_ends_within_an_octet_into_zones) {
 
     EXPECT_EQ(locate(narrow, "1.64.168.192.in-addr.arpa").apex, "64.168.192.in-addr.arpa.");
     EXPECT_EQ(locate(narrow, "1.127.168.192.in-addr.arpa").apex, "127.168.192.in-addr.arpa.");
-    EXPECT_EQ(locate(narrow, "1.63.168.192.in-addr.arpa").kind, Kind::outside);
-    EXPECT_EQ(locate(narrow, "1.128.168.192.in-addr.arpa").kind, Kind::outside);
-    EXPECT_EQ(locate(narrow, "3.d.f.ip6.arpa").kind, Kind::apex);
-    EXPECT_EQ(locate(narrow, "4.d.f.ip6.arpa").kind, Kind::outside);
+    EXPECT_EQ(locate(narrow, "1.63.168.192.in-addr.arpa").kind, PlaceKind::outside);
+    EXPECT_EQ(locate(narrow, "1.128.168.192.in-addr.arpa").kind, PlaceKind::outside);
+    EXPECT_EQ(locate(narrow, "3.d.f.ip6.arpa").kind, PlaceKind::apex);
+    EXPECT_EQ(locate(narrow, "4.d.f.ip6.arpa").kind, PlaceKind::outside);
     EXPECT_EQ(locate(grammar, "1.128.168.192.in-addr.arpa").apex, "in-addr.arpa.");
 }
 
@@ -223,7 +225,7 @@ std::vector<std::string> spelled(const Grammar& grammar, const std::string& key)
     std::vector<std::string> names;
     for (const auto& name : grammar.spellings(Space::forward, labels)) {
         names.push_back(format_name(octets(name)));
-        EXPECT_EQ(locate(grammar, names.back()).kind == Kind::address
+        EXPECT_EQ(locate(grammar, names.back()).kind == PlaceKind::address
                       ? key + "."
                       : locate(grammar, names.back()).key,
                   key + ".");

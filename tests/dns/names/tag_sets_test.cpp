@@ -16,7 +16,7 @@ using support::make_node;
 using support::make_service;
 using Lines = std::vector<std::string>;
 
-constexpr unsigned name_error = 3;
+constexpr unsigned no_such_name = 3;
 
 class TagSets : public support::CompiledNames {};
 
@@ -62,7 +62,7 @@ TEST(TagSetsLimits, apply_to_the_combinations_of_tags_of_a_service) {
     face.publish({make_service("web", {{.node = host1, .tags = {"a", "b", "c"}}})});
 
     EXPECT_EQ(face.ask("b.c.web.service.roster.internal", rr::a).data(), (Lines{"10.0.0.1"}));
-    EXPECT_EQ(face.ask("a.b.c.web.service.roster.internal", rr::a).rcode, name_error);
+    EXPECT_EQ(face.ask("a.b.c.web.service.roster.internal", rr::a).rcode, no_such_name);
     EXPECT_EQ(face.compiler.counters().tags_left_out.value(), 1U);
 }
 

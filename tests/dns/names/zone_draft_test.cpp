@@ -45,7 +45,7 @@ struct Drafting {
 };
 
 const auto host1 = make_node("host1", "10.0.0.1");
-const ZoneName web{0, labels("web.service")};
+const ZoneName web_in_zone{0, labels("web.service")};
 
 std::vector<std::string> only_a(const StoredRecordsPointer& records) {
     StoredRecordsBuilder builder;
@@ -62,8 +62,8 @@ TEST(ZoneDraft, has_each_changed_name_once) {
     const auto first = with.apply({make_service("web", {{.node = host1, .tags = {"v1"}}})});
     const auto second = with.apply({make_service("web", {{.node = host1}})});
 
-    ASSERT_TRUE(first.contains(web));
-    EXPECT_EQ(only_a(first.at(web)), (Lines{"10.0.0.1"}));
+    ASSERT_TRUE(first.contains(web_in_zone));
+    EXPECT_EQ(only_a(first.at(web_in_zone)), (Lines{"10.0.0.1"}));
     EXPECT_TRUE(first.contains({0, labels("v1.web.service")}));
     ASSERT_TRUE(second.contains({0, labels("v1.web.service")}));
     EXPECT_EQ(second.at({0, labels("v1.web.service")}), nullptr) << "the tag was removed";
@@ -76,8 +76,8 @@ TEST(ZoneDraft, has_names_without_records_as_removed) {
     const auto changes =
         with.apply({make_service("web", {{.node = host1, .health = agent::Health::critical}})});
 
-    ASSERT_TRUE(changes.contains(web));
-    EXPECT_EQ(changes.at(web), nullptr);
+    ASSERT_TRUE(changes.contains(web_in_zone));
+    EXPECT_EQ(changes.at(web_in_zone), nullptr);
 }
 
 TEST(ZoneDraft, has_reverse_names_by_zone_except_those_of_loopback) {
@@ -98,7 +98,7 @@ TEST(ZoneDraft, leaves_out_and_counts_records_above_its_limit) {
     const auto changes = with.apply(
         {make_service("web", {{host1, "10.0.0.9"}, {host1, "10.0.0.8"}, {host1, "10.0.0.7"}})});
 
-    EXPECT_EQ(only_a(changes.at(web)), (Lines{"10.0.0.8", "10.0.0.9"})) << "the first two";
+    EXPECT_EQ(only_a(changes.at(web_in_zone)), (Lines{"10.0.0.8", "10.0.0.9"})) << "the first two";
     EXPECT_GT(with.draft.metrics().at(0).value, 0);
 }
 
@@ -115,13 +115,13 @@ TEST(ZoneDraft, is_the_same_on_agents_of_different_zones) {
     std::vector<ZoneChanges> drafts;
     for (auto* agent : all) drafts.push_back(agent->apply({service}));
 
-    EXPECT_EQ(only_a(drafts[0].at(web)), (Lines{"10.0.0.7", "10.0.0.8"}));
+    EXPECT_EQ(only_a(drafts[0].at(web_in_zone)), (Lines{"10.0.0.7", "10.0.0.8"}));
     for (const auto& draft : drafts) {
         ASSERT_EQ(draft.size(), drafts[0].size());
         for (const auto& [name, records] : drafts[0]) EXPECT_EQ(*draft.at(name), *records);
     }
     const ReadSection section;
-    const auto* answer = here.table.find(Space::forward, octets(web.key));
+    const auto* answer = here.table.find(Space::forward, octets(web_in_zone.key));
     ASSERT_NE(answer, nullptr);
     EXPECT_EQ(answer->find(Slot::a)->count(), 1U) << "its own clients get near instances";
 }

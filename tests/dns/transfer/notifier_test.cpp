@@ -20,7 +20,7 @@ using boost::asio::ip::udp;
 using coord::run_until;
 using std::chrono::milliseconds;
 
-constexpr std::uint32_t now = 1'000'000'000;
+constexpr std::uint32_t notified_at = 1'000'000'000;
 
 // The test plays the secondary.
 class Notifying : public testing::Test {
@@ -30,7 +30,7 @@ protected:
         notifier = std::make_unique<Notifier>(
             io,
             NotifierOptions{.targets = {{secondary.local_endpoint(), with}},
-                            .unix_seconds = [] { return now; },
+                            .unix_seconds = [] { return notified_at; },
                             .interval = milliseconds(20),
                             .retry_max = milliseconds(80)});
     }
@@ -69,8 +69,8 @@ protected:
         for (const std::size_t count : {7U, 9U, 11U}) reply[count] = 0;
         if (key != nullptr && with_signature) {
             const TsigKeyring keys({*key});
-            TsigSigner signer(verify(raw, message, keys, now));
-            signer.sign(reply, now);
+            TsigSigner signer(verify(raw, message, keys, notified_at));
+            signer.sign(reply, notified_at);
         }
         secondary.send_to(boost::asio::buffer(reply), agent);
     }
@@ -167,7 +167,7 @@ TEST_F(Notifying, signs_with_a_key_and_requires_a_signed_reply) {
     const auto message = await();
     const TsigKeyring keys({shared});
     ASSERT_TRUE(message.tsig.has_value());
-    EXPECT_EQ(verify(raw, message, keys, now).rcode, Rcode::no_error);
+    EXPECT_EQ(verify(raw, message, keys, notified_at).rcode, Rcode::no_error);
 
     answer(message, 0, false);
     EXPECT_TRUE(run_until(io, [&] { return metric("roster_dns_notifies_total", "ignored") == 1; }));

@@ -16,7 +16,7 @@ using std::string_literals::operator""s;
 // An UPDATE built by dnspython 2.3. Prerequisites: web.service has A 10.0.0.1, and x.dyn is not in
 // use. Updates: printer.dyn gets an address and a text, alias.dyn becomes its alias, and records of
 // old.dyn, old2.dyn and old3.dyn are removed.
-const auto update = support::from_hex(
+const auto update_bytes = support::from_hex(
     "43212800000100020006000006726f7374657208696e7465726e616c0000060001037765620773657276696365c00c"
     "000100010000000000040a00000101780364796ec00c00ff00fe000000000000077072696e746572c03f0001000100"
     "00003c00040a000009036f6c64c03f00ff00ff000000000000046f6c6432c03f000100ff000000000000046f6c6433"
@@ -30,7 +30,7 @@ std::optional<Message> parse(const support::Message& message) {
 }
 
 TEST(Message, from_another_program_is_parsed_with_decompressed_names) {
-    const auto message = parse_message(update);
+    const auto message = parse_message(update_bytes);
 
     ASSERT_TRUE(message);
     EXPECT_EQ(message->id, 0x4321);
@@ -53,13 +53,13 @@ TEST(Message, from_another_program_is_parsed_with_decompressed_names) {
 }
 
 TEST(Message, is_invalid_if_truncated_anywhere) {
-    for (std::size_t size = 0; size < update.size(); ++size) {
-        EXPECT_FALSE(parse_message(Octets(update).first(size))) << size;
+    for (std::size_t size = 0; size < update_bytes.size(); ++size) {
+        EXPECT_FALSE(parse_message(Octets(update_bytes).first(size))) << size;
     }
 }
 
 TEST(Message, is_invalid_with_trailing_octets) {
-    auto longer = update;
+    auto longer = update_bytes;
     longer.push_back(0);
 
     EXPECT_FALSE(parse_message(longer));

@@ -173,14 +173,14 @@ TEST_F(Acl, mistakes_have_a_sentence) {
 }
 
 // A kind of resource, and a text that only callers who can read this kind should see.
-struct Kind {
+struct RecordKind {
     std::string_view name;
     std::string_view canary;
     std::set<std::string_view> open;  // routes that show it on purpose
 };
 
 TEST_F(Acl, no_read_shows_what_the_token_may_not_read) {
-    const std::vector<Kind> kinds{
+    const std::vector<RecordKind> kinds{
         // Everyone can read metrics, and a query names its service.
         {"service", "canary-service", {"/metrics", "/v1/agent/metrics", "/v1/query"}},
         // These show the addresses of the core and of this agent.

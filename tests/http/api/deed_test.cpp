@@ -7,16 +7,16 @@ namespace {
 
 using agent::journal::Subject;
 
-Request request(std::string method, std::string path, std::string parameter = "") {
-    Request request;
-    request.method = std::move(method);
-    request.target.path = std::move(path);
-    request.parameter = std::move(parameter);
-    return request;
+Request request_to(std::string method, std::string path, std::string parameter = "") {
+    Request request_to;
+    request_to.method = std::move(method);
+    request_to.target.path = std::move(path);
+    request_to.parameter = std::move(parameter);
+    return request_to;
 }
 
 TEST(Deed, says_what_was_done_to_what) {
-    auto drain = request("PUT", "/v1/roster/drain/web-1", "web-1");
+    auto drain = request_to("PUT", "/v1/roster/drain/web-1", "web-1");
     drain.target.query = {{"node", "host2"}, {"reason", "new disk"}, {"token", "secret"}};
 
     const auto deed = name_deed(drain);
@@ -30,7 +30,7 @@ TEST(Deed, says_what_was_done_to_what) {
 }
 
 TEST(Deed, knows_the_end_of_a_maintenance_and_another_spelling_of_put) {
-    auto off = request("POST", "/v1/agent/maintenance");
+    auto off = request_to("POST", "/v1/agent/maintenance");
     off.target.query = {{"enable", "false"}};
 
     EXPECT_EQ(name_deed(off).what, "undrained");
@@ -38,7 +38,7 @@ TEST(Deed, knows_the_end_of_a_maintenance_and_another_spelling_of_put) {
 }
 
 TEST(Deed, is_about_the_cluster_if_it_has_no_word) {
-    const auto deed = name_deed(request("PUT", "/v1/something/new"));
+    const auto deed = name_deed(request_to("PUT", "/v1/something/new"));
 
     EXPECT_EQ(deed.kind, Subject::cluster);
     EXPECT_EQ(deed.what, "");

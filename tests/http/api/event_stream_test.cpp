@@ -18,7 +18,7 @@ struct Event {
     std::string id;
 };
 
-std::vector<Event> parse(std::string_view text) {
+std::vector<Event> parse_events(std::string_view text) {
     std::vector<Event> events(1);
     while (!text.empty()) {
         const auto line = text.substr(0, text.find('\n'));
@@ -45,7 +45,7 @@ TEST(EventStream, begins_with_the_overview) {
     auto client = face.client();
 
     EXPECT_EQ(follow(client).find("content-type"), "text/event-stream");
-    const auto events = parse(client.receive_chunk());
+    const auto events = parse_events(client.receive_chunk());
 
     ASSERT_EQ(events.size(), 1U);
     EXPECT_EQ(events[0].kind, "overview");
@@ -62,7 +62,7 @@ TEST(EventStream, tells_the_new_state_of_a_changed_service) {
 
     ASSERT_TRUE(face.parked(1));
     face.publish(web_publication(11, agent::Health::critical));
-    const auto events = parse(client.receive_chunk());
+    const auto events = parse_events(client.receive_chunk());
 
     ASSERT_EQ(events.size(), 2U);
     EXPECT_EQ(events[0].kind, "overview");
@@ -82,7 +82,7 @@ TEST(EventStream, resumes_after_the_last_event_that_the_client_has_seen) {
     auto client = face.client();
     follow(client, "10");
 
-    const auto events = parse(client.receive_chunk());
+    const auto events = parse_events(client.receive_chunk());
 
     ASSERT_EQ(events.size(), 2U);
     EXPECT_EQ(events[0].kind, "overview");
@@ -95,7 +95,7 @@ TEST(EventStream, tells_a_client_to_read_everything_again_if_it_was_away_too_lon
     auto client = face.client();
     follow(client, "3");
 
-    const auto events = parse(client.receive_chunk());
+    const auto events = parse_events(client.receive_chunk());
 
     ASSERT_EQ(events.size(), 2U);
     EXPECT_EQ(events[1].kind, "reset");
@@ -112,7 +112,7 @@ TEST(EventStream, tells_a_client_that_entries_of_the_journal_came_too_fast) {
     auto news = std::make_shared<agent::journal::News>();
     news->entries.resize(10'001);
     face.server().publish(std::shared_ptr<const agent::journal::News>(news));
-    const auto events = parse(client.receive_chunk());
+    const auto events = parse_events(client.receive_chunk());
 
     ASSERT_EQ(events.size(), 10'001U);
     EXPECT_EQ(events.front().kind, "journal");
@@ -125,7 +125,7 @@ TEST(EventStream, begins_anew_after_an_id_that_is_not_its_own) {
     for (const std::string id : {"99999", "-1", "abc", "10x"}) {
         auto client = face.client();
         follow(client, id);
-        const auto events = parse(client.receive_chunk());
+        const auto events = parse_events(client.receive_chunk());
         ASSERT_EQ(events.size(), 1U) << id;
         EXPECT_EQ(events[0].kind, "overview") << id;
     }

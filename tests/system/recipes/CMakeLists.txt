@@ -1,13 +1,7 @@
 # What others wrote, unmodified, against a real agent's core and against Apache ZooKeeper.
-file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
-if(TARGET c_client_faults_test)
-  set(c_client "C_CLIENT_FAULTS=$<TARGET_FILE:c_client_faults_test>")
-else()
-  list(FILTER scripts EXCLUDE REGEX "/c_client_faults_test\\.py$")
-endif()
+file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.py)
 foreach(script ${scripts})
-  get_filename_component(name ${script} NAME_WE)
-  add_test(NAME recipes.${name} COMMAND ${SYSTEM_PYTHON} ${script} -v WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(recipes.${name} PROPERTIES LABELS system TIMEOUT ${hanging} COST 40
-    ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;${c_client};PYTHONDONTWRITEBYTECODE=1")
+  cmake_path(GET script STEM name)
+  script_test(recipes.${name} all ${script} -v)
+  set_property(TEST recipes.${name} APPEND PROPERTY ENVIRONMENT "C_CLIENT_FAULTS=$<TARGET_FILE:c_client_faults_test>")
 endforeach()

@@ -1,0 +1,35 @@
+# Chooses how many compilers run at once, and how much memory each may take, by the memory of the machine or container.
+
+cmake_host_system_information(RESULT mebibytes QUERY TOTAL_PHYSICAL_MEMORY)
+foreach(file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+  if(EXISTS ${file})
+    file(STRINGS ${file} bytes REGEX "^[0-9]+$")  # or "max"
+    if(bytes)
+      math(EXPR limit "${bytes} >> 20")
+      if(limit LESS mebibytes)
+        set(mebibytes ${limit})
+      endif()
+    endif()
+  endif()
+endforeach()
+set(ROSTER_BUILD_MEBIBYTES ${mebibytes} CACHE STRING "The memory that the build may use")
+include(ProcessorCount)
+ProcessorCount(processors)
+
+set(job_mebibytes 3000)  # The largest unit fits into this, if GCC collects its garbage in time.
+math(EXPR jobs "${ROSTER_BUILD_MEBIBYTES} / ${job_mebibytes}")
+if(jobs EQUAL 0)
+  set(jobs 1)
+  set(ROSTER_SMALL_UNITS ON)
+elseif(jobs GREATER processors AND processors GREATER 0)
+  set(jobs ${processors})
+endif()
+set_property(GLOBAL PROPERTY JOB_POOLS compilers=${jobs})
+set(CMAKE_JOB_POOL_COMPILE compilers)
+message(STATUS "Compilers at once: ${jobs}, for ${ROSTER_BUILD_MEBIBYTES} MiB of memory")
+
+# By default, GCC spends a fifth of its time collecting garbage. Let it begin when it has used half of its share.
+if(ROSTER_BUILD_MEBIBYTES GREATER_EQUAL job_mebibytes)
+  math(EXPR heap_kibibytes "${ROSTER_BUILD_MEBIBYTES} / ${jobs} / 2 / 256 * 256 * 1024")
+  add_compile_options("$<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=${heap_kibibytes};--param=ggc-min-expand=10>")
+endif()
