@@ -51,7 +51,7 @@ def program(name):
 def built(build, name):
     found = build / name
     if not found.exists():
-        sys.exit(f"{found} is not built yet: run cmake --preset release && cmake --build --preset release")
+        sys.exit(f"{found} is not built yet: run packaging/build release roster benchmarks")
     return str(found)
 
 

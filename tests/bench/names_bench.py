@@ -8,7 +8,7 @@ shares  how often each of four instances comes first, on a host with IPv6 and in
 agent   the CPU time that the agent needs to keep the links for libnss-roster while services change
 
 Runs as root on a private host (tests/system/private_host.py). Needs gcc, dnsmasq, Unbound and systemd-resolved, which
-packaging/install-deps test installs.
+packaging/install-deps all installs.
 """
 
 import argparse

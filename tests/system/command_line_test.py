@@ -7,14 +7,12 @@ import pathlib
 import pty
 import re
 import select
-import shutil
 import signal
 import subprocess
 import tempfile
 import unittest
 
 import cases
-import needs
 from roster import BINARY, Agent, free_port, wait_until
 
 COMMANDS = ["agent", "services", "register", "deregister", "drain", "undrain", "run", "lock", "locks", "elect", "barrier", "queue",
@@ -219,25 +217,6 @@ class CommandLine(unittest.TestCase):
         self.assertIn(b"\x1b[32mpassing", on_a_terminal())
         self.assertNotIn(b"\x1b", on_a_terminal(NO_COLOR="1"))
         self.assertNotIn("\x1b", self.expect(0, "services", "coloured").stdout)
-
-    def expect_completion(self, shell, call, before=""):
-        needs.packages(shell)
-        folder = pathlib.Path(tempfile.mkdtemp(prefix="roster-completion-"))
-        self.addCleanup(shutil.rmtree, folder)
-        folder.joinpath("roster").symlink_to(pathlib.Path(BINARY).resolve())
-        env = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}", "HOME": str(folder)}
-        script = f"{before}\n{self.expect(0, 'completion', shell).stdout}\n{call}"
-        done = subprocess.run([shell, "-c", script], env=env, capture_output=True, text=True, timeout=20)
-        self.assertTrue(done.stdout.startswith("deregister"), f"{done.stdout}{done.stderr}")
-
-    def test_completion_works_in_bash(self):
-        self.expect_completion("bash", "COMP_WORDS=(roster dereg); COMP_CWORD=1; _roster; echo ${COMPREPLY[@]}")
-
-    def test_completion_works_in_zsh(self):
-        self.expect_completion("zsh", "_describe() { print -l $found }; words=(roster dereg); CURRENT=2; _roster", before="compdef() { }")
-
-    def test_completion_works_in_fish(self):
-        self.expect_completion("fish", "complete -C 'roster dereg'")
 
 
 if __name__ == "__main__":

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """packaging/: dependencies, the version of libraft, the unit and the default configuration."""
 
+import json
 import os
 import pathlib
+import re
 import shutil
 import stat
 import subprocess
@@ -56,7 +58,7 @@ class Packaging(unittest.TestCase):
     def test_apt_is_not_used_if_everything_is_installed(self):
         for tool in ("apt-get", "apt-cache", "sudo"):
             self.fake(tool, f'echo {tool} "$@" >> "$CALLS"; exit 1')
-        done, calls = self.install_deps("test")
+        done, calls = self.install_deps("all")
         self.assertEqual((done.returncode, done.stdout, done.stderr, calls), (0, "", "", ""))
 
     def test_an_unavailable_libraft_is_reported_clearly(self):
@@ -71,6 +73,38 @@ class Packaging(unittest.TestCase):
         self.assertIn("libraft-dev 0.22.1", last)
         self.assertNotIn("install -y", calls)
         self.assertEqual("sudo" in calls, os.geteuid() != 0)
+
+    def test_it_says_what_it_will_install_before_it_calls_apt(self):
+        self.fake("dpkg-query", 'case "$*" in *libgmock-dev|*" chromium") exit 1;; esac; exec /usr/bin/dpkg-query "$@"')
+        self.fake("apt-get", "exit 1")
+        self.fake("sudo", 'exec "$@"')
+        for group, wanted in (("test", ["libgmock-dev"]), ("all", ["libgmock-dev", "chromium"])):
+            done, _ = self.install_deps(group)
+            self.assertEqual((done.returncode, done.stderr.splitlines()[0].rpartition(": ")[2].split()), (1, wanted))
+        self.assertEqual(self.install_deps()[0].returncode, 0)
+
+    def configure(self, *options):
+        """Returns the compile commands by source, and the number of compilers that run at once."""
+        build = self.directory / "build"
+        subprocess.run(["cmake", "--preset", "release", "-B", build, *options], cwd=ROOT, check=True, capture_output=True)
+        commands = {entry["file"]: entry["command"] for entry in json.loads((build / "compile_commands.json").read_text())}
+        return commands, int(re.search(r"pool compilers\s+depth = (\d+)", (build / "CMakeFiles/rules.ninja").read_text())[1])
+
+    def test_the_tests_compile_the_product_no_second_time(self):
+        alone, _ = self.configure("-DBUILD_TESTING=OFF")
+        with_tests, _ = self.configure("-DBUILD_TESTING=ON")
+
+        self.assertEqual(alone, {file: command for file, command in with_tests.items() if "/tests/" not in file})
+        self.assertEqual([command for command in alone.values() if "NDEBUG" in command], [])
+        default = subprocess.run(["ninja", "-C", self.directory / "build", "-t", "commands", "all"], capture_output=True, text=True).stdout
+        self.assertIn("tests/agent_test", default)
+        self.assertNotRegex(default, "tests/(bench|fuzz)/")
+
+    def test_the_number_of_compilers_fits_the_memory(self):
+        tiny, small, large = (self.configure("-DBUILD_TESTING=OFF", f"-DROSTER_BUILD_MEBIBYTES={size}") for size in (1900, 3800, 10 ** 6))
+
+        self.assertEqual([jobs for _, jobs in (tiny, small, large)], [1, 1, len(os.sched_getaffinity(0))])
+        self.assertGreater(len(tiny[0]), 3 * len(small[0]), "small units")
 
     def test_an_unknown_group_is_a_usage_error(self):
         done, _ = self.install_deps("everything")
