@@ -15,7 +15,7 @@ Lines faults_of(const agent::config::DnsConfig& config) {
     return find_faults(config, "roster.internal", "dc1");
 }
 
-agent::config::DnsKeyConfig key_config(std::string name) {
+agent::config::DnsKeyConfig named_key(std::string name) {
     return {.name = std::move(name), .secret = {"secret secret secret"}};
 }
 
@@ -23,7 +23,7 @@ TEST(Settings, are_valid_by_default) { EXPECT_EQ(faults_of({}), Lines{}); }
 
 TEST(Settings, are_invalid_if_a_transfer_or_update_names_an_unknown_key) {
     agent::config::DnsConfig config;
-    config.keys = {key_config("there")};
+    config.keys = {named_key("there")};
     config.transfers = {{.to = {"10.0.0.0/8"}, .key = "there"}};
     config.updates = {{.key = "there", .names = {"*"}}};
     EXPECT_EQ(faults_of(config), Lines{});
@@ -36,7 +36,7 @@ TEST(Settings, are_invalid_if_a_transfer_or_update_names_an_unknown_key) {
 
 TEST(Settings, report_all_faults_at_once) {
     agent::config::DnsConfig config;
-    config.keys = {key_config("k..x")};
+    config.keys = {named_key("k..x")};
     config.cookie_secrets = {"short"};
     config.allow = {"everywhere"};
     EXPECT_EQ(faults_of(config).size(), 3U);
@@ -44,7 +44,7 @@ TEST(Settings, report_all_faults_at_once) {
 
 TEST(Settings, limit_truncated_signatures_as_rfc_8945_does) {
     agent::config::DnsConfig config;
-    config.keys = {key_config("k")};
+    config.keys = {named_key("k")};
     config.keys.front().mac_bits_min = 8;
     EXPECT_EQ(faults_of(config).size(), 1U);
 }

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace coord {
+namespace coord::linearizability {  // Its enumerators have the names of functions in this unit.
 namespace {
 
 using enum RegisterCall::Kind;
@@ -123,4 +123,4 @@ TEST(RegisterCheck, a_search_that_would_take_too_long_is_undecided) {
 }
 
 }  // namespace
-}  // namespace coord
+}  // namespace coord::linearizability
