@@ -31,5 +31,6 @@ add_dependencies(benchmarks udp_echo)
 target_compile_options(udp_echo PRIVATE -Wall -Wextra -Wpedantic)
 
 script_test(bench.coord_smoke all coord_bench.py --smoke ${CMAKE_BINARY_DIR})
-script_test(bench.cluster_smoke all cluster_bench.py --smoke --build ${CMAKE_BINARY_DIR} cut snapshot dns)
+script_test(bench.cluster_smoke all cluster_bench.py --smoke --build ${CMAKE_BINARY_DIR} snapshot dns)
+script_test(bench.cut_smoke all cluster_bench.py --smoke --build ${CMAKE_BINARY_DIR} cut)
 script_test(bench.dns_smoke all dns_bench.py compare --smoke --servers echo,roster --build ${CMAKE_BINARY_DIR})

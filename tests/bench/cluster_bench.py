@@ -169,7 +169,7 @@ def cut():
     """Runs itself again in a network namespace, where each server is on a machine of its own."""
     if not os.environ.get(machines.INSIDE):
         if why := machines.why_not():
-            return print(f"cut: skipped: {why}")
+            return print(f"case skipped: cut: {why}")  # as tests/summary reads it
         smoke = ["--smoke"] if arguments.smoke else []
         command = machines.unshared(sys.executable, here, "--build", BUILD, *smoke, "cut")
         done = subprocess.run(command, env={**os.environ, machines.INSIDE: "1"}, stdout=subprocess.PIPE, text=True, timeout=600)
@@ -312,7 +312,7 @@ def surroundings():
 
 def main():
     if not LOAD.exists() or not (BUILD / "roster").exists():
-        sys.exit(f"cluster_bench: not built yet: run cmake --build {BUILD} --target roster coord_load")
+        sys.exit("cluster_bench: not built yet: run packaging/build release roster coord_load")
     if os.environ.get(machines.INSIDE):
         return cut()
     begun = time.monotonic()

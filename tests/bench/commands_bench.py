@@ -21,7 +21,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMANDS = {"quickstart": ["packaging/quickstart"], "tests": ["tests/run"], "all": ["tests/run", "all"], "ci": [".ci/run"]}
-SHOWN = re.compile(r"\d+ passed, \d+ failed, \d+ skipped|\d+ skipped: .*|FAILED .*|built .*|.* \d+ s")
+SHOWN = re.compile(r"\d+ passed, \d+ failed, \d+ skipped|\d+ skipped: .*|FAILED .*|built in .*|.* \d+ s")
 
 
 def packages() -> int:

@@ -247,7 +247,7 @@ def with_servers(names, folder, build, use):
             try:
                 running.append(STARTS[name](folder, build))
             except (FileNotFoundError, RuntimeError) as problem:
-                print(f"{name}: skipped: {problem}")
+                print(f"case skipped: {name}: {problem}")  # as tests/summary reads it
         if "roster" in names and not any(server.name == "roster" for server in running):
             sys.exit("dns_bench: roster does not run")
         use(running)

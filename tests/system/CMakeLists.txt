@@ -14,7 +14,7 @@ endfunction()
 add_subdirectory(core EXCLUDE_FROM_ALL)
 add_subdirectory(recipes)
 
-set(main_job main_job_test command_line_test configuration_test summary_test)
+set(main_job main_job_test command_line_test summary_test)  # They need no package beyond `packaging/install-deps test`.
 file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.py)
 list(REMOVE_ITEM scripts end_to_end_test.py)
 foreach(script ${scripts})

@@ -42,7 +42,10 @@ class Runner(unittest.TextTestRunner):
         names = [case.id() for case in cases_of(test)]  # A suite forgets the cases that it has run.
         result = super().run(test)
         not_passed = [(name_of(case), "failed", cause(text)) for case, text in result.errors + result.failures]
+        not_passed += [(name_of(case), "failed", cause(text)) for case, text in result.expectedFailures]
         not_passed += [(name_of(case), "skipped", why) for case, why in result.skipped]
+        if not names:
+            report("none", "failed", "this file has no such case")
         for name in names if not result.shouldStop else []:
             report(name, *next((said for whose, *said in not_passed if f"{name}.".startswith(f"{whose}.")), ["passed"]))
         return result

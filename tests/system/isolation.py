@@ -1,6 +1,7 @@
 """Keeps the caller's environment, the machine's servers and an installed Roster away from a test and the programs that it starts."""
 
 import ctypes
+import glob
 import os
 import re
 import shutil
@@ -27,9 +28,12 @@ def isolate() -> None:
     if "ROSTER_TEST_PRIVATE_HOST" in os.environ:
         return
     # Root's agents would find the machine's systemd and root helper in /run, and overwrite the name links of its Roster.
-    if os.geteuid() == 0 and shutil.which("ip") and ctypes.CDLL(None).unshare(CLONE_NEWNS | CLONE_NEWNET) == 0:
-        subprocess.run(["sh", "-ec", """ip link set lo up
+    has_ip = shutil.which("ip") is not None
+    if os.geteuid() == 0 and ctypes.CDLL(None).unshare(CLONE_NEWNS | (CLONE_NEWNET if has_ip else 0)) == 0:
+        subprocess.run(["sh", "-ec", f"""{"ip link set lo up" if has_ip else ""}
             mount --make-rprivate /
             for folder in /run /etc/roster; do [ ! -d $folder ] || mount -t tmpfs -o mode=755 tmpfs $folder; done"""], check=True)
+    elif os.geteuid() == 0 and glob.glob("/run/roster*"):
+        sys.exit("Roster runs on this machine, and root cannot hide it here: run the tests as an ordinary user")
     else:
         os.environ["DBUS_SYSTEM_BUS_ADDRESS"] = "unix:path=/nonexistent"

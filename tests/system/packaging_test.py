@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 import cases
-from roster import BINARY, ROOT
+from roster import BINARY, ROOT, wait_until
 
 RAFT_H = """#define RAFT_VERSION_MAJOR {}
 #define RAFT_VERSION_MINOR {}
@@ -105,6 +105,33 @@ class Packaging(unittest.TestCase):
 
         self.assertEqual([jobs for _, jobs in (tiny, small, large)], [1, 1, len(os.sched_getaffinity(0))])
         self.assertGreater(len(tiny[0]), 3 * len(small[0]), "small units")
+
+    def start_build(self, ninja):
+        """Runs a copy of packaging/build with this script as ninja. Returns it, and the process id of that ninja."""
+        (self.directory / "packaging").mkdir()
+        script = shutil.copy(ROOT / "packaging/build", self.directory / "packaging")
+        self.fake("cmake", "true")
+        self.fake("ninja", f"echo $$ >started; {ninja}; exec sleep 1000")
+        build = subprocess.Popen([script, "release", "roster"], env={"PATH": f"{self.directory / 'bin'}:/usr/bin:/bin"},
+                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.enterContext(build)
+        self.addCleanup(build.terminate)
+        started = self.directory / "started"
+        return build, int(wait_until("ninja runs", lambda: started.exists() and started.read_text()))
+
+    def test_a_build_shows_progress_without_a_terminal_and_stops_its_compilers(self):
+        build, ninja = self.start_build("echo '[3/19] Building CXX object'")
+
+        self.assertIn("3 of 19", build.stdout.readline() + build.stdout.readline())
+        build.terminate()
+        self.assertNotEqual(build.wait(), 0)
+        self.assertFalse(pathlib.Path(f"/proc/{ninja}").exists())
+
+    def test_a_build_shows_an_error_without_waiting_for_other_compilers(self):
+        build, _ = self.start_build("printf 'FAILED: a.o\\na.cpp:1: error: no\\n'")
+
+        self.assertIn("a.cpp:1: error: no", build.communicate()[0])
+        self.assertEqual(build.returncode, 1)
 
     def test_an_unknown_group_is_a_usage_error(self):
         done, _ = self.install_deps("everything")

@@ -58,6 +58,7 @@ def enter(*packages):
 
 
 def write_file(path, text):
+    assert os.environ.get(INSIDE), "this is the real machine: run the file as a program, so that it calls enter()"
     path = pathlib.Path(path)
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text)

@@ -93,6 +93,12 @@ class Summary(unittest.TestCase):
 
         self.assertEqual(self.summary(), (1, "1 passed, 4 failed, 3 skipped"))
 
+    def test_a_file_without_cases_and_an_expected_failure_fail(self):
+        self.add_script("empty_test", "")
+        self.add_script("known_test", "class Known(unittest.TestCase):\n    @unittest.expectedFailure\n    def test_one(self): self.fail()")
+
+        self.assertEqual(self.summary(), (1, "0 passed, 2 failed, 0 skipped"))
+
     def test_a_run_without_tests_fails(self):
         self.assertEqual(self.summary(), (1, "0 passed, 0 failed, 0 skipped"))
 
