@@ -27,12 +27,10 @@
 namespace coord {
 namespace {
 
-constexpr SeedRun replicas_by_default{
-    .first = 1, .seeds_min = 500, .seeds_max = 3000, .time = std::chrono::seconds(30)};
-constexpr SeedRun servers_by_default{
-    .first = 1, .seeds_min = 300, .seeds_max = 2000, .time = std::chrono::seconds(30)};
-constexpr SeedRun followers_by_default{
-    .first = 1, .seeds_min = 100, .seeds_max = 400, .time = std::chrono::seconds(5)};
+// The same seeds on every machine, however fast it is.
+constexpr SeedRun replicas_by_default{.seeds_min = 2000, .seeds_max = 2000};
+constexpr SeedRun servers_by_default{.seeds_min = 600, .seeds_max = 600};
+constexpr SeedRun followers_by_default{.seeds_min = 150, .seeds_max = 150};
 
 struct Wishes {
     std::optional<std::uint64_t> seed;
