@@ -70,7 +70,7 @@ class JoinedHosts(BareHosts):
 
         first.kill()
         second.kill()
-        self.assertEqual(sparing.addresses("db"), [full.address])
+        wait_until("it answers without a majority", lambda: sparing.addresses("db") == [full.address])
         wait_until("status says it", lambda: sparing.roster("status", fails=None).returncode == 1)
         self.assertEqual(json.loads(sparing.roster("status", "--json", fails=True).stdout)["Services"]["All"], 5)
 
