@@ -72,7 +72,7 @@ class Pages(unittest.TestCase):
         self.addCleanup(agent.kill)
         wait_until("the agent answers", lambda: subprocess.run(
             ["curl", "-sf", "localhost:8500/v1/catalog/services"], capture_output=True).returncode == 0)
-        pasted = [block for block in blocks(page, "sh") if not host_of(block)]
+        pasted = [block.replace("/tmp/", f"{self.folder}/") for block in blocks(page, "sh") if not host_of(block)]
         script = "".join(f"{block}\necho {END_OF_BLOCK}\n" for block in pasted)
 
         done = subprocess.run(["bash", "-ec", f"exec 2>&1\n{script}"], cwd=ROOT, env=env, stdin=subprocess.DEVNULL,
