@@ -153,7 +153,7 @@ class NameLinks(unittest.TestCase):
         self.assertEqual(agent.addresses(f"web19{SUFFIX}"), ["10.0.1.19"])
         self.assertEqual(agent.log().count("cannot write links"), 1)
 
-        subprocess.run(["mount", "-o", "remount,nr_inodes=100", NAMES], check=True)
+        subprocess.run(["mount", "--options-mode", "ignore", "-o", "remount,nr_inodes=100", NAMES], check=True)  # not its uid=
         self.register(agent, "new", "10.0.0.1")
         wait_until("there is room again", lambda: "new" in links())
 
