@@ -9,6 +9,7 @@ import unittest
 
 import cases
 import machines
+import needs
 from bare_hosts import BareHosts
 from roster import BINARY, Agent, wait_until
 
@@ -20,6 +21,7 @@ from kazoo.exceptions import NoAuthError
 """
 
 
+@needs.root  # Commands count only in folders that belong to root, and in a user namespace / does not.
 class Jobs(BareHosts):
     def setUp(self):
         super().setUp()

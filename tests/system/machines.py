@@ -30,9 +30,9 @@ def why_not():
     if os.environ.get(INSIDE):
         return None
     if not (shutil.which("nft") and shutil.which("unshare") and shutil.which("ip")):
-        return "machines need nftables, iproute2 and util-linux"
+        return "needs nft, ip and unshare in PATH"
     tried = subprocess.run(unshared("nft", "add table inet faults"), capture_output=True, text=True, timeout=20)
-    return None if tried.returncode == 0 else f"no namespaces here: {tried.stderr.strip()}"
+    return None if tried.returncode == 0 else f"needs network namespaces: {tried.stderr.strip()}"
 
 
 def enter(*packages):
