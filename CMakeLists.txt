@@ -27,12 +27,8 @@ add_subdirectory(agent)
 add_subdirectory(coord)
 add_subdirectory(http)
 add_subdirectory(dns)
+add_subdirectory(agent/main)
 
-find_sources(main *.cpp agent/main)
-add_executable(roster ${main})
-target_link_libraries(roster PRIVATE agent_cli dns http)
-compile_in_units(roster house_pch 1)
-target_compile_options(roster PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
 include(cmake/install.cmake)
 add_subdirectory(packaging/nss)
 

@@ -1,0 +1,6 @@
+find_sources(sources *.cpp .)
+add_executable(roster ${sources})
+set_target_properties(roster PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+target_link_libraries(roster PRIVATE agent_cli dns http)
+target_compile_options(roster PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
+compile_in_units(roster house_pch 1)
