@@ -26,7 +26,7 @@ QueryName query_name(const std::string& text) {
 struct Rules {
     explicit Rules(agent::config::DnsForwardConfig config) : rules(config, {}, nobody_is_own) {}
 
-    RuleKind kind(const std::string& text, std::uint16_t type = rr::a) {
+    [[nodiscard]] RuleKind kind(const std::string& text, std::uint16_t type = rr::a) const {
         return rules.decide(query_name(text), type).kind;
     }
     // Returns the chosen servers as text.
