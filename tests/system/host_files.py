@@ -68,7 +68,7 @@ def hide_others(files: set[str]) -> bool:
 
 def replace_etc(files: set[str] | None) -> None:
     """Mounts a new /etc with these files, or with a copy of the machine's. Users and name resolution are those of a new system."""
-    # An ordinary user may not read everything there.
+    # An ordinary user cannot read everything there.
     if files is None:
         subprocess.run(["cp", "-a", "/etc", "/run"], stderr=subprocess.DEVNULL)
     else:

@@ -1,4 +1,4 @@
-"""What a test needs of the machine. If that is missing, its cases are skipped, with the same words for the same need."""
+"""Skips cases that need something which the machine lacks, with the same words for the same need."""
 
 import functools
 import os
