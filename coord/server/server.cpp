@@ -1,36 +1,19 @@
 #include "coord/server/server.hpp"
 
 #include "coord/base/log.hpp"
-#include "coord/raft/node.hpp"
-#include "coord/server/admitted_hosts.hpp"
 #include "coord/server/client_port.hpp"
-#include "coord/server/connection.hpp"
-#include "coord/server/fan_out_thread.hpp"
-#include "coord/server/format_file.hpp"
-#include "coord/server/live_figures.hpp"
-#include "coord/server/member_lag.hpp"
-#include "coord/server/member_orders.hpp"
-#include "coord/server/member_upkeep.hpp"
 #include "coord/server/membership.hpp"
-#include "coord/server/server_core.hpp"
+#include "coord/server/server_parts.hpp"
 
 #include <boost/asio/async_result.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/ssl/context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <array>
 #include <cassert>
-#include <deque>
 #include <iterator>
-#include <mutex>
-#include <optional>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
 namespace coord {
@@ -40,7 +23,6 @@ namespace asio = boost::asio;
 using asio::ip::tcp;
 using Time = RequestProcessor::Time;
 
-constexpr std::chrono::milliseconds accept_retry{100};
 constexpr char secret_type = 'K';
 // Since this format version, servers connect to each other from their own address; see
 // PeerLinks::trust_sources.
@@ -48,14 +30,6 @@ constexpr std::int32_t source_address_format = 3;
 
 // The number of quotas with metrics. This also limits the search for them.
 constexpr std::size_t quota_metrics_max = 1000;
-// By a stand-by that lags, at each half tick. The other servers must not get all clients at once.
-constexpr std::size_t sent_away_max = 500;
-
-struct Listener {
-    tcp::acceptor acceptor;
-    asio::steady_timer retry;  // after a failed accept
-    bool has_tls = false;
-};
 
 Time steady_now() { return std::chrono::steady_clock::now(); }
 
@@ -106,109 +80,38 @@ Task<T> awaited(Start start) {
 
 }  // namespace
 
-struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
-    Parts(asio::io_context& context, ServerOptions given)
-        : io(context),
-          options(complete(std::move(given))),
-          core(options, counters, core_surroundings()),
-          host{options,
-               counters,
-               processor,
-               [this](const Connection& asking, std::string_view word) {
-                   return answer_four_letter_word(
-                       word, figures.sources(asking), options.four_letter_words);
-               },
-               [this](Connection& connection) { forget(connection); },
-               [this](const std::string& key) { return hosts.contains(key); },
-               [this](const TlsPeer& peer) { return hosts.describes(peer); },
-               [this](auto client) {
-                   if (!hosts.serve_http(std::move(client), options.connections_max))
-                       counters.refused_total.add();
-               },
-               [this](Connection::TurnQueue& queue) { run_next_step(queue); }},
-          links(peer_links(context, options)),
-          node(context, node_options(options, links.get()), application()),
-          figures({options, counters, processor, node, connections, ports}, steady_now),
-          member_orders(order_surroundings()),
-          member_upkeep(upkeep_surroundings()),
-          member_lag(lag_surroundings()),
-          tick_timer(context),
-          reap_timer(context),
-          hand_over_timer(context) {
-        if (!options.tls_listen.empty()) {
-            tls.emplace(io, "client port", TlsRole::server, options.tls);
-        }
+Server::Parts::Parts(asio::io_context& context, ServerOptions given)
+    : io(context),
+      options(complete(std::move(given))),
+      core(options, counters, core_surroundings()),
+      host{options,
+           counters,
+           processor,
+           [this](const Connection& asking, std::string_view word) {
+               return answer_four_letter_word(
+                   word, figures.sources(asking), options.four_letter_words);
+           },
+           [this](Connection& connection) { forget(connection); },
+           [this](const std::string& key) { return hosts.contains(key); },
+           [this](const TlsPeer& peer) { return hosts.describes(peer); },
+           [this](auto client) {
+               if (!hosts.serve_http(std::move(client), options.connections_max))
+                   counters.refused_total.add();
+           },
+           [this](Connection::TurnQueue& queue) { run_next_step(queue); }},
+      links(peer_links(context, options)),
+      node(context, node_options(options, links.get()), application()),
+      figures({options, counters, processor, node, connections, ports}, steady_now),
+      member_orders(order_surroundings()),
+      member_upkeep(upkeep_surroundings()),
+      member_lag(lag_surroundings()),
+      tick_timer(context),
+      reap_timer(context),
+      hand_over_timer(context) {
+    if (!options.tls_listen.empty()) {
+        tls.emplace(io, "client port", TlsRole::server, options.tls);
     }
-
-    Application application();
-    ServerCore::Surroundings core_surroundings();
-    std::vector<std::unique_ptr<FanOutThread>> start_fan_out();
-    MemberOrders::Surroundings order_surroundings();
-    MemberUpkeep::Surroundings upkeep_surroundings();
-    MemberLag::Surroundings lag_surroundings();
-    void publish_status();
-    void wake();
-    void end_turn();
-    template <class Conversations>
-    std::size_t end_turns(const Conversations& of);
-
-    void start();
-    void start_node();
-    void hand_over(std::function<void()> done);
-    void stop();
-    void accept(Listener& listener);
-    void listen(const std::string& where, bool has_tls);
-    void welcome(tcp::socket socket, bool has_tls);
-    Connection&
-    admit(tcp::socket socket, const tcp::endpoint& from, std::string account, bool has_tls);
-    void run_next_step(Connection::TurnQueue& queue);
-    void forget(Connection& connection);
-    void check_hosts();
-    void send_some_away();
-    void tick();
-    [[nodiscard]] KeptFormat format_now();
-    void keep_format();
-    void reap();
-
-    asio::io_context& io;
-    const ServerOptions options;
-    const bool is_new = !std::filesystem::exists(options.data_dir / "raft");
-    std::string secret = options.hosts ? options.hosts->secret : "";  // see HostAdmission
-    ServerCounters counters;
-    const std::vector<std::unique_ptr<FanOutThread>> fan_out = start_fan_out();
-    ServerCore core;
-    RequestProcessor& processor = core.processor();
-    AdmittedHosts hosts{options.hosts, processor.state()};
-    Connection::Host host;
-    const std::unique_ptr<PeerLinks> links;  // null without peers
-    Node node;
-    LiveFigures figures;
-    MemberOrders member_orders;
-    MemberUpkeep member_upkeep;
-    MemberLag member_lag;
-    FormatFile format_file{options.data_dir / "raft" / "format"};
-    bool knows_format = false;  // all entries that were in the log at the start have been applied
-    asio::steady_timer tick_timer;
-    asio::steady_timer reap_timer;
-    asio::steady_timer hand_over_timer;
-    asio::steady_timer readers_timer{io};
-    std::function<void()> handed_over;  // set during a handover
-    std::optional<TlsContext> tls;      // set if there is a TLS port
-    std::vector<Listener> listeners;
-    LiveFigures::Connections connections;
-    std::unordered_set<Connection*> of_other_hosts;  // these can use another server
-    std::unordered_map<std::string, std::size_t> per_account;
-    bool running = false;
-    bool awake = false;  // end_turn() is already posted
-    // Conversations left for the next turn of the event loop. If thousands of clients watch a
-    // znode, a change is sent to a few hundred per turn.
-    std::deque<std::shared_ptr<Conversation>> backlog;
-    std::vector<std::uint16_t> ports;
-    // Guards `status`, which status() returns on any thread.
-    mutable std::mutex status_mutex;
-    ServerStatus status;
-    std::string address;
-};
+}
 
 Server::Server(asio::io_context& io, ServerOptions options)
     : parts_(std::make_shared<Parts>(io, std::move(options))) {}
@@ -493,11 +396,6 @@ void Server::Parts::start() {
     reap();
 }
 
-void Server::Parts::listen(const std::string& where, bool has_tls) {
-    listeners.push_back({listen_on(io, where), asio::steady_timer(io), has_tls});
-    ports.push_back(listeners.back().acceptor.local_endpoint().port());
-}
-
 void Server::Parts::start_node() {
     processor.found_format(format_file.kept().version);
     if (is_new && !options.has_peers()) core.formats().found_cluster();
@@ -547,121 +445,6 @@ void Server::Parts::stop() {
     if (links) links->stop();
     node.stop();
     counters.serving.set(0);
-}
-
-void Server::Parts::accept(Listener& listener) {
-    listener.acceptor.async_accept(
-        [weak = weak_from_this(), &listener](const Error& error, tcp::socket socket) {
-            const auto self = weak.lock();
-            if (!self || !self->running) return;
-            if (!error) {
-                self->welcome(std::move(socket), listener.has_tls);
-                self->accept(listener);
-                return;
-            }
-            // Usually, there are no file descriptors left. Retrying at once would busy-loop.
-            self->counters.accept_failures.add();
-            logger("coord.server").warn("accept failed error={}", error.message());
-            listener.retry.expires_after(accept_retry);
-            listener.retry.async_wait([weak, &listener](const Error& cancelled) {
-                const auto again = weak.lock();
-                if (!cancelled && again && again->running) again->accept(listener);
-            });
-        });
-}
-
-void Server::Parts::welcome(tcp::socket socket, bool has_tls) {
-    Error error;
-    const auto from_where = socket.remote_endpoint(error);
-    if (error) return;  // The client is already gone.
-    const auto remote = unmapped(from_where);
-    if (connections.size() >= options.connections_max) {
-        counters.refused_total.add();
-        return;
-    }
-    if (member_lag.is_late() && !remote.address().is_loopback()) {
-        counters.refused_late.add();
-        return;
-    }
-    auto account = remote.address().is_loopback() && options.find_account
-                       ? options.find_account(socket.native_handle())
-                       : remote.address().to_string();
-    const auto count = per_account.find(account);
-    if (options.connections_per_address_max != 0 && count != per_account.end() &&
-        count->second >= options.connections_per_address_max) {
-        counters.refused_address.add();
-        return;
-    }
-    // Identify the client now: the kernel cannot once the client has closed the connection. With
-    // TLS, its certificate decides later.
-    auto rights = options.find_rights && !has_tls
-                      ? options.find_rights(socket.native_handle(), nullptr)
-                      : ClientRights();
-    admit(std::move(socket), remote, std::move(account), has_tls).rights = std::move(rights);
-}
-
-Connection& Server::Parts::admit(tcp::socket socket,
-                                 const tcp::endpoint& from,
-                                 std::string account,
-                                 bool has_tls) {
-    ++per_account[account];
-    counters.connections.add();
-    auto channel = has_tls ? std::make_unique<TlsChannel>(tls->current()->native_handle(),
-                                                          socket.native_handle())
-                           : nullptr;
-    const auto connection =
-        std::make_shared<Connection>(host, std::move(socket), std::move(channel));
-    connection->address = format(from);
-    connection->account = std::move(account);
-    connection->figures.established_ms = options.wall_clock_ms();
-    connection->command.ids.push_back({"ip", from.address().to_string()});
-    connections.emplace(connection.get(), connection);
-    if (!from.address().is_loopback()) of_other_hosts.insert(connection.get());
-    counters.open_connections.set(connections.size());
-    connection->start();
-    return *connection;
-}
-
-// Executes one step of one connection per turn of the event loop. Many at once would delay other
-// clients and a leader's heartbeats.
-void Server::Parts::run_next_step(Connection::TurnQueue& queue) {
-    const auto step = [weak = weak_from_this(), &queue] {
-        const auto self = weak.lock();
-        if (!self || !self->running) return;
-        const auto connection = queue.waiting.front().lock();
-        if (connection) ((*connection).*queue.step)();
-        queue.waiting.pop_front();
-        if (!queue.waiting.empty()) self->run_next_step(queue);
-    };
-    const auto pause = processor.pause_for_readers();
-    if (&queue != &host.readers || pause.count() == 0) return asio::post(io, step);
-    readers_timer.expires_after(pause);
-    readers_timer.async_wait([step](const Error&) { step(); });
-}
-
-void Server::Parts::forget(Connection& connection) {
-    const auto count = per_account.find(connection.account);
-    assert(count != per_account.end());
-    if (--count->second == 0) per_account.erase(count);
-    of_other_hosts.erase(&connection);
-    connections.erase(&connection);  // Pending callbacks may keep it alive a little longer.
-    counters.open_connections.set(connections.size());
-}
-
-// Disconnects hosts that are no longer admitted.
-void Server::Parts::check_hosts() {
-    if (!hosts.has_changed()) return;
-    std::vector<std::shared_ptr<Connection>> all;
-    for (const auto& [key, connection] : connections) all.push_back(connection);
-    for (const auto& connection : all) connection->check_admission();
-    hosts.cut_http_clients();
-}
-
-void Server::Parts::send_some_away() {
-    for (std::size_t sent = 0; sent < sent_away_max && !of_other_hosts.empty(); ++sent) {
-        counters.dropped_late.add();
-        (*of_other_hosts.begin())->close();
-    }
 }
 
 // Runs at every half tick. Sessions expire at multiples of a tick.

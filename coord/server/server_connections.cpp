@@ -1,0 +1,143 @@
+// Accepts, admits and sends away the clients of a Server.
+#include "coord/base/log.hpp"
+#include "coord/server/client_port.hpp"
+#include "coord/server/server_parts.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/ssl/context.hpp>
+
+#include <cassert>
+
+namespace coord {
+namespace {
+
+namespace asio = boost::asio;
+using asio::ip::tcp;
+
+constexpr std::chrono::milliseconds accept_retry{100};
+// By a stand-by that lags, at each half tick. The other servers must not get all clients at once.
+constexpr std::size_t sent_away_max = 500;
+
+}  // namespace
+
+void Server::Parts::listen(const std::string& where, bool has_tls) {
+    listeners.push_back({listen_on(io, where), asio::steady_timer(io), has_tls});
+    ports.push_back(listeners.back().acceptor.local_endpoint().port());
+}
+
+void Server::Parts::accept(Listener& listener) {
+    listener.acceptor.async_accept(
+        [weak = weak_from_this(), &listener](const Error& error, tcp::socket socket) {
+            const auto self = weak.lock();
+            if (!self || !self->running) return;
+            if (!error) {
+                self->welcome(std::move(socket), listener.has_tls);
+                self->accept(listener);
+                return;
+            }
+            // Usually, there are no file descriptors left. Retrying at once would busy-loop.
+            self->counters.accept_failures.add();
+            logger("coord.server").warn("accept failed error={}", error.message());
+            listener.retry.expires_after(accept_retry);
+            listener.retry.async_wait([weak, &listener](const Error& cancelled) {
+                const auto again = weak.lock();
+                if (!cancelled && again && again->running) again->accept(listener);
+            });
+        });
+}
+
+void Server::Parts::welcome(tcp::socket socket, bool has_tls) {
+    Error error;
+    const auto from_where = socket.remote_endpoint(error);
+    if (error) return;  // The client is already gone.
+    const auto remote = unmapped(from_where);
+    if (connections.size() >= options.connections_max) {
+        counters.refused_total.add();
+        return;
+    }
+    if (member_lag.is_late() && !remote.address().is_loopback()) {
+        counters.refused_late.add();
+        return;
+    }
+    auto account = remote.address().is_loopback() && options.find_account
+                       ? options.find_account(socket.native_handle())
+                       : remote.address().to_string();
+    const auto count = per_account.find(account);
+    if (options.connections_per_address_max != 0 && count != per_account.end() &&
+        count->second >= options.connections_per_address_max) {
+        counters.refused_address.add();
+        return;
+    }
+    // Identify the client now: the kernel cannot once the client has closed the connection. With
+    // TLS, its certificate decides later.
+    auto rights = options.find_rights && !has_tls
+                      ? options.find_rights(socket.native_handle(), nullptr)
+                      : ClientRights();
+    admit(std::move(socket), remote, std::move(account), has_tls).rights = std::move(rights);
+}
+
+Connection& Server::Parts::admit(tcp::socket socket,
+                                 const tcp::endpoint& from,
+                                 std::string account,
+                                 bool has_tls) {
+    ++per_account[account];
+    counters.connections.add();
+    auto channel = has_tls ? std::make_unique<TlsChannel>(tls->current()->native_handle(),
+                                                          socket.native_handle())
+                           : nullptr;
+    const auto connection =
+        std::make_shared<Connection>(host, std::move(socket), std::move(channel));
+    connection->address = format(from);
+    connection->account = std::move(account);
+    connection->figures.established_ms = options.wall_clock_ms();
+    connection->command.ids.push_back({"ip", from.address().to_string()});
+    connections.emplace(connection.get(), connection);
+    if (!from.address().is_loopback()) of_other_hosts.insert(connection.get());
+    counters.open_connections.set(connections.size());
+    connection->start();
+    return *connection;
+}
+
+// Executes one step of one connection per turn of the event loop. Many at once would delay other
+// clients and a leader's heartbeats.
+void Server::Parts::run_next_step(Connection::TurnQueue& queue) {
+    const auto step = [weak = weak_from_this(), &queue] {
+        const auto self = weak.lock();
+        if (!self || !self->running) return;
+        const auto connection = queue.waiting.front().lock();
+        if (connection) ((*connection).*queue.step)();
+        queue.waiting.pop_front();
+        if (!queue.waiting.empty()) self->run_next_step(queue);
+    };
+    const auto pause = processor.pause_for_readers();
+    if (&queue != &host.readers || pause.count() == 0) return asio::post(io, step);
+    readers_timer.expires_after(pause);
+    readers_timer.async_wait([step](const Error&) { step(); });
+}
+
+void Server::Parts::forget(Connection& connection) {
+    const auto count = per_account.find(connection.account);
+    assert(count != per_account.end());
+    if (--count->second == 0) per_account.erase(count);
+    of_other_hosts.erase(&connection);
+    connections.erase(&connection);  // Pending callbacks may keep it alive a little longer.
+    counters.open_connections.set(connections.size());
+}
+
+// Disconnects hosts that are no longer admitted.
+void Server::Parts::check_hosts() {
+    if (!hosts.has_changed()) return;
+    std::vector<std::shared_ptr<Connection>> all;
+    for (const auto& [key, connection] : connections) all.push_back(connection);
+    for (const auto& connection : all) connection->check_admission();
+    hosts.cut_http_clients();
+}
+
+void Server::Parts::send_some_away() {
+    for (std::size_t sent = 0; sent < sent_away_max && !of_other_hosts.empty(); ++sent) {
+        counters.dropped_late.add();
+        (*of_other_hosts.begin())->close();
+    }
+}
+
+}  // namespace coord
