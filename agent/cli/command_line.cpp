@@ -296,6 +296,7 @@ void add_duration(CLI::App& command,
                   const std::string& example) {
     command.add_option(flag, to, description)
         ->type_name("DURATION")
+        ->transform([](const std::string& text) { return net::spell_for_go(text); })
         ->check([example](const std::string& text) {
             return net::parse_duration(text) ? std::string()
                                              : "must be a duration such as " + example;

@@ -2,6 +2,7 @@
 
 #include "agent/catalog/kv_generations.hpp"
 #include "agent/model/field_json.hpp"
+#include "agent/net/duration.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
@@ -263,6 +264,7 @@ coord::Task<Result<QueryVerdict>> ConsulStore::put_query(PreparedQuery query) {
     if (!is_new && !queries.contains(query.id))
         co_return QueryVerdict{{}, "Cannot modify non-existent prepared query: '" + query.id + "'"};
     if (auto fault = find_fault(query, queries)) co_return QueryVerdict{{}, std::move(*fault)};
+    query.ttl = net::spell_for_go(query.ttl);
     if (!query.session.empty() && !state->records.sessions().contains(query.session))
         co_return QueryVerdict{{}, "invalid session \"" + query.session + "\""};
     const auto content = boost::json::serialize(fields_json(query, &Keys::znode));

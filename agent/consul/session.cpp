@@ -22,6 +22,7 @@ std::optional<std::string> find_fault(Session& session) {
     if (ttl->count() != 0 && (*ttl < session_ttl_min || *ttl > session_ttl_max))
         return "Invalid Session TTL '" + std::to_string(std::chrono::nanoseconds(*ttl).count()) +
                "', must be between [10s=24h0m0s]";
+    session.ttl = net::spell_for_go(session.ttl);
     session.lock_delay = std::min<std::chrono::milliseconds>(session.lock_delay, lock_delay_max);
     return std::nullopt;
 }

@@ -9,23 +9,39 @@ namespace agent::net {
 namespace {
 
 struct Unit {
-    std::string_view name;
+    std::string_view names;  // each between two spaces
     double milliseconds;
 };
 
-// As Go's time.ParseDuration; both spellings of the micro sign.
-constexpr std::array<Unit, 8> units{{{"ns", 1e-6},
-                                     {"us", 1e-3},
-                                     {"\u00b5s", 1e-3},
-                                     {"\u03bcs", 1e-3},
-                                     {"ms", 1},
-                                     {"s", 1e3},
-                                     {"m", 60e3},
-                                     {"h", 3600e3}}};
+// The units of Go's time.ParseDuration, with both spellings of the micro sign.
+constexpr std::string_view go_unit_names = " ns us \u00b5s \u03bcs ms s m h ";
+
+// Those, and the units of systemd.time(7). Its "M" is left out: people mean minutes.
+constexpr std::array<Unit, 10> units{{{" ns nsec ", 1e-6},
+                                      {" us \u00b5s \u03bcs usec ", 1e-3},
+                                      {" ms msec ", 1},
+                                      {" s sec secs second seconds ", 1e3},
+                                      {" m min mins minute minutes ", 60e3},
+                                      {" h hr hrs hour hours ", 3600e3},
+                                      {" d day days ", 86400e3},
+                                      {" w week weeks ", 7 * 86400e3},
+                                      {" month months ", 365.25 / 12 * 86400e3},
+                                      {" y year years ", 365.25 * 86400e3}}};
+
+constexpr std::string_view duration_blanks = " \t\n";
+constexpr std::string_view unit_ends = "0123456789. \t\n";
 
 bool starts_number(char c) { return (c >= '0' && c <= '9') || c == '.'; }
 
-// Takes "1.5h" off the front of `text`.
+void skip_duration_blanks(std::string_view& text) {
+    text.remove_prefix(std::min(text.find_first_not_of(duration_blanks), text.size()));
+}
+
+bool has_unit_name(std::string_view names, std::string_view name) {
+    return names.find(' ' + std::string(name) + ' ') != std::string_view::npos;
+}
+
+// Takes "1.5h" or "10 min " off the front of `text`.
 std::optional<double> take_term(std::string_view& text) {
     double number = 0;
     if (!starts_number(text.front())) return std::nullopt;
@@ -33,13 +49,14 @@ std::optional<double> take_term(std::string_view& text) {
     const auto read = std::from_chars(text.data(), end, number, std::chars_format::fixed);
     if (read.ec != std::errc{}) return std::nullopt;
     text.remove_prefix(static_cast<std::size_t>(read.ptr - text.data()));
+    skip_duration_blanks(text);
 
-    const auto length = std::find_if(text.begin(), text.end(), starts_number) - text.begin();
-    const auto name = text.substr(0, static_cast<std::size_t>(length));
-    const auto* const unit =
-        std::find_if(units.begin(), units.end(), [&](const Unit& u) { return u.name == name; });
+    const auto name = text.substr(0, text.find_first_of(unit_ends));
+    const auto* const unit = std::find_if(
+        units.begin(), units.end(), [&](const Unit& u) { return has_unit_name(u.names, name); });
     if (unit == units.end()) return std::nullopt;
     text.remove_prefix(name.size());
+    skip_duration_blanks(text);
     return number * unit->milliseconds;
 }
 
@@ -59,6 +76,18 @@ std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
     // A duration below a millisecond is rounded up, not down to zero.
     if (total > 0 && total < 1) return std::chrono::milliseconds{1};
     return std::chrono::milliseconds{std::llround(total)};
+}
+
+std::string spell_for_go(std::string_view text) {
+    const auto duration = parse_duration(text);
+    for (auto rest = text; duration && !rest.empty();) {
+        const auto name = rest.substr(0, rest.find_first_of("+0123456789."));
+        const bool has_blank = name.find_first_of(duration_blanks) != std::string_view::npos;
+        if (has_blank || (!name.empty() && !has_unit_name(go_unit_names, name)))
+            return format_duration(*duration);
+        rest.remove_prefix(std::max<std::size_t>(name.size(), 1));
+    }
+    return std::string(text);
 }
 
 std::string format_duration(std::chrono::milliseconds duration) {

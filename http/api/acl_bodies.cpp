@@ -1,38 +1,22 @@
 #include "http/api/acl_bodies.hpp"
 
+#include "agent/net/moment.hpp"
 #include "http/api/body_reader.hpp"
 
 #include <charconv>
-#include <ctime>
 
 namespace http {
 namespace body {
 namespace {
 
-// RFC 3339: "2027-01-30T10:15:00.5+01:00". Go writes the year 1 for "never".
-std::optional<std::int64_t> parse_time(const std::string& text) {
-    std::tm utc{};
-    const auto* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &utc);
-    if (rest == nullptr) return std::nullopt;
-    if (*rest == '.') rest += 1 + std::string_view(rest + 1).find_first_not_of("0123456789");
-    std::tm offset{};
-    const bool is_ahead = *rest == '+';
-    const bool is_utc = std::string_view(rest) == "Z";
-    if (!is_utc) {
-        if (!is_ahead && *rest != '-') return std::nullopt;
-        rest = ::strptime(rest + 1, "%H:%M", &offset);
-        if (rest == nullptr || *rest != '\0') return std::nullopt;
-    }
-    const auto ahead = (offset.tm_hour * 60 + offset.tm_min) * (is_ahead ? 60 : -60);
-    return (std::int64_t{::timegm(&utc)} - ahead) * 1000;
-}
-
+// Go writes the year 1 for "never".
 void read_time(const Value& in, std::optional<std::int64_t>& out) {
     std::string text;
     read(in, text);
     if (text.empty() || text.starts_with("0001-01-01")) return;
-    out = parse_time(text);
-    if (!out) in.fail("a time such as \"2027-01-30T10:15:00Z\"");
+    out = agent::net::parse_date(text);
+    if (!out) return in.fail("a time such as \"2027-01-30T10:15:00Z\"");
+    *out -= *out % 1000;  // Replies have whole seconds, and clients send them back.
 }
 
 }  // namespace

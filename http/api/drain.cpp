@@ -1,5 +1,6 @@
 #include "http/api/drain.hpp"
 
+#include "agent/net/moment.hpp"
 #include "agent/net/short_duration.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/api/agent_writes.hpp"
@@ -127,10 +128,15 @@ std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& 
                      "The reason exceeds " + std::to_string(agent::registry::reason_bytes_max) +
                          " bytes");
     if (request.has("until")) {
-        const auto duration = agent::net::parse_duration(request.query("until"));
-        if (!duration || duration->count() == 0)
-            return plain(400, "Invalid value for until: it must be a duration such as 2h");
-        drain.until_ms = api.options.clock_ms() + duration->count();
+        const auto now_ms = api.options.clock_ms();
+        const auto until_ms =
+            agent::net::parse_moment(request.query("until"), now_ms, agent::net::Tense::future);
+        if (!until_ms || *until_ms <= now_ms ||
+            *until_ms - now_ms > agent::net::duration_max.count())
+            return plain(400,
+                         "Invalid value for until: it must be a duration such as 2h, or a time "
+                         "within the next ten years");
+        drain.until_ms = *until_ms;
     }
     const auto now = request.has("now") ? parse_flag(request.query("now")) : false;
     if (!now) return plain(400, "Invalid value for now");

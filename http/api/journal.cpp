@@ -1,7 +1,7 @@
 #include "http/api/journal.hpp"
 
 #include "agent/net/decimal.hpp"
-#include "agent/net/duration.hpp"
+#include "agent/net/moment.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
@@ -19,10 +19,17 @@ constexpr std::size_t limit_default = 100;
 constexpr std::int64_t limit_max = 100'000;
 constexpr std::size_t entry_bytes = 400;  // estimated
 
-// Reads a time in milliseconds since 1970. Returns false if it is malformed.
-bool read_time(const Request& request, std::string_view key, std::int64_t& time_ms) {
+// Reads a time, if the request has it. Returns false if it is malformed.
+bool read_time(const Api& api,
+               const Request& request,
+               std::string_view key,
+               std::int64_t& time_ms) {
     if (!request.has(key)) return true;
-    const auto read = agent::net::parse_decimal(request.query(key));
+    const auto text = request.query(key);
+    // since=600 would be taken for seconds ago.
+    auto read = key == "since" ? std::nullopt : agent::net::parse_decimal(text);
+    if (!read)
+        read = agent::net::parse_moment(text, api.options.clock_ms(), agent::net::Tense::past);
     if (read) time_ms = *read;
     return read.has_value();
 }
@@ -40,12 +47,11 @@ JournalRequest parse_journal_request(const Api& api, const Request& request) {
         if (!limit || *limit < 0) return {.error = "Invalid limit"};
         question.limit = static_cast<std::size_t>(std::min(*limit, limit_max));
     }
-    if (!read_time(request, "from", question.from_ms) || !read_time(request, "to", question.to_ms))
-        return {.error = "Invalid time: from and to are milliseconds since 1970"};
-    if (request.has("since")) {
-        const auto since = agent::net::parse_duration(request.query("since"));
-        if (!since) return {.error = "Invalid value for since: it must be a duration such as 10m"};
-        question.from_ms = api.options.clock_ms() - since->count();
+    for (const std::string_view key : {"from", "to", "since"}) {
+        if (!read_time(api, request, key, key == "to" ? question.to_ms : question.from_ms))
+            return {.error = "Invalid value for " + std::string(key) +
+                             ": it must be a time such as " +
+                             std::string(agent::net::moment_examples)};
     }
     question.matches =
         [who = request.principal,

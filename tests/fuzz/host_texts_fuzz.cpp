@@ -15,6 +15,8 @@
 #include "agent/cli/services/stop_limit.hpp"
 #include "agent/host/callers.hpp"
 #include "agent/model/field_reader.hpp"
+#include "agent/net/duration.hpp"
+#include "agent/net/moment.hpp"
 #include "agent/overview/host_facts.hpp"
 #include "agent/sinks/haproxy.hpp"
 #include "agent/sinks/haproxy_inherited.hpp"
@@ -92,10 +94,15 @@ void try_kernel_files(const std::string& text) {
 
 void try_words(const std::string& text) {
     namespace cli = agent::cli;
-    if (const auto span = cli::parse_time_span(text))
+    namespace net = agent::net;
+    if (const auto span = net::parse_duration(text)) {
         expect(span->count() >= 0 && cli::without_margin(*span) <= *span);
-    if (const auto moment = cli::parse_moment(text, host_now_ms))
-        cli::format_moment(*moment, host_now_ms);
+        expect(net::parse_duration(net::spell_for_go(text)) == span);
+    }
+    for (const auto tense : {net::Tense::past, net::Tense::future}) {
+        if (const auto moment = net::parse_moment(text, host_now_ms, tense))
+            cli::format_moment(*moment, host_now_ms);
+    }
     cli::keeps_container_names(text);
 }
 

@@ -110,9 +110,10 @@ class Journal(unittest.TestCase):
         self.assertRegex(text, r"app/flag +set 2 bytes -> 4 bytes +by user ")
         self.assertRegex(text, r"web@near +gone +deregistered")
         self.assertNotIn("app/flag", self.roster("journal", "web"))
-        said = self.roster("journal", "--since", "yesterday", code=2)
-        self.assertIn('"yesterday" is not a time: write 10m', said)
+        said = self.roster("journal", "--since", "lately", code=2)
+        self.assertIn('"lately" is not a time: write 10m', said)
         self.assertIn("knows only what has happened since", self.roster("journal", "--since", "2d"))
+        self.assertIn("app/flag", self.roster("journal", "--since", "2020-01-30T10:15:02.113+01:00"))
         self.assertEqual(self.roster("journal", "nothing-of-this-name"), "")
 
     def follow(self, *arguments, agent=None):

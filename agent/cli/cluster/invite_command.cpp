@@ -30,7 +30,7 @@ int invite(const Console& console, const InviteOptions& options) {
     auto path = "/v1/roster/cluster/invite?address=" + coord::percent_encode(options.address);
     if (options.server) path += "&server";
     if (options.hosts != 1) path += "&hosts=" + std::to_string(options.hosts);
-    if (const auto lasts = parse_span(options.lasts))
+    if (const auto lasts = net::parse_duration(options.lasts))
         path += "&for=" + net::format_duration(*lasts);
     auto result = api.put(path, {});
     // The first invitation opens the ports for other hosts, so the agent restarts.
@@ -123,7 +123,7 @@ void add_invite_command(CLI::App& app, Choice& choice) {
     command->add_option("--for", options->lasts, "How long it lasts, such as 2h or 7d [1d]")
         ->type_name("DURATION")
         ->check([](const std::string& text) {
-            const auto lasts = parse_span(text);
+            const auto lasts = net::parse_duration(text);
             if (!lasts) return std::string("must be a duration such as 2h or 7d, a year at most");
             return find_fault(authority::InvitationTerms{.lasts = *lasts});
         });

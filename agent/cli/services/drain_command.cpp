@@ -7,6 +7,7 @@
 #include "agent/model/service.hpp"
 #include "agent/model/shell_word.hpp"
 #include "agent/net/duration.hpp"
+#include "agent/net/moment.hpp"
 #include "agent/net/short_duration.hpp"
 #include "coord/base/encoding.hpp"
 
@@ -310,6 +311,16 @@ std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run 
     return options;
 }
 
+// The agent gets a duration, so that this user's clock and time zone decide.
+std::string duration_until(const std::string& text, std::int64_t now_ms) {
+    const auto end_ms = net::parse_moment(text, now_ms, net::Tense::future);
+    if (!end_ms) throw CLI::ValidationError("must be a time: " + std::string(net::moment_examples));
+    if (*end_ms <= now_ms) throw CLI::ValidationError("must be in the future");
+    const std::chrono::milliseconds left(*end_ms - now_ms);
+    if (left > net::duration_max) throw CLI::ValidationError("must be within ten years");
+    return net::short_duration(left);
+}
+
 }  // namespace
 
 void add_drain_command(CLI::App& app, Choice& choice) {
@@ -329,7 +340,11 @@ void add_drain_command(CLI::App& app, Choice& choice) {
                  "30s");
     out->add_option("--reason", options->reason, "Why; shown by 'roster services'")
         ->type_name("TEXT");
-    add_duration(*out, "--until", options->until, "Undrain after this time", "2h");
+    out->add_option("--until", options->until, "Undrain then: 2h (from now), 18:00 or a date")
+        ->type_name("TIME")
+        ->transform([&console = choice.console](const std::string& text) {
+            return duration_until(text, console.clock_ms());
+        });
     out->add_flag("--yes", options->yes, "Do not ask, even if the core needs the host's server");
     auto* back = app.add_subcommand("undrain", "Put a drained service or host back into service");
     add_target(*back, choice, undrain);

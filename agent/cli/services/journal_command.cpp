@@ -5,6 +5,7 @@
 #include "agent/cli/services/changes.hpp"
 #include "agent/model/service.hpp"
 #include "agent/net/decimal.hpp"
+#include "agent/net/moment.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
@@ -144,13 +145,13 @@ int follow_changes(const Console& console,
 int run_journal(const Console& console, const JournalOptions& options) {
     std::optional<std::int64_t> from_ms;
     if (!options.since.empty()) {
-        from_ms = parse_moment(options.since, console.clock_ms());
+        from_ms = net::parse_moment(options.since, console.clock_ms(), net::Tense::past);
         if (!from_ms)
             return complain(console,
                             "journal",
                             {exit_usage,
                              "--since: \"" + options.since + "\" is not a time: write " +
-                                 std::string(moments)});
+                                 std::string(net::moment_examples)});
     }
     return options.follow ? follow_changes(console, options, from_ms)
                           : print_changes(console, options, from_ms);

@@ -7,6 +7,7 @@
 #include "agent/host/sockets.hpp"
 #include "agent/model/service.hpp"
 #include "agent/net/decimal.hpp"
+#include "agent/net/moment.hpp"
 #include "agent/net/short_duration.hpp"
 #include "coord/base/encoding.hpp"
 
@@ -139,10 +140,11 @@ int print_past(const Console& console, const ServicesOptions& options) {
     const auto fail = [&](ExitCode code, std::string why) {
         return complain(console, "services", {code, std::move(why)});
     };
-    const auto at_ms = parse_moment(options.at, console.clock_ms());
+    const auto at_ms = net::parse_moment(options.at, console.clock_ms(), net::Tense::past);
     if (!at_ms)
         return fail(exit_usage,
-                    "--at: \"" + options.at + "\" is not a time: write " + std::string(moments));
+                    "--at: \"" + options.at + "\" is not a time: write " +
+                        std::string(net::moment_examples));
     if (*at_ms > console.clock_ms())
         return fail(exit_usage, "--at: \"" + options.at + "\" is in the future");
     // First the changes: what happens between the requests is then in neither.

@@ -23,7 +23,5 @@ struct OwnUnit {
 };
 
 OwnUnit unit_of_group(std::string_view control_group);
-// "1min 30s" as systemctl prints it. nullopt for "infinity", and if it is not a time span.
-std::optional<std::chrono::milliseconds> parse_time_span(std::string_view text);
 
 }  // namespace agent::cli

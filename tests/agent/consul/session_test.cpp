@@ -34,6 +34,15 @@ TEST(ConsulSession, has_its_defaults_and_a_limited_lock_delay) {
     EXPECT_EQ(session.time_to_live(), std::chrono::milliseconds(0));
 }
 
+TEST(ConsulSession, keeps_its_time_to_live_in_units_that_consuls_clients_read) {
+    Session session;
+    session.ttl = "1d";
+
+    EXPECT_EQ(find_fault(session), std::nullopt);
+
+    EXPECT_EQ(session.ttl, "24h0m0s");
+}
+
 TEST(ConsulSession, comes_back_from_its_znode) {
     auto session = test_session();
     session.name = "locks \xff";

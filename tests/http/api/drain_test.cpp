@@ -99,6 +99,8 @@ TEST(DrainApi, refuses_what_is_not_there_or_not_clear) {
     EXPECT_EQ(face.put("/v1/roster/drain").body, "Missing service ID or node");
     EXPECT_EQ(face.put("/v1/roster/drain/").status, 400);
     EXPECT_EQ(face.put("/v1/roster/drain/web-1?until=soon").status, 400);
+    EXPECT_EQ(face.put("/v1/roster/drain/web-1?until=1970-01-01T00:00:00Z").status, 400);
+    EXPECT_EQ(face.put("/v1/roster/drain/web-1?until=9999-01-01").status, 400);
     EXPECT_EQ(face.put("/v1/roster/drain/web-1?now=perhaps").status, 400);
     EXPECT_EQ(face.put("/v1/roster/drain/web-1?reason=" + std::string(1025, 'x')).status, 400);
     EXPECT_EQ(face.json("/v1/health/service/web?passing").as_array().size(), 1U);

@@ -33,6 +33,12 @@ TEST(DrainCommand, drains_and_waits_until_nothing_sends_clients) {
                         "GET /v1/roster/drain/web%2F1?node=h2"}));
 }
 
+TEST(DrainCommand, refuses_an_end_that_is_no_time_or_is_over) {
+    for (const auto* end : {"soon", "0s", "1970-01-01", "1h ago", "9999-01-01"})
+        EXPECT_EQ(tests::run_command({"drain", "web", "--until", end}).code, agent::cli::exit_usage)
+            << end;
+}
+
 TEST(DrainCommand, a_unit_stands_for_its_services) {
     tests::FakeAgent fake([&](const auto& request, const auto&) {
         const auto* services =

@@ -39,12 +39,13 @@ TEST(JournalCommand, says_since_when_the_agent_knows) {
 }
 
 TEST(JournalCommand, refuses_a_wrong_time_and_names_the_right_ones) {
-    const auto ran = run_command({"journal", "--since", "yesterday"});
+    const auto ran = run_command({"journal", "--since", "lately"});
 
     EXPECT_EQ(ran.code, agent::cli::exit_usage);
-    EXPECT_EQ(ran.err,
-              "roster journal: --since: \"yesterday\" is not a time: write 10m or 2d (ago), 14:05, "
-              "2026-12-24 or \"2026-12-24 14:05\"\n");
+    EXPECT_EQ(
+        ran.err,
+        "roster journal: --since: \"lately\" is not a time: write 10m, 2d, 14:05, 2026-12-24 or "
+        "2026-12-24T14:05:00Z\n");
 }
 
 }  // namespace

@@ -5,19 +5,6 @@
 namespace agent::cli {
 namespace {
 
-using std::chrono::milliseconds;
-
-TEST(StopLimit, reads_time_spans_as_systemctl_prints_them) {
-    EXPECT_EQ(parse_time_span("5s\n"), milliseconds(5000));
-    EXPECT_EQ(parse_time_span("1min 30s\n"), milliseconds(90'000));
-    EXPECT_EQ(parse_time_span("2.500s"), milliseconds(2500));
-    EXPECT_EQ(parse_time_span("1h 1min 500ms"), milliseconds(3'660'500));
-    EXPECT_EQ(parse_time_span("infinity"), std::nullopt);
-    EXPECT_EQ(parse_time_span(""), std::nullopt);
-    EXPECT_EQ(parse_time_span("5 apples"), std::nullopt);
-    EXPECT_EQ(parse_time_span("999999999999y"), std::nullopt);
-}
-
 TEST(StopLimit, finds_the_unit_of_a_control_group) {
     const auto unit = [](std::string_view group) {
         const auto found = unit_of_group(group);
