@@ -1,136 +1,146 @@
 #include "agent/orders/host_choice.hpp"
 
-#include "agent/net/decimal.hpp"
+#include "agent/orders/selector.hpp"
 
 #include <algorithm>
+#include <bitset>
 #include <cstring>
 #include <map>
 #include <set>
-#include <sstream>
 #include <utility>
 
 namespace agent::orders {
 namespace {
 
-constexpr std::string_view meta_key = "meta.";
+// A host with an agent, alone or with one of its instances.
+struct Candidate {
+    const NodeRecord& node;
+    const catalog::InstanceView* instance = nullptr;
+    std::string_view service = {};
 
-// The values that one key may have. Without any, it may have all.
-struct Alternatives {
-    std::set<std::string> values = {};
-    std::vector<std::string> prefixes = {};
-
-    void add(std::string value) {
-        if (!value.ends_with('*')) return static_cast<void>(values.insert(std::move(value)));
-        value.pop_back();
-        prefixes.push_back(std::move(value));
-    }
-    [[nodiscard]] bool is_any() const { return values.empty() && prefixes.empty(); }
-    [[nodiscard]] bool allows(std::string_view value) const {
-        const auto begins = [value](const auto& prefix) { return value.starts_with(prefix); };
-        return is_any() || values.contains(std::string(value)) ||
-               std::any_of(prefixes.begin(), prefixes.end(), begins);
+    // An instance's own zone and metadata take precedence over its host's.
+    [[nodiscard]] std::vector<std::string> values_for(const Term& term) const {
+        if (instance == nullptr && (term.key == Term::Key::service || term.key == Term::Key::tag))
+            return {};
+        switch (term.key) {
+            case Term::Key::host: return {node.name};
+            case Term::Key::service: return {std::string(service)};
+            case Term::Key::zone:
+                return {instance == nullptr ? node.zone : std::string(instance->zone())};
+            case Term::Key::tag: {
+                const auto tags = instance->record.tags();
+                return {tags.begin(), tags.end()};
+            }
+            case Term::Key::meta: break;
+        }
+        auto meta = instance == nullptr ? Params() : instance->record.meta();
+        meta.insert(node.meta.begin(), node.meta.end());
+        const auto found = meta.find(term.meta_name());
+        if (found == meta.end()) return {};
+        return {found->second};
     }
 };
 
-struct Terms {
-    Alternatives hosts, services;  // in small letters
-    Alternatives tags, zones;
-    std::map<std::string, Alternatives> meta;
+bool has_key(const Selector& selector, Term::Key key) {
+    return std::any_of(
+        selector.begin(), selector.end(), [key](const auto& term) { return term.key == key; });
+}
 
-    // Null for an unknown key.
-    Alternatives* find(const std::string& key) {
-        if (key == "host" || key == "node") return &hosts;
-        if (key == "service") return &services;
-        if (key == "tag") return &tags;
-        if (key == "zone") return &zones;
-        const bool is_meta = key.starts_with(meta_key) && key != meta_key;
-        return is_meta ? &meta[key.substr(meta_key.size())] : nullptr;
+// Compares a selector with all hosts that may take the order.
+class HostSurvey {
+public:
+    HostSurvey(const Selector& selector, const Fleet& fleet)
+        : selector_(selector), fleet_(fleet), known_(selector.size()) {
+        for (const auto& node : fleet.catalog.nodes) look_at(Candidate{node->record});
+        if (has_key(selector, Term::Key::service) || has_key(selector, Term::Key::tag))
+            for (const auto& service : fleet.catalog.services) look_at(*service);
+        for (const auto& host : fleet.absent) look_at(host);
     }
-    [[nodiscard]] bool need_instance() const { return !services.is_any() || !tags.is_any(); }
 
-    // An instance's own metadata takes precedence over its host's.
-    [[nodiscard]] bool
-    allow(const NodeRecord& node, std::string_view zone, const Params& own) const {
-        const auto has = [&](const auto& wanted) {
-            const auto& from = own.contains(wanted.first) ? own : node.meta;
-            const auto found = from.find(wanted.first);
-            return found != from.end() && wanted.second.allows(found->second);
-        };
-        return hosts.allows(fold_case(node.name)) && zones.allows(zone) &&
-               std::all_of(meta.begin(), meta.end(), has);
+    // Returns a value that no host has, with its key; empty: there is none.
+    [[nodiscard]] std::string find_unmatched() const {
+        for (std::size_t i = 0; i < selector_.size(); ++i) {
+            const auto value = selector_[i].find_unmatched(known_[i]);
+            if (!value.empty()) return selector_[i].name + "=" + value;
+        }
+        return {};
     }
-    [[nodiscard]] bool allow(const catalog::InstanceView& instance) const {
-        const auto own = instance.record.tags();
-        const auto is_wanted = [this](auto tag) { return tags.allows(tag); };
-        if (!tags.is_any() && std::none_of(own.begin(), own.end(), is_wanted)) return false;
-        return allow(instance.node->record,
-                     instance.zone(),
-                     meta.empty() ? Params() : instance.record.meta());
+
+    void add_hosts(Order& order) const {
+        for (const auto& [host, matched] : present_)
+            if (matched.count() == selector_.size()) order.hosts.push_back(host);
+        // The tags, the zone and the metadata of an absent host are unknown.
+        const bool is_sure = !has_key(selector_, Term::Key::tag) &&
+                             !has_key(selector_, Term::Key::zone) &&
+                             !has_key(selector_, Term::Key::meta);
+        for (const auto& host : absent_) {
+            if (present_.contains(host)) continue;
+            const auto names_it = [&host](const auto& term) {
+                return term.key == Term::Key::host && term.values.contains(fold_case(host));
+            };
+            if (fleet_.is_eligible)
+                (is_sure ? order.away : order.left_out).push_back(host);
+            else if (is_sure && std::any_of(selector_.begin(), selector_.end(), names_it))
+                order.hosts.push_back(host);
+            else
+                order.away.push_back(host);
+        }
     }
-    // The tags, the zone and the metadata of an absent host are unknown.
-    [[nodiscard]] bool may_allow(const overview::AbsentHost& host) const {
-        const auto is_wanted = [this](const auto& name) {
-            return services.allows(fold_case(name));
-        };
-        return host.why != overview::Absence::revoked && hosts.allows(fold_case(host.node)) &&
-               (!need_instance() ||
-                std::any_of(host.services.begin(), host.services.end(), is_wanted));
+
+private:
+    using Matches = std::bitset<terms_max>;  // by term
+
+    [[nodiscard]] bool is_eligible(const std::string& host) const {
+        return !fleet_.is_eligible || fleet_.is_eligible(host);
     }
+
+    // Remembers the values, and returns whether the term allows one.
+    bool compare(std::size_t index, const std::vector<std::string>& values) {
+        const auto& term = selector_[index];
+        bool is_allowed = false;
+        for (const auto& value : values) {
+            if (!term.allows(value)) continue;
+            known_[index].insert(term.normalize(value));
+            is_allowed = true;
+        }
+        return is_allowed;
+    }
+
+    void look_at(const catalog::ServiceView& service) {
+        for (const auto& instance : service.instances)
+            if (instance.node && instance.hold == catalog::Hold::none)
+                look_at(Candidate{instance.node->record, &instance, service.name});
+    }
+
+    // Each `service` term may be met by another instance, which must meet all other terms.
+    void look_at(const Candidate& one) {
+        if (one.node.external || !is_eligible(one.node.name)) return;
+        Matches matches;
+        bool meets_others = true;
+        for (std::size_t i = 0; i < selector_.size(); ++i) {
+            matches[i] = compare(i, one.values_for(selector_[i]));
+            if (!matches[i] && selector_[i].key != Term::Key::service) meets_others = false;
+        }
+        if (meets_others) present_[one.node.name] |= matches;
+    }
+
+    void look_at(const overview::AbsentHost& host) {
+        if (host.why == overview::Absence::revoked || !is_eligible(host.node)) return;
+        bool may_match = !has_key(selector_, Term::Key::tag) || !host.services.empty();
+        for (std::size_t i = 0; i < selector_.size(); ++i) {
+            const auto key = selector_[i].key;
+            if (key == Term::Key::host && !compare(i, {host.node})) may_match = false;
+            if (key == Term::Key::service && !compare(i, host.services)) may_match = false;
+        }
+        if (may_match) absent_.push_back(host.node);
+    }
+
+    const Selector& selector_;
+    const Fleet& fleet_;
+    std::vector<std::set<std::string>> known_;  // by term: the allowed values that hosts have
+    std::map<std::string, Matches> present_;
+    std::vector<std::string> absent_;  // those that may match
 };
-
-Parsed<Terms> parse_terms(const std::vector<std::string>& written) {
-    Terms terms;
-    std::size_t count = 0;
-    for (const auto& term : written) {
-        if (term == "all") continue;
-        const auto equals = term.find('=');
-        auto* const to = terms.find(equals == std::string::npos ? "host" : term.substr(0, equals));
-        if (to == nullptr)
-            return {{},
-                    "cannot choose hosts by \"" + term.substr(0, equals) +
-                        "\": use service, tag, zone, meta.KEY or host"};
-        std::istringstream values(term.substr(equals + 1) + ",");
-        for (std::string value; std::getline(values, value, ',');) {
-            if (value.empty()) return {{}, "a value is missing in \"" + term + "\""};
-            if (++count > terms_max) return {{}, "too many terms choose the hosts"};
-            to->add(to == &terms.hosts || to == &terms.services ? fold_case(value) : value);
-        }
-    }
-    return {std::move(terms), {}};
-}
-
-bool has_own_agent(const catalog::InstanceView& instance) {
-    return instance.node && !instance.node->record.external && instance.hold == catalog::Hold::none;
-}
-
-std::set<std::string> find_present(const Terms& terms, const catalog::SavedCatalog& catalog) {
-    std::set<std::string> hosts;
-    if (!terms.need_instance()) {
-        for (const auto& node : catalog.nodes) {
-            const auto& record = node->record;
-            if (!record.external && terms.allow(record, record.zone, {})) hosts.insert(record.name);
-        }
-        return hosts;
-    }
-    for (const auto& service : catalog.services) {
-        if (!terms.services.allows(fold_case(service->name))) continue;
-        for (const auto& instance : service->instances)
-            if (has_own_agent(instance) && terms.allow(instance))
-                hosts.insert(instance.node->record.name);
-    }
-    return hosts;
-}
-
-// Returns a host that was named and does not exist; empty: none.
-std::string find_stranger(const Terms& terms, const Fleet& fleet) {
-    auto named = terms.hosts.values;
-    if (named.empty()) return {};
-    for (const auto& node : fleet.catalog.nodes)
-        if (!node->record.external) named.erase(fold_case(node->record.name));
-    for (const auto& host : fleet.absent)
-        if (host.why != overview::Absence::revoked) named.erase(fold_case(host.node));
-    return named.empty() ? "" : *named.begin();
-}
 
 // web2 comes before web10.
 void sort_hosts(std::vector<std::string>& hosts) {
@@ -139,31 +149,12 @@ void sort_hosts(std::vector<std::string>& hosts) {
     });
 }
 
-void choose_hosts(Order& order, const Terms& terms, const Fleet& fleet) {
-    const auto is_eligible = [&](const auto& host) {
-        return !fleet.is_eligible || fleet.is_eligible(host);
-    };
-    const auto present = find_present(terms, fleet.catalog);
-    std::copy_if(present.begin(), present.end(), std::back_inserter(order.hosts), is_eligible);
-    for (const auto& host : fleet.absent) {
-        if (present.contains(host.node) || !terms.may_allow(host) || !is_eligible(host.node))
-            continue;
-        const bool is_named = terms.hosts.values.contains(fold_case(host.node));
-        (is_named && !fleet.is_eligible ? order.hosts : order.away).push_back(host.node);
-    }
-    sort_hosts(order.hosts);
-    sort_hosts(order.away);
-}
-
-// A share is rounded down, but one host may always act. Returns 0 for all at once.
-std::optional<std::uint32_t> parse_batch(std::string_view text, std::size_t hosts) {
+// A share is rounded down, but one host may always act.
+std::uint32_t count_batch(const Batch& batch, std::size_t hosts) {
     constexpr std::int64_t percent = 100;
-    if (text.empty()) return 0;
-    const bool is_share = text.ends_with('%');
-    const auto number = net::parse_decimal(text.substr(0, text.size() - (is_share ? 1 : 0)));
-    if (!number || *number < 1 || (is_share && *number > percent)) return std::nullopt;
     const auto all = static_cast<std::int64_t>(hosts);
-    return std::clamp<std::int64_t>(is_share ? all * *number / percent : *number, 1, all);
+    const auto wanted = batch.is_percent ? all * batch.number / percent : batch.number;
+    return static_cast<std::uint32_t>(std::clamp<std::int64_t>(wanted, 1, all));
 }
 
 using Places = std::map<std::string_view, std::uint32_t>;  // in the order's hosts
@@ -207,11 +198,20 @@ void find_groups(Order& order, const Fleet& fleet) {
     for (const auto& group : groups) order.groups.emplace_back(group.begin(), group.end());
 }
 
-std::string say_none_matches(const Order& order, const Targets& targets, bool only_offering) {
-    std::string why = "no host";
-    if (only_offering) why += " with [[" + order.kind + "]] \"" + order.name + "\"";
-    why += targets.on.empty() ? " is there" : " matches";
-    for (const auto& term : targets.on) why += " " + term;
+std::string say_no_host(const Order& order, const Fleet& fleet) {
+    return fleet.is_eligible ? "no host with [[" + order.kind + "]] \"" + order.name + "\""
+                             : "no host";
+}
+
+std::string say_none_matches(const Order& order, const Selector& selector) {
+    std::string why = selector.empty() ? " is there" : " matches";
+    std::set<std::string> keys;
+    for (const auto& term : selector) {
+        why += (keys.empty() ? " " : " and ") + term.text;
+        keys.insert(term.name);
+    }
+    if (keys.size() < selector.size())
+        return why + ": a repeated key narrows the choice; for either value, write a,b";
     if (!order.away.empty()) why += " now; " + order.away.front() + " is away";
     return why;
 }
@@ -221,21 +221,20 @@ std::string say_none_matches(const Order& order, const Targets& targets, bool on
 Parsed<Order> address(Order order, const Targets& targets, const Fleet& fleet) {
     if (targets.on.empty() && !fleet.is_eligible)
         return {{}, "say which hosts are meant, such as service=web, host1 or all"};
-    const auto terms = parse_terms(targets.on);
-    if (!terms.value) return {{}, terms.error};
-    if (const auto stranger = find_stranger(*terms.value, fleet); !stranger.empty())
-        return {{}, "the cluster has no host \"" + stranger + "\""};
-    choose_hosts(order, *terms.value, fleet);
+    const auto selector = parse_selector(targets.on);
+    if (!selector.value) return {{}, selector.error};
+    const auto batch = parse_batch(targets.batch);
+    if (!batch.value && !targets.batch.empty()) return {{}, batch.error};
+    const HostSurvey survey(*selector.value, fleet);
+    if (const auto unmatched = survey.find_unmatched(); !unmatched.empty())
+        return {{}, say_no_host(order, fleet) + " matches " + unmatched};
+    survey.add_hosts(order);
+    for (auto* hosts : {&order.hosts, &order.away, &order.left_out}) sort_hosts(*hosts);
     if (order.hosts.empty())
-        return {{}, say_none_matches(order, targets, fleet.is_eligible != nullptr)};
+        return {{}, say_no_host(order, fleet) + say_none_matches(order, *selector.value)};
     if (order.hosts.size() > hosts_max)
         return {{}, "an order can have at most " + std::to_string(hosts_max) + " hosts"};
-    const auto batch = parse_batch(targets.batch, order.hosts.size());
-    if (!batch)
-        return {{},
-                "the batch must be a number of hosts or a share, such as 3 or 10%, not \"" +
-                    targets.batch + "\""};
-    order.batch = *batch;
+    order.batch = batch.value ? count_batch(*batch.value, order.hosts.size()) : 0;
     if (order.batch != 1) find_groups(order, fleet);
     order.stops_on_failure = targets.stops_on_failure;
     order.reason = targets.reason;

@@ -72,6 +72,8 @@ struct Order {
     OrderState state{};
     std::string why = {};  // it has failed
     std::string cancelled_by = {};
+    // Hosts without an agent whose zone, tags or metadata would decide. They are not chosen.
+    std::vector<std::string> left_out = {};
 
     bool operator==(const Order&) const = default;
 };
@@ -163,6 +165,7 @@ constexpr auto fields_of(const Order*) {
         Field{&Order::steps, {.consul = "Steps", .znode = "steps"}},
         Field{&Order::hosts, {.znode = "hosts"}},
         Field{&Order::away, {.consul = "Away", .znode = "away"}},
+        Field{&Order::left_out, {.consul = "LeftOut", .znode = "leftOut"}},
         Field{&Order::batch, {.consul = "Batch", .znode = "batch"}},
         Field{&Order::groups, {.znode = "groups"}},
         Field{&Order::stops_on_failure, {.consul = "StopOnFailure", .znode = "stopOnFailure"}},

@@ -17,7 +17,7 @@ namespace agent::orders {
 
 // The flags that every order has.
 struct Targets {
-    std::vector<std::string> on = {};  // "service=web", "zone=a,b", "host1"; see host_choice.hpp
+    std::vector<std::string> on = {};  // "service=web", "zone=a,b", "host1"; see selector.hpp
     std::string batch = {};            // "3", "10%"; empty: all at once
     bool stops_on_failure = false;
     bool is_dry_run = false;  // choose the hosts, and write nothing

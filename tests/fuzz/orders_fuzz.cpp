@@ -57,6 +57,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         fuzz::expect(orders::decode_turn(encode(*turn)).value == turn);
     if (const auto targets = agent::decode_fields<orders::Targets>(text).value)
         choose_hosts(*targets);
+    choose_hosts({.on = {text}});
     orders::read_progress_name(text);
 
     const agent::config::CommandConfig command{

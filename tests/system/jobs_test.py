@@ -93,7 +93,7 @@ class Jobs(BareHosts):
         self.assertEqual(self.states(self.order("only-here", "--on", "host1,host2")), ["refused", "done"])
         before = len(self.ask("jobs", host=self.first)["Jobs"])
         for words, code in ((["sey", "--on", "all"], 4), (["count", "--on", "service=none"], 1), (["count", "--on", "host9"], 1),
-                            (["count", "--on", "all", "--batch", "0"], 1), (["count", "--on", "all", "--dry-run"], 0)):
+                            (["count", "--on", "all", "--batch", "0"], 2), (["count", "--on", "all", "--dry-run"], 0)):
             self.assertEqual(self.first.roster("jobs", "run", *words, fails=None).returncode, code, words)
         self.assertEqual(len(self.ask("jobs", host=self.first)["Jobs"]), before)
 

@@ -169,6 +169,8 @@ int push_set(const Console& console, const FilesOptions& options) {
         const auto equals = pair.find('=');
         if (equals == std::string::npos || equals + 1 == pair.size())
             return refuse(exit_usage, "--from-key must be NAME=KEY, such as color.txt=app/color");
+        if (auto fault = files::find_name_fault(pair.substr(0, equals)); !fault.empty())
+            return refuse(exit_usage, std::move(fault));
         if (!all.emplace(pair.substr(0, equals),
                          boost::json::object{{"FromKey", pair.substr(equals + 1)}})
                  .second)
@@ -195,7 +197,10 @@ FilesOptions& choose_files_action(CLI::App& command, Choice& choice, FilesAction
         };
     });
     if (action != list_sets)
-        command.add_option("set", options->set, "The set's name")->type_name("SET")->required();
+        command.add_option("set", options->set, "The set's name")
+            ->type_name("SET")
+            ->check(check_plain_name)
+            ->required();
     return *options;
 }
 

@@ -64,7 +64,8 @@ ShownJob read_job(const JsonReader& in) {
             read_inner(in, "Counts", read_counts),
             read_texts(in, "Nodes"),
             read_texts(in, "Away"),
-            read_list(in, "Turns", read_turn)};
+            read_list(in, "Turns", read_turn),
+            read_texts(in, "LeftOut")};
 }
 
 ShownProgress read_progress(const JsonReader& in) {

@@ -51,6 +51,7 @@ struct ShownJob {
     std::vector<std::string> nodes;  // only in the reply to a new order
     std::vector<std::string> away;
     std::vector<ShownTurn> turns;
+    std::vector<std::string> left_out = {};
 };
 
 ShownJob read_job(const JsonReader& in);

@@ -166,6 +166,7 @@ void add_jobs_run(CLI::App& jobs, Choice& choice) {
     auto& options = on_choice(command, choice, run_job);
     command.add_option("command", options.command, "Its name: see 'roster jobs commands'")
         ->type_name("COMMAND")
+        ->check(check_plain_name)
         ->required();
     command.add_option("params", options.params, "Its parameters")->type_name("NAME=VALUE");
     add_order_flags(command, options.flags);

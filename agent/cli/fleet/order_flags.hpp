@@ -25,6 +25,9 @@ struct OrderFlags {
 
 void add_order_flags(CLI::App& command, OrderFlags& flags);
 
+// For CLI::Option::check(): returns why this cannot name a command or a set; empty if it can.
+std::string check_plain_name(const std::string& name);
+
 // The part of a request's body that has them.
 boost::json::object targets_json(const orders::Targets& targets);
 

@@ -41,6 +41,9 @@ void announce_push(const Console& console, const PlacedPush& push, bool is_dry_r
         for (const auto& node : job.nodes) console.out << as_plain_text(node) << "\n";
     if (!job.away.empty())
         console.out << "away, without a vote: " << as_plain_text(join(job.away)) << "\n";
+    if (!job.left_out.empty())
+        console.out << "left out, because they are away and may not match: "
+                    << as_plain_text(join(job.left_out)) << "\n";
     console.out.flush();
 }
 

@@ -52,11 +52,48 @@ TEST_F(HostChoice, by_each_key) {
     EXPECT_EQ(hosts({"web*"}), (Hosts{"web2", "web10"}));
 }
 
-TEST_F(HostChoice, values_of_one_key_widen_and_other_keys_narrow) {
+TEST_F(HostChoice, values_widen_and_terms_narrow) {
     EXPECT_EQ(hosts({"db,web2"}), (Hosts{"DB", "web2"}));
-    EXPECT_EQ(hosts({"db", "host=web2"}), (Hosts{"DB", "web2"}));
     EXPECT_EQ(hosts({"service=web", "zone=a"}), Hosts{"web2"});
+    EXPECT_EQ(hosts({"service=web,zone=a"}), Hosts{"web2"});
+    EXPECT_EQ(hosts({"service=web,db,zone=a"}), (Hosts{"DB", "web2"}));
+    EXPECT_EQ(hosts({"web*,zone=a"}), Hosts{"web2"});
     EXPECT_EQ(hosts({"service=web", "meta.rack=9"}), Hosts{"web10"});
+    EXPECT_EQ(hosts({"all", "tag=Canary"}), Hosts{"web10"});
+}
+
+TEST_F(HostChoice, a_repeated_key_narrows) {
+    EXPECT_EQ(hosts({"service=web", "service=cache"}), Hosts{"web10"});
+    EXPECT_EQ(hosts({"service=web,service=cache"}), Hosts{"web10"});
+    EXPECT_EQ(hosts({"web*", "node=db,web2"}), Hosts{"web2"});
+    EXPECT_FALSE(choose({"db", "web2"}).value);
+    EXPECT_FALSE(choose({"meta.rack=7", "meta.rack=9", "service=web"}).value);
+}
+
+TEST_F(HostChoice, a_value_that_matches_nothing_is_named) {
+    for (const auto& [word, value] : {std::pair{"service=web,wbe", "service=wbe"},
+                                      {"service=web,web2", "service=web2"},
+                                      {"zone=a,b", "zone=b"},
+                                      {"tag=canary,x*", "tag=x*"},
+                                      {"meta.rack=7,8", "meta.rack=8"},
+                                      {"web2,wbe*", "host=wbe*"}})
+        EXPECT_EQ(choose({word}).error, std::string("no host matches ") + value);
+
+    is_eligible = [](const auto& host) { return host.starts_with("web"); };
+
+    EXPECT_TRUE(choose({"web2,db"}).error.ends_with("matches host=db"));
+}
+
+TEST_F(HostChoice, an_absent_host_gets_nothing_unless_it_surely_matches) {
+    EXPECT_EQ(hosts({"web2,web3", "zone=a"}), Hosts{"web2"});
+
+    is_eligible = [](const auto&) { return true; };
+
+    for (const auto* word : {"zone=a", "tag=canary", "service=web,meta.rack=7"}) {
+        EXPECT_EQ(choose({word}).value->away, Hosts{}) << word;
+        EXPECT_EQ(choose({word}).value->left_out, Hosts{"web3"}) << word;
+    }
+    EXPECT_EQ(choose({"service=web"}).value->away, Hosts{"web3"});
 }
 
 TEST_F(HostChoice, a_choice_of_nothing_is_an_error) {

@@ -13,6 +13,11 @@ TEST(JobsCommand, wrong_words_never_reach_the_agent) {
                                                {"run", "x", "web", "--on", "all"},
                                                {"run", "x", "a=1", "a=2", "--on", "all"},
                                                {"run", "x", "a=1\n2", "--on", "all"},
+                                               {"run", "x", "--on", "zone!=a"},
+                                               {"run", "x", "--on", ""},
+                                               {"run", "x", "--on", "all", "--batch", "0"},
+                                               {"run", "x", "--on", "all", "--batch", ""},
+                                               {"run", "x y", "--on", "all"},
                                                {"show", "last"},
                                                {"cancel"}}) {
         words.insert(words.begin(), "jobs");

@@ -15,12 +15,13 @@ TEST(OrderFlags, each_on_takes_one_word_so_that_parameters_may_follow) {
     command.add_option("rest", rest);
     add_order_flags(command, flags);
 
-    command.parse("--on service=web instance=a --on zone=a,b --batch 10% --stop-on-failure");
+    command.parse("--on service=web,tag=x instance=a --on zone=a,b --batch 10% --stop-on-failure");
 
     EXPECT_EQ(rest, std::vector<std::string>{"instance=a"});
-    EXPECT_EQ(targets_json(flags.targets),
-              boost::json::parse(
-                  R"({"On":["service=web","zone=a,b"],"Batch":"10%","StopOnFailure":true})"));
+    EXPECT_EQ(
+        targets_json(flags.targets),
+        boost::json::parse(
+            R"({"On":["service=web","tag=x","zone=a,b"],"Batch":"10%","StopOnFailure":true})"));
 }
 
 }  // namespace
