@@ -285,6 +285,14 @@ Orders::pass_on(net::HttpRequest request) {
 }
 
 Board* Orders::board() const { return state_->board ? &*state_->board : nullptr; }
+bool Orders::has_left(const std::string& host) const {
+    const auto& absent = state_->hosts.absent;
+    const auto is_revoked = [&host](const auto& one) {
+        return one.node == host && one.why == overview::Absence::revoked;
+    };
+    return state_->is_forgotten(host) || (state_->find_host(host) == Presence::away &&
+                                          std::any_of(absent.begin(), absent.end(), is_revoked));
+}
 bool Orders::is_member() const { return state_->link.has_value(); }
 bool Orders::is_performing(Number number) const { return state_->inbox.is_performing(number); }
 OwnProgress& Orders::progress() const { return state_->progress; }

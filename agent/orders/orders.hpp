@@ -69,6 +69,8 @@ public:
     coord::Task<std::variant<net::HttpReply, net::HttpFailure>> pass_on(net::HttpRequest request);
     // All orders, turns and offers. Null unless this agent runs a server.
     [[nodiscard]] Board* board() const;
+    // Whether the host is revoked or forgotten. Its offers stay in the board for a while.
+    [[nodiscard]] bool has_left(const std::string& host) const;
     // Whether this host carries out that order now.
     [[nodiscard]] bool is_performing(Number number) const;
     [[nodiscard]] OwnProgress& progress() const;

@@ -98,10 +98,13 @@ json::object encode_job(const orders::Ledger& ledger,
     return out;
 }
 
-json::array encode_commands(const orders::Ledger& ledger, const Principal& who) {
+json::array encode_commands(const orders::Ledger& ledger,
+                            const Principal& who,
+                            const std::function<bool(const std::string& host)>& has_left) {
     std::map<std::pair<std::string, orders::Params>, json::array> hosts;
     for (const auto& [host, offers] : ledger.offers()) {
         if (who.is_hidden(agent::rights::Resource::node, host)) continue;
+        if (has_left && has_left(host)) continue;
         for (const auto& offer : offers.offers)
             if (offer.kind == orders::command_kind &&
                 !who.is_hidden(resource_of(offer.kind), offer.name))

@@ -11,6 +11,7 @@
 #include <boost/json.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 namespace http {
@@ -27,6 +28,9 @@ boost::json::object encode_job(const agent::orders::Ledger& ledger,
                                const Principal& who,
                                std::uint64_t since);
 // Hosts that allow a command with the same parameters are one entry.
-boost::json::array encode_commands(const agent::orders::Ledger& ledger, const Principal& who);
+boost::json::array
+encode_commands(const agent::orders::Ledger& ledger,
+                const Principal& who,
+                const std::function<bool(const std::string& host)>& has_left = {});
 
 }  // namespace http

@@ -109,11 +109,13 @@ std::string find_unknown_key(const std::string& body) {
 }
 
 // Returns why no host can run it; empty if one may.
-std::string find_unknown_command(const orders::Ledger& ledger, const std::string& name) {
+std::string find_unknown_command(const orders::Orders& engine, const std::string& name) {
     std::set<std::string_view> names;
-    for (const auto& [host, offers] : ledger.offers())
+    for (const auto& [host, offers] : engine.board()->ledger().offers()) {
+        if (engine.has_left(host)) continue;
         for (const auto& offer : offers.offers)
             if (offer.kind == orders::command_kind) names.insert(offer.name);
+    }
     if (names.contains(name)) return {};
     const auto near = agent::config::nearest(name, {names.begin(), names.end()});
     return "no host allows the command \"" + name + "\": " +
@@ -203,8 +205,11 @@ coord::Task<Response> get_job(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_commands(Api& api, const Request& request) {
-    BoardRead read{stamp_of_all, [request](const orders::Ledger& ledger, std::uint64_t) {
-                       return reply(request, encode_commands(ledger, *request.principal));
+    const auto has_left = [engine = api.backend.orders](const std::string& host) {
+        return engine->has_left(host);
+    };
+    BoardRead read{stamp_of_all, [request, has_left](const orders::Ledger& ledger, std::uint64_t) {
+                       return reply(request, encode_commands(ledger, *request.principal, has_left));
                    }};
     return read_board(api, request, std::move(read));
 }
@@ -230,7 +235,7 @@ coord::Task<Response> put_command(Api& api, const Request& request) {
         noted.note = std::move(note);
         const auto& board = *engine.board();
         orders::Placed unknown{orders::Refusal::missing,
-                               find_unknown_command(board.ledger(), noted.order.name)};
+                               find_unknown_command(engine, noted.order.name)};
         if (!unknown.why.empty() && board.is_synced() && engine.why_off().empty())
             co_return unknown;
         co_return co_await engine.place(std::move(noted));

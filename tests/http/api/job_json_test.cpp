@@ -44,6 +44,11 @@ TEST_F(JobJson, hosts_with_the_same_command_are_one_entry) {
               boost::json::parse(R"([{"Name":"restart","Params":{},"Nodes":["a","b"]}])"));
 }
 
+TEST_F(JobJson, a_host_that_has_left_allows_nothing) {
+    EXPECT_EQ(encode_commands(ledger, who, [](const auto& host) { return host == "a"; }),
+              boost::json::parse(R"([{"Name":"restart","Params":{},"Nodes":["b"]}])"));
+}
+
 TEST_F(JobJson, a_token_sees_only_the_commands_that_it_may_read) {
     who.token = "accessor";
     who.rules = std::make_shared<const agent::rights::Rules>();
