@@ -261,6 +261,30 @@ struct ChildProcess::State {
         }
     }
 
+    // A daemon dies of SIGPIPE if nobody reads its output. So the pipe gets a reader that outlives
+    // us, and ends with the last writer.
+    static coord::Task<void> discard_output(std::shared_ptr<State> self) {
+        const Descriptor pipe(self->output.release());
+        ::fcntl(pipe.get(), F_SETFL, 0);
+        std::vector<std::string> words{"/bin/sh", "-c", "exec 3<&0 >/dev/null 2>&1; cat <&3 &"};
+        const SpawnFiles files(pipe.get(), -1);
+        const SpawnAttributes attributes(true);
+        const auto arguments = pointers(words);
+        ::pid_t shell = -1;
+        if (::posix_spawn(&shell,
+                          arguments.front(),
+                          files.get(),
+                          attributes.get(),
+                          arguments.data(),
+                          ::environ) != 0)
+            co_return;
+        asio::steady_timer timer(self->io);
+        while (::waitpid(shell, nullptr, WNOHANG) == 0) {
+            timer.expires_after(std::chrono::milliseconds(2));
+            co_await timer.async_wait(coord::use_tuple);
+        }
+    }
+
     static coord::Task<ChildEnd> wait(std::shared_ptr<State> self) {
         if (self->output.is_open()) coord::spawn(self->io, "child output", read_output(self));
         co_await self->process.async_wait(asio::posix::stream_descriptor::wait_read,
@@ -269,7 +293,8 @@ struct ChildProcess::State {
         const bool was_guard_killed = self->options.is_guarded && self->end.signal != 0;
         if (was_guard_killed) co_await end_orphans(self);
         if (self->output.is_open()) {
-            self->drain();
+            const bool has_writers = self->drain();
+            if (has_writers && self->options.keeps_daemons) co_await discard_output(self);
             self->output.close();
         }
         co_return std::move(self->end);

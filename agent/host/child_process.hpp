@@ -30,6 +30,7 @@ struct ChildOptions {
     bool is_guarded = false;           // see guarded_program.hpp; with our standard streams
     bool capture = false;              // keep stdout and stderr; otherwise, it writes to ours
     std::size_t output_bytes_max = 0;  // the last ones are kept
+    bool keeps_daemons = false;  // processes that outlive it can still write to the captured output
 };
 
 struct ChildEnd {

@@ -5,9 +5,11 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
+#include <limits>
 #include <string_view>
 #include <systemd/sd-bus.h>
 #include <systemd/sd-journal.h>
+#include <thread>
 #include <utility>
 
 namespace agent::host {
@@ -41,10 +43,10 @@ std::uint64_t in_microseconds(std::chrono::milliseconds time) {
 // Builds the call of StartTransientUnit. After an error, nothing is sent.
 class StartCall {
 public:
-    StartCall(::sd_bus* bus, const std::string& unit) : bus_(bus) {
+    StartCall(::sd_bus* bus, const std::string& unit, const char* mode = "fail") : bus_(bus) {
         ::sd_bus_message_new_method_call(
             bus, &message_, systemd_name, systemd_path, manager_interface, "StartTransientUnit");
-        keep(::sd_bus_message_append(message_, "ss", unit.c_str(), "fail"));
+        keep(::sd_bus_message_append(message_, "ss", unit.c_str(), mode));
         open('a', "(sv)");
     }
     StartCall(const StartCall&) = delete;
@@ -65,11 +67,12 @@ public:
     void set_substitute() {
         constexpr const char* shell = "/bin/sh";
         constexpr const char* script = "echo systemd reloaded before the command began && false";
-        set("ExecStart", "a(sasb)", 1, shell, 3, shell, "-c", script, 0);
+        set("ExecStart", "a(sasb)", 1, shell, 3, shell, "-c", script, 1);
         set("ExecStartEx", "a(sasas)", 0);  // empties the list again
     }
 
-    // Without the flag, systemd would replace $NAME in the arguments.
+    // Without the flags, systemd would replace $NAME in the arguments, and kill the daemons of a
+    // program that fails. It still records how the program ended.
     void set_program(const std::vector<std::string>& args) {
         open('r', "sv");
         keep(::sd_bus_message_append(message_, "s", "ExecStartEx"));
@@ -80,7 +83,7 @@ public:
         open('a', "s");
         for (const auto& word : args) keep(::sd_bus_message_append(message_, "s", word.c_str()));
         close(1);
-        keep(::sd_bus_message_append(message_, "as", 1, "no-env-expand"));
+        keep(::sd_bus_message_append(message_, "as", 2, "no-env-expand", "ignore-failure"));
         close(4);
     }
 
@@ -144,6 +147,60 @@ private:
     CallError failure_;
 };
 
+// Calls a method of systemd's manager, and ignores its reply.
+template <class... Values>
+std::string call_manager(::sd_bus* bus, const char* method, const char* types, Values... values) {
+    CallError failure;
+    const auto result = ::sd_bus_call_method(bus,
+                                             systemd_name,
+                                             systemd_path,
+                                             manager_interface,
+                                             method,
+                                             &failure.error,
+                                             nullptr,
+                                             types,
+                                             values...);
+    const bool is_gone =
+        ::sd_bus_error_has_name(&failure.error, "org.freedesktop.systemd1.NoSuchUnit") != 0;
+    return is_gone ? "" : failure.text(result);
+}
+
+coord::Parsed<std::vector<std::uint32_t>> list_unit_processes(::sd_bus* bus,
+                                                              const std::string& unit) {
+    CallError failure;
+    ::sd_bus_message* reply = nullptr;
+    auto result = ::sd_bus_call_method(bus,
+                                       systemd_name,
+                                       systemd_path,
+                                       manager_interface,
+                                       "GetUnitProcesses",
+                                       &failure.error,
+                                       &reply,
+                                       "s",
+                                       unit.c_str());
+    if (result >= 0) result = ::sd_bus_message_enter_container(reply, 'a', "(sus)");
+    std::vector<std::uint32_t> all;
+    while (result > 0) {
+        std::uint32_t process = 0;
+        result = ::sd_bus_message_read(reply, "(sus)", nullptr, &process, nullptr);
+        if (result > 0) all.push_back(process);
+    }
+    ::sd_bus_message_unref(reply);
+    if (result < 0) return {{}, failure.text(result)};
+    return {std::move(all), {}};
+}
+
+// Moves a process into the scope, which it creates if necessary. The caller looks at the result.
+void move_to_scope(::sd_bus* bus, const std::string& scope, std::uint32_t process) {
+    StartCall request(bus, scope);
+    request.set("Description", "s", "Roster: processes that a command has left running");
+    request.set("PIDs", "au", 1, process);
+    request.set("Delegate", "b", 1);  // Only then can further processes join.
+    request.set("CollectMode", "s", "inactive-or-failed");
+    if (!request.send().empty())
+        call_manager(bus, "AttachProcessesToUnit", "ssau", scope.c_str(), "", 1, process);
+}
+
 }  // namespace
 
 TransientUnit::TransientUnit(std::string name)
@@ -161,6 +218,11 @@ std::string TransientUnit::start(const UnitToRun& unit) {
     request.set("Description", "s", unit.description.c_str());
     request.set("Type", "s", "oneshot");
     request.set("RemainAfterExit", "b", 1);
+    // This refuses restarts, too. needrestart reads it, and leaves the unit alone.
+    request.set("RefuseManualStop", "b", 1);
+    // A unit that has failed could still be started again.
+    request.set("StartLimitBurst", "u", 1);
+    request.set("StartLimitIntervalUSec", "t", std::numeric_limits<std::uint64_t>::max());
     request.set("User", "s", unit.user.c_str());
     request.set("StandardOutput", "s", "journal");
     request.set("StandardError", "s", "inherit");
@@ -177,29 +239,43 @@ std::string TransientUnit::start(const UnitToRun& unit) {
     return request.send();
 }
 
-std::string TransientUnit::call(const char* method, const char* mode) {
+std::string TransientUnit::stem() const { return name_.substr(0, name_.rfind('.')); }
+
+// The unit refuses StopUnit, but yields to a unit that conflicts with it.
+std::string TransientUnit::stop() {
+    constexpr const char* program = "/bin/true";
     if (!bus_) return no_systemd;
-    CallError failure;
-    const auto result = ::sd_bus_call_method(bus_.get(),
-                                             systemd_name,
-                                             systemd_path,
-                                             manager_interface,
-                                             method,
-                                             &failure.error,
-                                             nullptr,
-                                             mode == nullptr ? "s" : "ss",
-                                             name_.c_str(),
-                                             mode);
-    const bool is_gone =
-        ::sd_bus_error_has_name(&failure.error, "org.freedesktop.systemd1.NoSuchUnit") != 0;
-    return is_gone ? "" : failure.text(result);
+    StartCall request(bus_.get(), stem() + "-stop.service", "replace");
+    request.set("Description", "s", ("Roster: stop " + name_).c_str());
+    request.set("Conflicts", "as", 1, name_.c_str());
+    request.set("CollectMode", "s", "inactive-or-failed");
+    request.set("ExecStart", "a(sasb)", 1, program, 1, program, 0);
+    return request.send();
 }
 
-std::string TransientUnit::stop() { return call("StopUnit", "replace"); }
+// A daemon may fork while it is moved, and the scope starts a moment after the request.
+std::string TransientUnit::move_daemons() {
+    constexpr std::chrono::seconds patience{20};
+    constexpr std::chrono::milliseconds pause{10};
+    const auto deadline = std::chrono::steady_clock::now() + patience;
+    while (std::chrono::steady_clock::now() < deadline) {
+        const auto left = list_unit_processes(bus_.get(), name_);
+        if (!left.value || left.value->empty()) return left.error;
+        for (const auto process : *left.value)
+            move_to_scope(bus_.get(), stem() + ".scope", process);
+        std::this_thread::sleep_for(pause);
+    }
+    return "cannot move the remaining processes out of " + name_ + ", so it stays";
+}
 
 std::string TransientUnit::release() {
-    const auto error = stop();
-    return error.empty() ? call("ResetFailedUnit", nullptr) : error;
+    const auto found = look();
+    if (!found.value || !found.value->is_loaded) return found.error;
+    if (found.value->is_running) return stop();
+    if (found.value->result != "success")
+        return call_manager(bus_.get(), "ResetFailedUnit", "s", name_.c_str());
+    const auto error = move_daemons();
+    return error.empty() ? stop() : error;
 }
 
 coord::Parsed<UnitRun> TransientUnit::look() {

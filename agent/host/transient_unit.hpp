@@ -4,9 +4,11 @@
 // Fed by:  the root helper.
 // Thread:  one that may wait; each object has its own connection to systemd.
 // Holds:   systemd passes each argument on as it is. A unit that has ended stays until release(),
-//          or until the host boots, so a second start() with its name fails.
+//          or until the host boots, so a second start() with its name fails. Nobody can
+//          restart it. A timeout and stop() end all its processes; those that a program leaves
+//          behind go on, after release() in a scope with the unit's name.
 // Fails:   an error message from systemd.
-// Source:  org.freedesktop.systemd1(5), systemd.service(5), sd-journal(3).
+// Source:  org.freedesktop.systemd1(5), systemd.service(5), systemd.unit(5), sd-journal(3).
 
 #include "coord/base/parsed.hpp"
 
@@ -58,7 +60,8 @@ public:
     coord::Parsed<UnitRun> look();
 
 private:
-    std::string call(const char* method, const char* mode);
+    [[nodiscard]] std::string stem() const;  // the name without ".service"
+    std::string move_daemons();
 
     std::string name_;
     std::unique_ptr<::sd_bus, ::sd_bus* (*)(::sd_bus*)> bus_;  // null: systemd is unreachable

@@ -104,7 +104,8 @@ RunStatus ChildLauncher::start(const RunRequest& request, Parsed<config::Config>
                            .environment = environment_of(request, find_api_()),
                            .own_group = true,
                            .capture = true,
-                           .output_bytes_max = output_bytes_max});
+                           .output_bytes_max = output_bytes_max,
+                           .keeps_daemons = true});
     if (auto error = run->child.start(); !error.empty()) return {RunState::ended, std::move(error)};
     runs_.emplace(request.id, run);
     run->stop_after(command.value->timeout);

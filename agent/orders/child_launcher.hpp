@@ -3,7 +3,8 @@
 //
 // Thread:  agent.
 // Holds:   a command runs as the agent's user, and has no limits but its timeout. It ends with the
-//          agent, and so does everything in its process group.
+//          agent, and so does everything in its process group. Once it has ended, the processes
+//          that it has left behind go on.
 
 #include "agent/orders/launcher.hpp"
 

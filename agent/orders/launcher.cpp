@@ -1,6 +1,7 @@
 #include "agent/orders/launcher.hpp"
 
 #include <algorithm>
+#include <csignal>
 #include <cstring>
 #include <fstream>
 #include <sstream>
@@ -42,14 +43,18 @@ coord::Task<RunStatus> LaunchedRun::look() {
 coord::Task<RunStatus> LaunchedRun::follow(std::function<void(const RunStatus&)> heard,
                                            std::function<bool()> is_cancelled) {
     const auto begun = std::chrono::steady_clock::now();
-    bool is_stopped = false;
+    auto at_stop = RunState::unreachable;
     for (;;) {
         co_await pause(begun);
-        if (!is_stopped && is_cancelled()) {
+        if (at_stop == RunState::unreachable && is_cancelled()) {
             const auto stopped = co_await call(RunVerb::stop);
-            is_stopped = stopped.state != RunState::unreachable;
+            at_stop = stopped.state;
         }
         auto status = co_await look();
+        if (at_stop == RunState::running && status.state == RunState::ended) {
+            if (status.error == timed_out) status.error = describe_exit(std::nullopt, SIGKILL);
+            if (status.error.empty()) status.error = "stopped";  // It has caught SIGTERM.
+        }
         heard(status);
         if (status.state != RunState::running || is_abandoned_()) co_return status;
     }

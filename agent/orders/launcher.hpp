@@ -27,13 +27,15 @@ namespace agent::orders {
 
 // Between SIGTERM and SIGKILL, when a command is cancelled or has timed out.
 inline constexpr std::chrono::seconds stop_patience{5};
+// The error of a unit that has outlasted its timeout, or `stop_patience` after a stop.
+inline constexpr std::string_view timed_out = "timed out";
 
 enum class RunVerb : std::uint8_t {
     check,  // whether `start` would be refused
     start,
     look,
-    stop,
-    release,  // forget a run that has ended
+    stop,     // returns `running` if there was something to stop
+    release,  // forget a run that has ended; processes that it has left behind go on
 };
 constexpr std::array<std::string_view, 5> words(RunVerb) {
     return {"check", "start", "look", "stop", "release"};

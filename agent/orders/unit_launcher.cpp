@@ -54,6 +54,10 @@ RunStatus start_unit(const RunRequest& request,
     if (!is_user(command.user))
         return {RunState::refused, "the host has no user \"" + command.user + "\""};
     if (request.verb == RunVerb::check) return {RunState::missing};
+    host::TransientUnit transient(unit_of(request));
+    // Once the start is sent, silence leaves the result unknown.
+    if (auto found = transient.look(); !found.value)
+        return {RunState::refused, found.error + "; is dbus running?"};
     host::UnitToRun unit{"Roster: " + command.name,
                          std::move(command.run),
                          command.user,
@@ -68,7 +72,7 @@ RunStatus start_unit(const RunRequest& request,
         unit.environment.push_back(name + "=" + value);
     coord::logger("agent.root")
         .info("command started name={} unit={}", command.name, unit_of(request));
-    auto error = host::TransientUnit(unit_of(request)).start(unit);
+    auto error = transient.start(unit);
     // After a call without an answer, the unit may run: the agent looks.
     return {error.empty() ? RunState::running : RunState::unreachable, std::move(error)};
 }
@@ -77,19 +81,20 @@ RunStatus look_at_unit(const RunRequest& request) {
     constexpr std::uint32_t not_executed = 203;  // EXIT_EXEC in systemd.exec(5)
     host::TransientUnit unit(unit_of(request));
     if (request.verb == RunVerb::release) return {RunState::missing, unit.release()};
-    if (request.verb == RunVerb::stop) {
-        if (auto error = unit.stop(); !error.empty())
-            return {RunState::unreachable, std::move(error)};
-    }
     auto found = unit.look();
     if (!found.value) return {RunState::unreachable, std::move(found.error)};
     const auto& run = *found.value;
+    // A command that has ended keeps its daemons.
+    if (request.verb == RunVerb::stop && run.is_loaded && run.is_running) {
+        if (auto error = unit.stop(); !error.empty())
+            return {RunState::unreachable, std::move(error)};
+    }
     if (!run.is_loaded || run.is_running)
         return {run.is_loaded ? RunState::running : RunState::missing};
     RunStatus status{RunState::ended};
     if (run.has_exited) status.exit_code = run.status;
     if (run.result == "timeout")
-        status.error = "timed out";
+        status.error = timed_out;
     else if (run.result == "oom-kill")
         status.error = "killed for memory";
     else if (status.exit_code == not_executed)

@@ -42,7 +42,8 @@ coord::Task<std::string> run_command(boost::asio::io_context& io, Command comman
                                .input = std::move(command.input),
                                .own_group = true,
                                .capture = true,
-                               .output_bytes_max = command_output_bytes_max};
+                               .output_bytes_max = command_output_bytes_max,
+                               .keeps_daemons = true};
     const auto child = std::make_shared<host::ChildProcess>(io, std::move(options));
     if (auto refused = child->start(); !refused.empty()) co_return refused;
 

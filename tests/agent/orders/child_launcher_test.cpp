@@ -44,6 +44,17 @@ TEST_F(ChildLauncherTest, endless_output_ends_with_the_timeout) {
     EXPECT_LE(status.output.size(), output_bytes_max);
 }
 
+TEST_F(ChildLauncherTest, a_daemon_can_write_its_output_after_the_command_has_ended) {
+    const auto in_folder = "cd " + config.parent_path().string() + "; ";
+    const auto await_file = [](const std::string& name) {
+        return "timeout 30 sh -c \"until [ -e " + name + " ]; do sleep 0.01; done\"";
+    };
+    const auto daemon = "(" + await_file("go") + " && seq 100000 && touch alive) &";
+    ASSERT_EQ(run_script(in_folder + daemon).exit_code, 0U);
+
+    EXPECT_EQ(run_script(in_folder + "touch go; " + await_file("alive")).exit_code, 0U);
+}
+
 TEST_F(ChildLauncherTest, a_file_that_others_can_write_allows_nothing) {
     ASSERT_EQ(run_script("true").exit_code, 0U);
 

@@ -136,5 +136,21 @@ TEST_F(CommandPerformerTest, a_cancellation_stops_the_command) {
     EXPECT_EQ(count(RunVerb::stop), 1);
 }
 
+TEST_F(CommandPerformerTest, a_cancelled_command_that_ignores_sigterm_has_not_timed_out) {
+    launcher.looks = {{RunState::running}, {RunState::ended, std::string(timed_out)}};
+    duty->on_report = [this] { duty->turn.is_cancelled = true; };
+
+    EXPECT_EQ(perform(), TurnState::cancelled);
+
+    EXPECT_EQ(duty->turn.why, "ended by SIGKILL");
+}
+
+TEST_F(CommandPerformerTest, a_cancelled_command_that_exits_with_0_is_not_done) {
+    launcher.looks = {{RunState::running}, {RunState::ended, "", 0}};
+    duty->on_report = [this] { duty->turn.is_cancelled = true; };
+
+    EXPECT_EQ(perform(), TurnState::cancelled);
+}
+
 }  // namespace
 }  // namespace agent::orders

@@ -11,7 +11,8 @@ namespace agent::orders {
 struct ScriptedLauncher : Launcher {
     coord::Task<RunStatus> call(RunRequest request) override {
         verbs.push_back(request.verb);
-        RunStatus status{request.verb == RunVerb::start ? RunState::running : RunState::missing};
+        const bool runs = request.verb == RunVerb::start || request.verb == RunVerb::stop;
+        RunStatus status{runs ? RunState::running : RunState::missing};
         if (request.verb == RunVerb::look) {
             status = looks.front();
             if (looks.size() > 1) looks.pop_front();
