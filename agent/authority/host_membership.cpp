@@ -177,7 +177,7 @@ coord::Task<void> HostMembership::follow_servers() {
     if (!found) co_return;
     auto servers = parse_servers(found->data);
     // The list is empty if the core has a single server.
-    if (found->data.empty() && credentials_->role == HostRole::server)
+    if (found->data.find("server.") == std::string::npos && credentials_->role == HostRole::server)
         servers = {credentials_->address};
     const auto standbys = parse_servers(found->data, "observer");
     const bool is_known = servers == credentials_->servers && standbys == credentials_->standbys;

@@ -9,6 +9,7 @@ namespace coord {
 namespace {
 
 using Kind = MembershipOrder::Kind;
+using Goal = MemberPlan::Goal;
 using Verdict = MembershipAnswer::Verdict;
 
 const MemberStatus* find(const std::vector<MemberStatus>& members, MemberId id) {
@@ -17,17 +18,29 @@ const MemberStatus* find(const std::vector<MemberStatus>& members, MemberId id) 
     return at == members.end() ? nullptr : &*at;
 }
 
+bool is_address_taken(const std::vector<MemberStatus>& members, const std::string& address) {
+    const auto has_it = [&](const MemberStatus& one) { return one.member.address == address; };
+    return std::any_of(members.begin(), members.end(), has_it);
+}
+
+std::size_t voters_among(const std::vector<MemberStatus>& members) {
+    const auto votes = [](const MemberStatus& one) { return one.member.role == MemberRole::voter; };
+    return static_cast<std::size_t>(std::count_if(members.begin(), members.end(), votes));
+}
+
+Goal goal_of(const MemberPlans& plans, const Member& member) {
+    if (member.role == MemberRole::voter) return Goal::voter;
+    const auto plan = plans.find(member.id);
+    return plan == plans.end() ? Goal::standby : plan->second.goal;
+}
+
 }  // namespace
 
 MemberUpkeep::MemberUpkeep(Surroundings surroundings) : around_(std::move(surroundings)) {}
 
 void MemberUpkeep::tick(Time now) {
     const auto standing = around_.standing();
-    if (standing.role != Role::leader) {
-        lost_since_.clear();
-        replacement_.reset();
-        invited_.clear();
-    }
+    if (standing.role != Role::leader) lost_since_.clear();
     for (const auto& status : around_.members())
         if (status.member.role == MemberRole::voter) had_vote_.insert(status.member.id);
     if (ordering_ || !standing.is_current) return;
@@ -40,16 +53,20 @@ void MemberUpkeep::tick(Time now) {
         });
     }
     if (standing.role != Role::leader) return;
-    if (replacement_) return restore_role(now);
     const auto loss = settled_loss(now);
+    const auto plans = around_.plans();
+    if (!plans) return;
+    if (auto revised = revise(*plans, loss); revised != *plans)
+        return around_.write_plans(std::move(revised));
     if (now < retry_at_) return;
-    if (loss) return replace(*loss, now);
-    if (auto next = next_for_invited()) {
-        retry_at_ = now + invited_interval;
-        order(std::move(*next), [this](const MembershipAnswer& answer) {
-            if (answer.verdict != Verdict::done) log_refusal(answer.why);
-        });
-    }
+    // A promotion comes first: the next removal may need that vote.
+    auto next = next_promotion(*plans);
+    if (!next) next = next_addition(*plans);
+    if (!next) return loss ? remove_lost(*loss, now) : void();
+    retry_at_ = now + step_interval;
+    order(std::move(*next), [this](const MembershipAnswer& answer) {
+        if (answer.verdict != Verdict::done) log_refusal(answer.why);
+    });
 }
 
 void MemberUpkeep::log_refusal(const std::string& why) {
@@ -81,7 +98,7 @@ std::vector<MemberUpkeep::Loss> MemberUpkeep::losses() const {
     for (const auto& found : around_.waiting()) {
         for (const auto& [member, connected, match] : members) {
             const bool is_lost =
-                member.address == found.address && member.id != found.id && !connected;
+                member.address == found.address && find(members, found.id) == nullptr && !connected;
             if (is_lost) all.push_back({member, found});
         }
     }
@@ -102,72 +119,94 @@ std::optional<MemberUpkeep::Loss> MemberUpkeep::settled_loss(Time now) {
     return {};
 }
 
-void MemberUpkeep::replace(const Loss& loss, Time now) {
-    retry_at_ = now + retry;
-    order(
-        {Kind::remove, number(loss.lost.id), {}},
-        [this, loss, until = now + replacement_max](const MembershipAnswer& answer) {
-            if (answer.verdict != Verdict::done) return log_refusal(answer.why);
-            logger("coord.members")
-                .warn(
-                    "replacing a server that has lost its data address={} old={:016x} new={:016x}",
-                    loss.lost.address,
-                    number(loss.lost.id),
-                    number(loss.found.id));
-            replacement_ = Replacement{loss.found, loss.lost.role == MemberRole::voter, until};
-        });
+// Returns the invited servers that can be added.
+std::vector<Member> MemberUpkeep::newcomers() const {
+    auto servers = around_.invited ? around_.invited() : std::vector<Member>();
+    const auto members = around_.members();
+    std::erase_if(servers, [&](const Member& one) {
+        return find(members, one.id) != nullptr || is_address_taken(members, one.address);
+    });
+    return servers;
 }
 
-// Adds invited servers as stand-bys. Once two have caught up, it promotes both, one right after the
-// other, so that the number of voters stays odd. If that number is even, it promotes one stand-by,
-// which may have been added by an earlier leader. A single voter always gets more voters, because
-// losing it would be the end of the cluster. Once there are enough voters, further servers remain
-// stand-bys.
-std::optional<MembershipOrder> MemberUpkeep::next_for_invited() {
-    if (!around_.invited) return {};
+// Drops the plans that are fulfilled or void, and adds those for the next steps. A single voter
+// always gets more voters, because losing it would be the end of the cluster.
+MemberPlans MemberUpkeep::revise(MemberPlans plans, const std::optional<Loss>& loss) const {
     const auto members = around_.members();
-    for (const auto& server : around_.invited()) {
-        const auto has_address = [&](const MemberStatus& status) {
-            return status.member.address == server.address;
-        };
-        if (std::any_of(members.begin(), members.end(), has_address)) continue;
-        invited_.insert(server.id);
-        return MembershipOrder{Kind::add, number(server.id), server.address};
+    const auto voters = voters_among(members);
+    const bool wants_voters = voters < voters_enough;
+    std::erase_if(plans, [&](const auto& entry) {
+        const auto& [id, plan] = entry;
+        const auto* const known = find(members, id);
+        if (known == nullptr)
+            return plan.address.empty() || is_address_taken(members, plan.address);
+        return known->member.role == MemberRole::voter || plan.goal == Goal::standby ||
+               (plan.goal == Goal::invited && !wants_voters);
+    });
+    for (const auto& [member, connected, match] : members) {
+        // Without its address, a server stays out if an operator removes it.
+        if (plans.contains(member.id)) plans.at(member.id).address.clear();
+        if (!around_.invited || goal_of(plans, member) == Goal::voter) continue;
+        if (voters == 1)
+            plans[member.id] = {Goal::invited};
+        else if (had_vote_.contains(member.id))
+            plans.try_emplace(member.id, MemberPlan{Goal::demoted});
     }
-    std::size_t voters = 0;
-    for (const auto& status : members) {
-        if (status.member.role != MemberRole::voter) continue;
-        ++voters;
-        invited_.erase(status.member.id);
+    for (const auto& server : newcomers())
+        if (wants_voters) plans.try_emplace(server.id, MemberPlan{Goal::invited});
+    if (loss) plans[loss->found.id] = {goal_of(plans, loss->lost), loss->found.address};
+    return plans;
+}
+
+void MemberUpkeep::remove_lost(const Loss& loss, Time now) {
+    retry_at_ = now + retry;
+    order({Kind::remove, number(loss.lost.id), {}}, [this, loss](const MembershipAnswer& answer) {
+        if (answer.verdict != Verdict::done) return log_refusal(answer.why);
+        logger("coord.members")
+            .warn("replacing a server that has lost its data address={} old={:016x} new={:016x}",
+                  loss.lost.address,
+                  number(loss.lost.id),
+                  number(loss.found.id));
+        retry_at_ = {};
+    });
+}
+
+std::optional<MembershipOrder> MemberUpkeep::next_addition(const MemberPlans& plans) const {
+    const auto members = around_.members();
+    for (const auto& [id, plan] : plans) {
+        if (!plan.address.empty() && !is_address_taken(members, plan.address))
+            return MembershipOrder{Kind::add, number(id), plan.address};
     }
-    if (voters >= voters_enough) invited_.clear();
+    const auto invited = newcomers();
+    if (invited.empty() || !losses().empty()) return {};
+    return MembershipOrder{Kind::add, number(invited.front().id), invited.front().address};
+}
+
+// The successor of a voter gets its vote. Invited servers get theirs once two have caught up, one
+// right after the other, so that the number of voters stays odd. If that number is even, any
+// stand-by of an invited cluster will do, unless it was demoted.
+std::optional<MembershipOrder> MemberUpkeep::next_promotion(const MemberPlans& plans) const {
+    const auto members = around_.members();
+    const auto voters = voters_among(members);
     Index last{};
     for (const auto& status : members) last = std::max(last, status.match);
     std::vector<MemberId> ready;
     for (const auto& [member, connected, match] : members) {
-        const bool completes = voters % 2 == 0 && !had_vote_.contains(member.id);
-        const bool is_wanted = voters == 1 || completes || invited_.contains(member.id);
         const bool has_caught_up =
             connected && match != Index{0} && number(match) + MemberOrders::lag_max > number(last);
-        if (member.role == MemberRole::standby && is_wanted && has_caught_up)
-            ready.push_back(member.id);
+        if (member.role != MemberRole::standby || !has_caught_up) continue;
+        const auto goal = goal_of(plans, member);
+        if (goal == Goal::voter) return MembershipOrder{Kind::promote, number(member.id), {}};
+        const bool completes = voters % 2 == 0 && goal != Goal::demoted;
+        if (completes || goal == Goal::invited) ready.push_back(member.id);
     }
+    const bool awaits_successor = std::any_of(plans.begin(), plans.end(), [&](const auto& entry) {
+        const auto* const known = find(members, entry.first);
+        return entry.second.goal == Goal::voter && (known == nullptr || known->connected);
+    });
     const std::size_t needed = voters % 2 == 0 ? 1 : 2;
-    if (ready.size() < needed) return {};
-    invited_.insert(ready.begin(), ready.end());
+    if (!around_.invited || awaits_successor || ready.size() < needed) return {};
     return MembershipOrder{Kind::promote, number(ready.front()), {}};
-}
-
-void MemberUpkeep::restore_role(Time now) {
-    const auto& [server, votes, until] = *replacement_;
-    const auto members = around_.members();
-    const auto* const present = find(members, server.id);
-    const bool is_done =
-        present != nullptr && (!votes || present->member.role == MemberRole::voter);
-    if (is_done || now >= until) return replacement_.reset();
-    // The promotion is refused until the server has caught up. That is expected, so do not log it.
-    const auto kind = present == nullptr ? Kind::add : Kind::promote;
-    order({kind, number(server.id), server.address}, [](const auto&) {});
 }
 
 }  // namespace coord

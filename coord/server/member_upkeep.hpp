@@ -9,10 +9,12 @@
 //          server was waiting at the same address. If the old member was a voter, the new one
 //          becomes a voter once it has caught up. Invited servers become voters in pairs, so that
 //          the number of voters remains odd, until there are five. There is one order at a time.
-// Fails:   a refused order is logged and retried later. If the leader changes before the new
-//          server is a voter, it remains a stand-by until an operator promotes it.
+//          A plan is committed before its first step, and each step follows from the plans and the
+//          members. So any leader continues where the last one has stopped.
+// Fails:   a refused order is logged and retried later.
 
 #include "coord/server/member_orders.hpp"
+#include "coord/server/member_plans.hpp"
 
 #include <chrono>
 #include <functional>
@@ -34,13 +36,14 @@ public:
         std::function<std::vector<Member>()> waiting;
         std::function<Member()> self;  // with its actual address; an empty address changes nothing
         std::function<void(MembershipOrder, MemberOrders::Done)> order;
+        std::function<std::optional<MemberPlans>()> plans;  // nullopt while they are being written
+        std::function<void(MemberPlans)> write_plans;
         // Waiting servers with an invitation. Empty function: there are no invitations.
         std::function<std::vector<Member>()> invited = {};
     };
     static constexpr std::chrono::seconds settled{3};
     static constexpr std::chrono::seconds retry{2};
-    static constexpr std::chrono::minutes replacement_max{10};  // then an operator must promote it
-    static constexpr std::chrono::milliseconds invited_interval{200};
+    static constexpr std::chrono::milliseconds step_interval{200};
     static constexpr std::size_t voters_enough = 5;  // more would only make writes slower
 
     explicit MemberUpkeep(Surroundings surroundings);
@@ -48,12 +51,6 @@ public:
     void tick(Time now);
 
 private:
-    // A new server that replaces a removed member.
-    struct Replacement {
-        Member member;
-        bool votes = false;
-        Time until;
-    };
     struct Loss {
         Member lost;
         Member found;  // waiting at the same address
@@ -62,9 +59,11 @@ private:
     [[nodiscard]] std::optional<MembershipOrder> report_move() const;
     [[nodiscard]] std::optional<Loss> settled_loss(Time now);
     [[nodiscard]] std::vector<Loss> losses() const;
-    void replace(const Loss& loss, Time now);
-    [[nodiscard]] std::optional<MembershipOrder> next_for_invited();
-    void restore_role(Time now);
+    [[nodiscard]] std::vector<Member> newcomers() const;
+    [[nodiscard]] MemberPlans revise(MemberPlans plans, const std::optional<Loss>& loss) const;
+    void remove_lost(const Loss& loss, Time now);
+    [[nodiscard]] std::optional<MembershipOrder> next_addition(const MemberPlans& plans) const;
+    [[nodiscard]] std::optional<MembershipOrder> next_promotion(const MemberPlans& plans) const;
     void order(MembershipOrder order, std::function<void(const MembershipAnswer&)> done);
     void log_refusal(const std::string& why);
 
@@ -73,8 +72,6 @@ private:
     std::string last_refusal_;  // as last logged, to avoid repeating it
     Time retry_at_{};
     std::map<MemberId, Time> lost_since_;
-    std::optional<Replacement> replacement_;
-    std::set<MemberId> invited_;   // invited servers that were added here and have no vote yet
     std::set<MemberId> had_vote_;  // if they are stand-bys now, an operator has demoted them
 };
 

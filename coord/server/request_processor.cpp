@@ -414,6 +414,8 @@ void RequestProcessor::apply_commands(const std::vector<Command>& commands,
         const auto outcome = state_.apply(command);
         counters_.commands.add();
         if (command.op == OpCode::reset_sessions) changes_.clear(outcome.zxid);
+        // It may be a late one of an earlier leader, which must be corrected.
+        if (command.op == OpCode::publish_members) published_members_.reset();
         for (const auto& event : outcome.events) {
             changes_.add(event, outcome.zxid);
             fire(event);

@@ -245,6 +245,8 @@ MemberUpkeep::Surroundings Server::Parts::upkeep_surroundings() {
             [this](MembershipOrder order, MemberOrders::Done done) {
                 member_orders.ask(std::move(order), steady_now(), std::move(done));
             },
+            [this] { return core.plans(); },
+            [this](MemberPlans plans) { core.write_plans(std::move(plans)); },
             invited};
 }
 

@@ -53,6 +53,7 @@ Application ServerCore::application() {
         return refusal_of(entry, options_.formats);
     };
     application.standing_changed = [this](const Standing& standing) {
+        plans_ = parse_plans(processor_.state().members());
         processor_.standing_changed(standing, surroundings_.now());
         forwarded_.standing_changed(standing, surroundings_.self());
         format_upgrade_.update();
@@ -108,7 +109,17 @@ void ServerCore::read(MemberId from, std::string_view message) {
 std::string ServerCore::membership() const {
     std::vector<Member> members;
     for (const auto& status : surroundings_.members()) members.push_back(status.member);
-    return format_membership(members);
+    return format_plans(plans_) + format_membership(members);
+}
+
+std::optional<MemberPlans> ServerCore::plans() const {
+    if (parse_plans(processor_.state().members()) != plans_) return {};
+    return plans_;
+}
+
+void ServerCore::write_plans(MemberPlans plans) {
+    plans_ = std::move(plans);
+    publish_members();
 }
 
 void ServerCore::tick() {

@@ -12,10 +12,12 @@
 #include "coord/server/disk_space_notice.hpp"
 #include "coord/server/format_upgrade.hpp"
 #include "coord/server/forwarded_entries.hpp"
+#include "coord/server/member_plans.hpp"
 #include "coord/server/request_processor.hpp"
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,6 +52,9 @@ public:
     [[nodiscard]] FormatUpgrade& formats() { return format_upgrade_; }
     // Writes the present members to the tree if this server is the leader. tick() does the same.
     void publish_members();
+    // For the leader. Returns nullopt until the plans that it has written are committed.
+    [[nodiscard]] std::optional<MemberPlans> plans() const;
+    void write_plans(MemberPlans plans);
     // See RequestProcessor::end_turn.
     std::vector<std::shared_ptr<Conversation>> end_turn();
 
@@ -68,6 +73,7 @@ private:
     ForwardedEntries forwarded_;
     DiskSpaceNotice disk_space_notice_;
     FormatUpgrade format_upgrade_;
+    MemberPlans plans_;  // valid on the leader
 };
 
 }  // namespace coord

@@ -10,6 +10,7 @@
 #include "coord/raft/message_check.hpp"
 #include "coord/raft/metadata_store.hpp"
 #include "coord/raft/segment.hpp"
+#include "coord/server/member_plans.hpp"
 #include "tests/fuzz/fuzz_directory.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
@@ -121,6 +122,8 @@ void read_metadata(std::string_view bytes) {
 }
 
 void read_configuration(std::string_view bytes) {
+    const auto plans = parse_plans(bytes);
+    expect(parse_plans(format_plans(plans)) == plans);
     const auto members = decode_configuration(bytes);
     if (!members || members->empty()) return;
     const auto again = decode_configuration(encode_configuration(*members));

@@ -22,6 +22,11 @@ public:
     void leave_out(std::string_view kind);  // before begin()
     void begin();
     void stop();
+    // Kills a process whose disk is lost. Replacing it is up to the caller.
+    void end_for_good(SimulatedCluster::Seat& seat) {
+        lost_.insert(seat.id());
+        cluster_.kill(seat);
+    }
 
     // All kinds of faults. A run of many seeds must have had each of them.
     static const std::vector<std::string_view>& kinds();

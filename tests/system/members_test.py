@@ -75,6 +75,26 @@ class Members(ThreeServers):
         self.write("/after")
         self.assert_has(lost, "/before", "/meanwhile", "/after")
 
+    def test_the_next_leader_finishes_a_replacement(self):
+        leader, (lost, other) = self.three()
+        old = self.found(leader, lost.peer_address)["RaftID"]
+        lost.kill()
+        shutil.rmtree(lost.directory / "data")
+        lost.start()
+        wait_until("it waits", lambda: "server is waiting to be added" in leader.log(), 30)
+        lost.process.send_signal(signal.SIGSTOP)  # It cannot catch up, so this leader cannot finish.
+        wait_until("the old member is removed", lambda: "replacing a server" in leader.log(), 30)
+        for server in (leader, other):
+            server.kill()
+        for server in (leader, other):
+            server.start()
+        lost.process.send_signal(signal.SIGCONT)
+
+        def is_replaced():
+            found = self.found(other, lost.peer_address)
+            return found.get("Role") == "voter" and found["RaftID"] != old
+        wait_until("it votes again", is_replaced, 30)
+
     def test_a_removed_server_can_be_added_again_with_its_data(self):
         leader, (gone, _) = self.three()
         self.write("/before")

@@ -17,7 +17,11 @@ MemberStatus member_status(std::uint64_t id, MemberRole role, bool connected) {
 
 // Three servers. This one is the first, and the leader.
 struct MemberUpkeepTest : testing::Test {
-    void tick_at(std::chrono::seconds at) { upkeep.tick(MemberOrders::Time(at)); }
+    // The first tick may only write plans.
+    void tick_at(std::chrono::seconds at) {
+        for (int i = 0; i < 2; ++i) upkeep->tick(MemberOrders::Time(at));
+    }
+    void elect_another_leader() { upkeep.emplace(surroundings); }
     void answer(Verdict verdict) {
         MembershipAnswer given;
         given.verdict = verdict;
@@ -38,15 +42,21 @@ struct MemberUpkeepTest : testing::Test {
     std::vector<Member> waiting;
     std::vector<MembershipOrder> orders;
     MemberOrders::Done done;
-    MemberUpkeep upkeep{{[this] { return standing; },
-                         [this] { return members; },
-                         [this] { return waiting; },
-                         [this] { return self; },
-                         [this](MembershipOrder order, MemberOrders::Done given) {
-                             orders.push_back(std::move(order));
-                             done = std::move(given);
-                         },
-                         [this] { return invited; }}};
+    MemberPlans plans;
+    bool commits_plans = true;
+    MemberUpkeep::Surroundings surroundings{
+        [this] { return standing; },
+        [this] { return members; },
+        [this] { return waiting; },
+        [this] { return self; },
+        [this](MembershipOrder order, MemberOrders::Done given) {
+            orders.push_back(std::move(order));
+            done = std::move(given);
+        },
+        [this] { return commits_plans ? std::optional(plans) : std::nullopt; },
+        [this](MemberPlans written) { plans = std::move(written); },
+        [this] { return invited; }};
+    std::optional<MemberUpkeep> upkeep{surroundings};
     std::vector<Member> invited;
 };
 
@@ -97,7 +107,7 @@ TEST_F(MemberUpkeepTest, a_new_server_replaces_a_lost_voter_at_the_same_address)
     EXPECT_EQ(removal.member, 3U);
 
     members.pop_back();
-    answer(Verdict::done);
+    elect_another_leader();
     tick_at(20s);
     const auto addition = take_order();
     EXPECT_EQ(addition.kind, Kind::add);
@@ -105,7 +115,7 @@ TEST_F(MemberUpkeepTest, a_new_server_replaces_a_lost_voter_at_the_same_address)
     EXPECT_EQ(addition.address, "10.0.0.3:2888");
     members.push_back({{MemberId{9}, addition.address, MemberRole::standby}, true, Index{1}});
     waiting.clear();
-    answer(Verdict::done);
+    elect_another_leader();
     tick_at(21s);
     EXPECT_EQ(take_order().kind, Kind::promote);
     answer(Verdict::refused);  // it has not caught up
@@ -116,9 +126,39 @@ TEST_F(MemberUpkeepTest, a_new_server_replaces_a_lost_voter_at_the_same_address)
     tick_at(23s);
     tick_at(24s);
     EXPECT_TRUE(orders.empty());
+    EXPECT_TRUE(plans.empty());
+}
+
+TEST_F(MemberUpkeepTest, nothing_is_removed_before_the_plan_is_committed) {
+    members[2].connected = false;
+    waiting = {{MemberId{9}, members[2].member.address, MemberRole::spare}};
+    tick_at(10s);
+    upkeep->tick(MemberOrders::Time(20s));
+    commits_plans = false;
+    tick_at(21s);
+    EXPECT_EQ(plans.at(MemberId{9}).address, "10.0.0.3:2888");
+
+    members[2].connected = commits_plans = true;
+    tick_at(22s);
+
+    EXPECT_TRUE(orders.empty());
+    EXPECT_TRUE(plans.empty()) << "the member is back";
+}
+
+TEST_F(MemberUpkeepTest, a_successor_that_loses_its_disk_passes_its_vote_on) {
+    members[2] = member_status(3, MemberRole::standby, false);
+    plans[MemberId{3}] = {MemberPlan::Goal::voter};
+    waiting = {{MemberId{9}, members[2].member.address, MemberRole::spare}};
+
+    tick_at(10s);
+    tick_at(20s);
+
+    EXPECT_EQ(plans.at(MemberId{9}).goal, MemberPlan::Goal::voter);
 }
 
 TEST_F(MemberUpkeepTest, the_replacement_of_a_stand_by_is_a_stand_by) {
+    surroundings.invited = nullptr;
+    elect_another_leader();
     members[2] = member_status(3, MemberRole::standby, false);
     waiting = {{MemberId{9}, members[2].member.address, MemberRole::spare}};
     tick_at(10s);
@@ -160,20 +200,16 @@ TEST_F(MemberUpkeepTest, only_the_leader_replaces_members) {
     EXPECT_TRUE(orders.empty());
 }
 
-TEST_F(MemberUpkeepTest, a_lost_replacement_does_not_block_others) {
-    members[2].connected = false;
-    waiting = {{MemberId{9}, members[2].member.address, MemberRole::spare}};
+TEST_F(MemberUpkeepTest, a_successor_stays_out_if_an_operator_removes_it) {
+    members[2] = member_status(3, MemberRole::standby, false);
+    plans[MemberId{3}] = {MemberPlan::Goal::voter, members[2].member.address};
     tick_at(10s);
-    tick_at(20s);
-    EXPECT_EQ(take_order().kind, Kind::remove);
-    members.pop_back();
-    waiting.clear();
-    answer(Verdict::done);
 
-    tick_at(20s + MemberUpkeep::replacement_max);
-    tick_at(30s + MemberUpkeep::replacement_max);
+    members.pop_back();
+    tick_at(20s);
 
     EXPECT_TRUE(orders.empty());
+    EXPECT_TRUE(plans.empty());
 }
 
 TEST_F(MemberUpkeepTest, invited_servers_are_promoted_in_pairs) {
@@ -206,6 +242,8 @@ TEST_F(MemberUpkeepTest, invited_servers_are_promoted_in_pairs) {
     EXPECT_TRUE(orders.empty());
     members[2].member.role = MemberRole::standby;
     tick_at(11s);
+    elect_another_leader();
+    tick_at(12s);
     EXPECT_TRUE(orders.empty()) << "an operator has taken its vote";
 }
 

@@ -46,6 +46,7 @@ public:
     void receive(const ClientLink& link, const std::string& frame);
     void hang_up(const ClientLink& link);
 
+    [[nodiscard]] ServerCore& core() { return core_; }
     [[nodiscard]] const StateMachine& state() const { return core_.processor().state(); }
     [[nodiscard]] const ServerCounters& counters() const { return counters_; }
     // Returns the bytes of a snapshot of the present state, unless one is being taken.

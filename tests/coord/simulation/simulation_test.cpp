@@ -3,6 +3,7 @@
 //   simulation_test                            as in every run of the tests
 //   simulation_test --gtest_filter=*clients    only whole servers with their clients; *raft: only replicas
 //   simulation_test --gtest_filter=*followers  only servers with machines that follow a subtree
+//   simulation_test --gtest_filter=*members    only servers that replace and admit others
 //   SEED=4711 simulation_test                  repeats one history
 //   SEED=4711 TRACE=1 simulation_test          and prints every step
 //   simulation_test --start 100000 --minutes 30    other seeds, for a given time
@@ -10,6 +11,7 @@
 //   LOCKS=1 simulation_test …                      machines that use coord/recipe in every history
 #include "coord/base/log.hpp"
 #include "tests/coord/simulation/follower_history.hpp"
+#include "tests/coord/simulation/member_history.hpp"
 #include "tests/coord/simulation/server_history.hpp"
 #include "tests/support/opaque_history.hpp"
 #include "tests/support/seed_run.hpp"
@@ -31,6 +33,7 @@ namespace {
 constexpr SeedRun replicas_by_default{.seeds_min = 2000, .seeds_max = 2000};
 constexpr SeedRun servers_by_default{.seeds_min = 600, .seeds_max = 600};
 constexpr SeedRun followers_by_default{.seeds_min = 150, .seeds_max = 150};
+constexpr SeedRun members_by_default{.seeds_min = 150, .seeds_max = 150};
 
 struct Wishes {
     std::optional<std::uint64_t> seed;
@@ -198,6 +201,12 @@ TEST(Simulation, one_seed_gives_one_history_of_followed_trees) {
 
 TEST(Simulation, no_fault_makes_a_change_miss_its_followers) {
     run(followers, followers_by_default, expected_of_followers());
+}
+
+TEST(Simulation, the_next_leader_finishes_every_change_of_members) {
+    run([](SimulatedWorld& world) { MemberHistory(world).run(); },
+        members_by_default,
+        {"lost disk replaced", "server invited", "member demoted", "leader lost between steps"});
 }
 
 TEST(Simulation, no_fault_makes_replicas_break_a_promise_of_raft) {
