@@ -66,14 +66,26 @@ void pause() {
     boost::asio::steady_timer(io, progress_pause).wait();
 }
 
-// Sends a change again while the core elects a leader. The leader makes no change twice.
-ApiResult send_change(const ChangeOptions& options, const char* method, const std::string& path) {
+bool has_status(const ApiResult& result, int status) {
+    const auto* failure = std::get_if<ApiFailure>(&result);
+    return failure != nullptr && failure->status == status;
+}
+
+struct SentChange {
+    ApiResult result;
+    bool is_repeated = false;  // an earlier request may have made the change
+};
+
+// Sends a change again while the core elects a leader. The leader makes no change twice. A new
+// leader refuses a promotion until it has heard from the server, so that is sent again, too.
+SentChange send_change(const ChangeOptions& options, const char* method, const std::string& path) {
     const auto give_up = std::chrono::steady_clock::now() + until_elected;
-    for (;;) {
+    for (bool is_repeated = false;; is_repeated = true) {
         auto result = ApiClient(options.http_addr).send(method, path);
-        const auto* failure = std::get_if<ApiFailure>(&result);
-        const bool is_unavailable = failure != nullptr && failure->status == 503;
-        if (!is_unavailable || std::chrono::steady_clock::now() >= give_up) return result;
+        const bool may_pass =
+            has_status(result, 503) || (has_status(result, 409) && (is_repeated || options.voter));
+        if (!may_pass || std::chrono::steady_clock::now() >= give_up)
+            return {std::move(result), is_repeated};
         pause();
     }
 }
@@ -92,14 +104,19 @@ std::vector<std::string> resolve(const std::string& host) {
 struct ListedServer {
     std::string node;
     std::string id;
+    std::string raft_id;
     std::string address;                  // with its port
     std::optional<std::int64_t> missing;  // log entries; nothing while the leader does not know
     std::string if_removed;               // a warning; empty: the core can spare its vote
 };
 
 ListedServer read_listed_server(const JsonReader& in) {
-    ListedServer server{
-        in.text("Node"), in.text("ID"), in.text("Address"), {}, in.text("IfRemoved")};
+    ListedServer server{in.text("Node"),
+                        in.text("ID"),
+                        in.text("RaftID"),
+                        in.text("Address"),
+                        {},
+                        in.text("IfRemoved")};
     if (in.has("Behind")) server.missing = in.number("Behind");
     return server;
 }
@@ -123,7 +140,8 @@ std::string find_address(const ApiClient& api,
     if (servers == nullptr) return {};
     for (const auto& one : *servers) {
         const auto place = net::parse_host_port(one.address);
-        const bool is_named = fold_case(one.node) == fold_case(server) || one.id == server;
+        const bool is_named = fold_case(one.node) == fold_case(server) || one.id == server ||
+                              one.raft_id == server || one.address == server;
         const bool is_there =
             place && std::find(addresses.begin(), addresses.end(), place->host) != addresses.end();
         if (is_named || is_there) return one.address;
@@ -155,13 +173,16 @@ int change(const Console& console, const ChangeOptions& options, const ServerCha
     const auto command = std::string("servers ") + what.name;
     if (&what != &promotion && !is_confirmed(console, options))
         return complain(console, command, {exit_failed, "nothing was changed"});
+    const ApiClient api(options.http_addr);
     auto server = options.server;
-    if (net::is_ip_address(server)) {
-        const auto found = find_address(ApiClient(options.http_addr), "Servers", server, {server});
-        if (!found.empty()) server = found;
-    }
+    const bool looks_up = &what == &removal || net::is_ip_address(server);
+    const auto listed_at = looks_up ? find_address(api, "Servers", server, {server}) : "";
+    if (net::is_ip_address(server) && !listed_at.empty()) server = listed_at;
     const auto query = (has_port(server) ? "?address=" : "?id=") + coord::percent_encode(server);
-    const auto result = send_change(options, what.method, what.path + query);
+    auto [result, is_repeated] = send_change(options, what.method, what.path + query);
+    // An earlier request has removed it, and its response was lost with the leader.
+    if (&what == &removal && is_repeated && !listed_at.empty() && has_status(result, 404))
+        result = api.get("/v1/operator/raft/configuration");
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, command, *failure);
     console.out << options.server << ": " << what.done << "\n";
@@ -238,14 +259,10 @@ int add(const Console& console, ChangeOptions options) {
         options.server = address;
     }
     const auto path = "/v1/operator/raft/peer?address=" + coord::percent_encode(options.server);
-    auto result = send_change(options, "POST", path);
-    const auto is_unknown = [&] {
-        const auto* failure = std::get_if<ApiFailure>(&result);
-        return failure != nullptr && failure->code == exit_not_found;
-    };
-    while (waits && is_unknown() && std::chrono::steady_clock::now() < give_up) {
+    auto result = send_change(options, "POST", path).result;
+    while (waits && has_status(result, 404) && std::chrono::steady_clock::now() < give_up) {
         pause();
-        result = send_change(options, "POST", path);
+        result = send_change(options, "POST", path).result;
     }
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "servers add", *failure);

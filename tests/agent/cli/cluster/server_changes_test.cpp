@@ -63,8 +63,8 @@ TEST(ServerChanges, a_server_is_named_by_its_node_or_its_address) {
     EXPECT_EQ(run("remove", "host3"), agent::cli::exit_ok);
     EXPECT_EQ(run("demote", "10.0.0.2:2888"), agent::cli::exit_ok);
 
-    EXPECT_EQ(fake.requests().at(0), "DELETE /v1/operator/raft/peer?id=host3");
-    EXPECT_EQ(fake.requests().at(1), "POST /v1/operator/raft/demote?address=10.0.0.2%3A2888");
+    EXPECT_EQ(fake.requests().at(1), "DELETE /v1/operator/raft/peer?id=host3");
+    EXPECT_EQ(fake.requests().at(2), "POST /v1/operator/raft/demote?address=10.0.0.2%3A2888");
 }
 
 TEST(ServerChanges, a_member_is_not_added_again) {
@@ -79,7 +79,8 @@ TEST(ServerChanges, a_member_is_not_added_again) {
 
 TEST(ServerChanges, a_change_waits_for_an_election) {
     int asked = 0;
-    FakeAgent fake([&](const auto&, const auto&) {
+    FakeAgent fake([&](const std::string& line, const auto&) {
+        if (line.starts_with("GET")) return FakeReply{200, "{}"};
         return ++asked % 2 == 1 ? FakeReply{503, "the cluster has no leader"}
                                 : FakeReply{200, "{}"};
     });
@@ -91,7 +92,34 @@ TEST(ServerChanges, a_change_waits_for_an_election) {
 
     EXPECT_EQ(removed.code, agent::cli::exit_ok) << removed.err;
     EXPECT_EQ(added.code, agent::cli::exit_ok) << added.err;
-    EXPECT_EQ(fake.requests().size(), 4U);
+    EXPECT_EQ(fake.requests().size(), 5U);
+}
+
+TEST(ServerChanges, a_removal_has_succeeded_if_the_server_is_gone_after_an_election) {
+    int asked = 0;
+    FakeAgent fake([&](const std::string& line, const auto&) {
+        if (line.starts_with("GET")) return FakeReply{200, behind(0)};
+        return ++asked % 2 == 1 ? FakeReply{503, "the leader has changed"}
+                                : FakeReply{404, "there is no member"};
+    });
+    const auto remove = [&](const char* server) {
+        return tests::run_command({"servers", "remove", server, "--http-addr", fake.address()});
+    };
+
+    EXPECT_EQ(remove("10.0.0.2:2888").out, "10.0.0.2:2888: removed\n");
+    EXPECT_EQ(remove("10.0.0.9:2888").code, agent::cli::exit_not_found) << "it was never listed";
+}
+
+TEST(ServerChanges, a_promotion_waits_until_a_new_leader_knows_the_server) {
+    std::vector<FakeReply> replies{{200, "{}"}, {409, "it is behind"}, {503, "no leader"}};
+    FakeAgent fake([&](const auto&, const auto&) {
+        auto reply = replies.back();
+        replies.pop_back();
+        return reply;
+    });
+
+    EXPECT_EQ(tests::run_command({"servers", "promote", "a:1", "--http-addr", fake.address()}).out,
+              "a:1: votes now\n");
 }
 
 TEST(ServerChanges, a_change_fails_if_no_leader_is_elected) {
