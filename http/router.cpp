@@ -5,6 +5,8 @@
 #include "http/api/excerpt.hpp"
 #include "http/proxy.hpp"
 
+#include <algorithm>
+#include <array>
 #include <cassert>
 
 namespace http {
@@ -30,6 +32,26 @@ bool is_printable(std::string_view path) {
         const auto byte = static_cast<unsigned char>(c);
         return byte < 0x20 || byte == 0x7f;
     });
+}
+
+// Bodies and files can give a service, check or key any name. Paths must then reach it, to read or
+// remove it.
+bool takes_any_name(const Request& request) {
+    const auto& path = request.target.path;
+    if (path.starts_with("/v1/kv/"))
+        return request.has("release") || (request.method != "PUT" && request.method != "POST");
+    constexpr std::array<std::string_view, 6> prefixes{"/v1/agent/",
+                                                       "/v1/catalog/",
+                                                       "/v1/health/",
+                                                       "/v1/roster/drain/",
+                                                       "/v1/roster/hosts/",
+                                                       "/v1/roster/quarantine/"};
+    return std::any_of(
+        prefixes.begin(), prefixes.end(), [&](auto prefix) { return path.starts_with(prefix); });
+}
+
+Response refuse_unprintable() {
+    return plain(400, "Invalid URL path: it contains unprintable characters");
 }
 
 Response unknown_path(std::string_view path) {
@@ -121,12 +143,14 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
 coord::Task<Response> Router::answer(Request& request) {
     const auto route = find(request.target.path);
     Response response;
-    if (!is_printable(request.target.path)) {
-        response = plain(400, "Invalid URL path: it contains unprintable characters");
+    const bool is_odd = !is_printable(request.target.path);
+    if (is_odd && (route == table_.size() || !takes_any_name(request))) {
+        response = refuse_unprintable();
     } else if (route == table_.size()) {
         response = unknown_path(request.target.path);
     } else {
         response = co_await dispatch(table_[route], request);
+        if (is_odd && response.status == 404) response = refuse_unprintable();
         add_ignored(request, response);
         const bool is_denied = api_.gate.has_tokens() && api_.gate.tokens()->is_in_use();
         response.header.emplace_back("X-Consul-Default-ACL-Policy", is_denied ? "deny" : "allow");
