@@ -1,6 +1,7 @@
 #include "http/cross_origin.hpp"
 
 #include "agent/net/endpoint.hpp"
+#include "coord/base/encoding.hpp"
 
 #include <algorithm>
 
@@ -29,12 +30,7 @@ bool is_write(std::string_view method) {
 
 }  // namespace
 
-std::string shown(std::string_view text) {
-    std::string out(text.substr(0, 253));
-    std::replace_if(
-        out.begin(), out.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
-    return out;
-}
+std::string shown(std::string_view text) { return coord::printable(text.substr(0, 253)); }
 
 bool CrossOrigin::is_own_name(std::string_view host) const {
     if (agent::net::is_ip_address(host) || matches("localhost", host) ||

@@ -19,7 +19,7 @@
 
 namespace http {
 
-// Makes text from a client safe for a log or a terminal.
+// Cuts a client's text, and makes it printable() for a header or a message.
 std::string shown(std::string_view text);
 
 struct CrossOriginRules {

@@ -249,7 +249,8 @@ std::int64_t end_of(const Choice& choice) {
 std::string describe(const Check& check) {
     const auto owner = check.definition.service_id.empty() ? "check of the node " : "check ";
     const std::string_view output = check.status.output;
-    const auto line = output.substr(0, output.find('\n')).substr(0, quoted_output_bytes_max);
+    const auto line =
+        output.substr(0, output.find_first_of("\r\n")).substr(0, quoted_output_bytes_max);
     return (owner + check.definition.id).append(line.empty() ? "" : ": ").append(line);
 }
 

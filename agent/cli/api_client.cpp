@@ -54,7 +54,10 @@ bool is_from_another_program(const net::HttpReply& reply) {
 }  // namespace
 
 int complain(const Console& console, std::string_view command, const ApiFailure& failure) {
-    console.err << "roster " << command << ": " << printable(failure.message, "\n") << "\n";
+    // Further lines are indented, so that quoted text cannot pass for a message of its own.
+    std::string text;
+    for (const char c : failure.message) text += c == '\n' ? "\n  " : std::string(1, c);
+    console.err << "roster " << command << ": " << text << "\n";
     return failure.code;
 }
 

@@ -249,7 +249,7 @@ parse(CLI::App& app, const std::vector<std::string>& arguments, Choice& choice) 
         choice.console.out << wrap(text.str(), help_columns);
         return finish(choice.console, exit_ok);
     } catch (const CLI::ParseError& wrong) {
-        choice.console.err << speaker(app) << ": " << complaint(app, wrong) << "\nTry '"
+        choice.console.err << speaker(app) << ": " << printable(complaint(app, wrong)) << "\nTry '"
                            << speaker(app) << " --help'.\n";
         return exit_usage;
     }
@@ -304,8 +304,11 @@ void add_duration(CLI::App& command,
 }
 
 std::variant<config::AgentArguments, int> run_command_line(const std::vector<std::string>& given,
-                                                           const Console& console,
+                                                           const Console& streams,
                                                            config::FindFaults find_faults) {
+    PrintableStream out(streams.out, streams.has_colours);
+    PrintableStream err(streams.err, streams.has_colours);
+    const Console console{out, err, streams.has_colours, streams.clock_ms, streams.shows_progress};
     const auto arguments = translate_old_names(given);
     CLI::App app(roster_about, "roster");
     Choice choice{console, {}, {}, std::move(find_faults)};
@@ -321,12 +324,12 @@ std::variant<config::AgentArguments, int> run_command_line(const std::vector<std
     if (arguments.front() == "help") {  // `roster help lock`
         auto words = std::vector<std::string>(arguments.begin() + 1, arguments.end());
         words.emplace_back("--help");
-        return run_command_line(words, console, std::move(choice.find_faults));
+        return run_command_line(words, streams, std::move(choice.find_faults));
     }
     choice.words = arguments;
     const auto& first = arguments.front();
     if (!first.starts_with('-') && !is_known(app, first)) {
-        console.err << "roster: unknown command \"" << first << "\""
+        console.err << "roster: unknown command \"" << printable(first) << "\""
                     << config::suggestion(first, names_of(app)) << "\n";
         return exit_usage;
     }

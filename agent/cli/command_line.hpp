@@ -22,7 +22,7 @@ run_command_line(int argc, char** argv, config::FindFaults find_faults = {});
 // `arguments` do not include the program's name.
 std::variant<config::AgentArguments, int>
 run_command_line(const std::vector<std::string>& arguments,
-                 const Console& console,
+                 const Console& streams,
                  config::FindFaults find_faults = {});
 
 }  // namespace agent::cli

@@ -29,15 +29,11 @@ bool wants_colours() {
     return ::isatty(STDOUT_FILENO) == 1;
 }
 
-std::string_view code_of(Colour colour) {
-    switch (colour) {
-        case Colour::green: return "\x1b[32m";
-        case Colour::yellow: return "\x1b[33m";
-        case Colour::red: return "\x1b[31m";
-        case Colour::dim: return "\x1b[2m";
-    }
-    return {};
-}
+// In the order of Colour. The last one ends a colour.
+constexpr std::array<std::string_view, 5> colour_codes{
+    "\x1b[32m", "\x1b[33m", "\x1b[31m", "\x1b[2m", "\x1b[0m"};
+
+std::string mark_of(std::size_t code) { return std::string(colour_mark) + std::to_string(code); }
 
 }  // namespace
 
@@ -45,29 +41,37 @@ Console standard_console() {
     return {std::cout, std::cerr, wants_colours(), wall_clock_ms, ::isatty(STDERR_FILENO) == 1};
 }
 
-std::string printable(std::string_view text, std::string_view except) {
+std::streamsize PrintableStream::xsputn(const char* bytes, std::streamsize size) {
+    const std::string_view text(bytes, static_cast<std::size_t>(size));
     std::string out;
-    while (!text.empty()) {
-        std::size_t length = 1;
-        if (text.starts_with("\x1b["))
-            length = std::min(text.find_first_not_of("0123456789;", 2), text.size() - 1) + 1;
-        const bool is_colour = length > 1 && text[length - 1] == 'm';
-        // U+0080 to U+009F, which begin with this octet, are control characters, too.
-        const bool is_c1 = text.size() > 1 && text[0] == '\xc2' && text[1] < '\xa0';
-        if (!is_colour) length = is_c1 ? 2U : 1U;
-        const auto first = static_cast<unsigned char>(text[0]);
-        const bool is_control = is_c1 || first < 0x20 || first == 0x7f;
-        const bool is_shown =
-            !is_control || is_colour || except.find(text[0]) != std::string_view::npos;
-        out += is_shown ? text.substr(0, length) : " ";
-        text.remove_prefix(length);
+    std::size_t done = 0;
+    for (auto at = text.find(colour_mark); has_colours_ && at < text.size() - 1;
+         at = text.find(colour_mark, at + 1)) {
+        const auto code = static_cast<std::size_t>(text[at + 1] - '0');
+        if (code >= colour_codes.size()) continue;
+        out.append(printable(text.substr(done, at - done), "\n\t")).append(colour_codes.at(code));
+        done = at + 2;
     }
-    return out;
+    target_ << out + printable(text.substr(done), "\n\t");
+    return target_.good() ? size : 0;
+}
+
+int PrintableStream::overflow(int byte) {
+    const auto one = static_cast<char>(byte);
+    return byte == EOF || xsputn(&one, 1) == 1 ? 0 : EOF;
+}
+
+int PrintableStream::sync() { return target_.flush().good() ? 0 : -1; }
+
+std::ostream& exact(std::ostream& stream) {
+    const auto* const filter = dynamic_cast<PrintableStream*>(&stream);
+    return filter == nullptr ? stream : exact(filter->target());
 }
 
 std::string paint(const Console& console, Colour colour, std::string_view text) {
     if (!console.has_colours) return std::string(text);
-    return std::string(code_of(colour)) + std::string(text) + "\x1b[0m";
+    return mark_of(static_cast<std::size_t>(colour)) + std::string(text) +
+           mark_of(colour_codes.size() - 1);
 }
 
 std::string paint_health(const Console& console, std::string_view health) {

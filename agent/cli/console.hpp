@@ -5,10 +5,13 @@
 // Read by: every command.
 // Thread:  main's.
 
+#include "coord/base/encoding.hpp"
+
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <ostream>
+#include <streambuf>
 #include <string>
 #include <string_view>
 
@@ -42,9 +45,32 @@ Console standard_console();
 
 enum class Colour { green, yellow, red, dim };
 
-// Replaces control characters by spaces, except for colours and `except`: registered names and outputs must not
-// control the terminal.
-std::string printable(std::string_view text, std::string_view except = {});
+using coord::printable;
+
+// Passes text on to `target` through printable(), except for newlines and tabs. Every command writes
+// to such streams. A name outside a table still needs printable(), or it could begin a line.
+class PrintableStream : private std::streambuf, public std::ostream {
+public:
+    PrintableStream(std::ostream& target, bool has_colours)
+        : std::ostream(this), target_(target), has_colours_(has_colours) {}
+
+    [[nodiscard]] std::ostream& target() const { return target_; }
+
+private:
+    std::streamsize xsputn(const char* bytes, std::streamsize size) override;
+    int overflow(int byte) override;
+    int sync() override;
+
+    std::ostream& target_;
+    bool has_colours_;
+};
+
+// Returns the stream that changes no byte: for values that scripts read, and to move the cursor.
+std::ostream& exact(std::ostream& stream);
+
+// A colour is this byte and a digit, until PrintableStream makes an escape sequence of them. UTF-8
+// never has the byte, so no name or output in the agent's JSON can pass for a colour.
+inline constexpr std::string_view colour_mark = "\xff";
 
 std::string paint(const Console& console, Colour colour, std::string_view text);
 // Paints "passing" green, and so on.

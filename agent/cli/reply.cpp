@@ -46,7 +46,7 @@ std::variant<std::vector<std::string>, ApiFailure> read_names(const ApiResult& r
 }
 
 int print_json(const Console& console, const ApiResult& result) {
-    console.out << std::get<net::HttpReply>(result).body << "\n";
+    exact(console.out) << std::get<net::HttpReply>(result).body << "\n";
     return exit_ok;
 }
 

@@ -12,12 +12,11 @@ namespace {
 // Counts the characters that a terminal shows, without UTF-8 continuation bytes and colour codes.
 std::size_t width(const std::string& text) {
     std::size_t count = 0;
-    bool in_code = false;
-    for (const char c : text) {
-        if (c == '\x1b') in_code = true;
-        const bool continues = (static_cast<unsigned char>(c) & 0xC0U) == 0x80U;
-        if (!in_code && !continues) ++count;
-        if (in_code && c == 'm') in_code = false;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        if (text[at] == colour_mark.front())
+            ++at;
+        else if ((static_cast<unsigned char>(text[at]) & 0xC0U) != 0x80U)
+            ++count;
     }
     return count;
 }
@@ -26,7 +25,7 @@ std::size_t width(const std::string& text) {
 
 std::string format_table(std::vector<Row> rows) {
     for (auto& row : rows) {
-        for (auto& cell : row) cell = printable(cell);
+        for (auto& cell : row) cell = printable(cell, colour_mark);
     }
     std::vector<std::size_t> widths;
     for (const auto& row : rows) {

@@ -1,5 +1,7 @@
 #include "agent/host/service_manager.hpp"
 
+#include "coord/base/encoding.hpp"
+
 #include <cstdint>
 #include <cstdlib>
 #include <functional>
@@ -154,7 +156,7 @@ void ServiceManager::stopping() { ::sd_notify(0, "STOPPING=1"); }
 void ServiceManager::status(const std::string& text) {
     if (text == status_) return;
     status_ = text;
-    ::sd_notify(0, ("STATUS=" + text).c_str());
+    ::sd_notify(0, ("STATUS=" + coord::printable(text)).c_str());
 }
 
 std::optional<std::chrono::microseconds> ServiceManager::watchdog_period() {

@@ -1,5 +1,7 @@
 #include "agent/model/process_label.hpp"
 
+#include "coord/base/encoding.hpp"
+
 #include <boost/json.hpp>
 
 #include <algorithm>
@@ -15,13 +17,7 @@ namespace json = boost::json;
 constexpr std::size_t label_bytes_max = 200;
 
 std::string tidy(std::string_view text) {
-    std::string tidied(text.substr(0, label_bytes_max));
-    std::replace_if(
-        tidied.begin(),
-        tidied.end(),
-        [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; },
-        ' ');
-    return tidied;
+    return coord::printable(text.substr(0, label_bytes_max));
 }
 
 std::string user_name() {

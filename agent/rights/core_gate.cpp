@@ -30,10 +30,7 @@ std::string area_of(std::string_view path) {
     constexpr std::size_t shown_max = 100;
     constexpr std::string_view own = "/roster/";
     const auto end = path.find('/', path.starts_with(own) ? own.size() : 1);
-    std::string area(path.substr(0, std::min(end, shown_max)));
-    std::replace_if(
-        area.begin(), area.end(), [](char c) { return c <= ' ' || c > '~' || c == '"'; }, '?');
-    return area;
+    return std::string(path.substr(0, std::min(end, shown_max)));
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ constexpr std::size_t command_output_bytes_max = 1000;
 std::string in_one_line(std::string_view output) {
     std::string line;
     for (const char c : output) {
-        const bool is_text = static_cast<unsigned char>(c) >= ' ' && c != 127;
+        const bool is_text = c != '\n' && c != '\r' && c != '\t';
         if (is_text || !line.ends_with(' ')) line += is_text ? c : ' ';
     }
     line.erase(line.find_last_not_of(' ') + 1);

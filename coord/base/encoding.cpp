@@ -13,6 +13,25 @@ void append_hex(std::string& out, char c, std::string_view digits) {
     out += digits[byte & 0xFU];
 }
 
+// Joiners stay, because scripts and emoji need them.
+bool is_unprintable(char32_t point) {
+    const auto is_in = [point](char32_t first, char32_t last) {
+        return point >= first && point <= last;
+    };
+    return point < 0x20 || is_in(0x7F, 0x9F) ||  // C0, DEL, C1
+           point == 0x061C || is_in(0x200E, 0x200F) || is_in(0x202A, 0x202E) ||
+           is_in(0x2066, 0x2069) ||             // Unicode's Bidi_Control
+           is_in(0x2028, 0x2029) ||             // line and paragraph separator
+           point == 0x200B || point == 0xFEFF;  // spaces without width
+}
+
+std::string escape_of(char32_t point) {
+    if (point == '\n') return "\\n";
+    if (point == '\r') return "\\r";
+    if (point == '\t') return "\\t";
+    return "\\u" + to_hex(std::string{static_cast<char>(point >> 8U), static_cast<char>(point)});
+}
+
 }  // namespace
 
 Utf8Character first_character(std::string_view text) {
@@ -33,6 +52,21 @@ Utf8Character first_character(std::string_view text) {
         last = 0xBF;
     }
     return {size, point};
+}
+
+std::string printable(std::string_view text, std::string_view kept) {
+    std::string out;
+    out.reserve(text.size());
+    while (!text.empty()) {
+        const auto [bytes, point] = first_character(text);
+        const auto next = text.substr(0, point ? bytes : 1);
+        if ((point && !is_unprintable(*point)) || kept.find(next) != std::string_view::npos)
+            out += next;
+        else
+            out += point ? escape_of(*point) : "\\x" + to_hex(next);
+        text.remove_prefix(next.size());
+    }
+    return out;
 }
 
 std::string to_hex(std::string_view bytes) {

@@ -19,6 +19,11 @@ struct Utf8Character {
 // Decodes the first character of `text`, which must not be empty. Unicode 15, table 3-7.
 Utf8Character first_character(std::string_view text);
 
+// Makes text safe for terminals and logs. Control characters, line separators and characters that
+// reorder text or are invisible become "\n", "\r", "\t" or "\u001b"; invalid UTF-8 becomes "\xff".
+// The bytes in `kept` stay. A second call changes nothing.
+std::string printable(std::string_view text, std::string_view kept = {});
+
 std::string to_hex(std::string_view bytes);     // lower case
 std::string to_base64(std::string_view bytes);  // RFC 4648 §4, padded
 std::optional<std::string> from_base64(std::string_view text);

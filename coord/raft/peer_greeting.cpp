@@ -1,5 +1,6 @@
 #include "coord/raft/peer_greeting.hpp"
 
+#include "coord/base/encoding.hpp"
 #include "coord/raft/peer_address.hpp"
 
 #include <boost/asio/error.hpp>
@@ -11,6 +12,8 @@
 namespace coord {
 
 namespace {
+
+constexpr std::size_t quoted_bytes_max = 300;  // of a peer's text
 
 namespace errc = boost::system::errc;
 
@@ -25,20 +28,13 @@ HelloFailure failure_of(const Error& error) {
     return {{}, error == boost::asio::error::eof ? "it closed the connection" : error.message()};
 }
 
-// Makes text from a peer safe to print on one line.
-std::string printable(std::string_view text) {
-    std::string out(text.substr(0, 300));
-    std::replace_if(
-        out.begin(), out.end(), [](unsigned char c) { return c < ' ' || c == 127; }, '?');
-    return out;
-}
-
 Task<HelloResult> read_hello(std::shared_ptr<PeerStream> stream) {
     const auto frame = co_await stream->read_frame();
     if (!frame) co_return failure_of(frame.error());
     const auto& [type, content] = frame.value();
     if (type == FrameType::refusal)
-        co_return HelloFailure{{}, "refused by the peer: " + printable(content)};
+        co_return HelloFailure{
+            {}, "refused by the peer: " + printable(content.substr(0, quoted_bytes_max))};
     const auto version = type == FrameType::hello ? decode_version(content) : std::nullopt;
     if (version && version != peer_protocol_version) {
         co_return failure(PeerRefusal::version,
@@ -54,7 +50,7 @@ Task<HelloResult> read_hello(std::shared_ptr<PeerStream> stream) {
     if (!stream->is_certified_for(place->host)) {
         co_return failure(PeerRefusal::certificate,
                           fmt::format("it claims the address {}, but {}",
-                                      printable(hello->address),
+                                      printable(hello->address.substr(0, quoted_bytes_max)),
                                       stream->has_tls()
                                           ? "its certificate is not valid for that host"
                                           : "connects from another one"));

@@ -8,6 +8,7 @@
 #include "http/api/deed.hpp"
 #include "http/api/json.hpp"
 #include "http/api/selection.hpp"
+#include "http/cross_origin.hpp"
 
 namespace http {
 namespace {
@@ -20,16 +21,6 @@ std::string find_script_fault(const Api& api, const agent::CheckDefinition& chec
                "'enable_script_checks' to true";
     }
     return agent::checks::find_sandbox_fault(check, api.options.sandbox);
-}
-
-// An id with control characters must not reach a header or a log line.
-std::string header_text(std::string_view text) {
-    std::string out;
-    for (const char c : text) {
-        const auto byte = static_cast<unsigned char>(c);
-        out += byte < 0x20 || byte >= 0x7f ? '?' : c;
-    }
-    return out;
 }
 
 // Parses ?enable and ?reason for the two maintenance endpoints. Returns a Response if it refuses.
@@ -212,7 +203,7 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
     }
     Response done;
     if (!service.name.empty() && !agent::is_dns_label(service.name)) {
-        const auto name = header_text(service.name);
+        const auto name = shown(service.name);
         const bool has_name = api.options.has_dns_name(service.name);
         coord::logger("http.agent").warn("service name is not a valid host name name={}", name);
         done.header.emplace_back(
@@ -257,7 +248,7 @@ coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
     auto response = co_await carry_out(api, std::move(write), std::move(done));
     if (response.status == 200 && !declaration->empty())
         response.header.emplace_back("X-Roster-Warning",
-                                     "the service is declared in " + header_text(*declaration) +
+                                     "the service is declared in " + shown(*declaration) +
                                          " and returns at the next reload: remove it there");
     co_return response;
 }

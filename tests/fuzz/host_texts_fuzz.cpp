@@ -13,6 +13,7 @@
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/services/changes.hpp"
 #include "agent/cli/services/stop_limit.hpp"
+#include "agent/cli/table.hpp"
 #include "agent/host/callers.hpp"
 #include "agent/model/field_reader.hpp"
 #include "agent/net/duration.hpp"
@@ -110,6 +111,9 @@ void try_reply(const std::string& text) {
     namespace cli = agent::cli;
     std::ostringstream out;
     const cli::Console console{out, out, true, [] { return host_now_ms; }};
+    cli::PrintableStream(out, false) << text;
+    expect(coord::printable(out.str(), "\n\t") == out.str());
+    cli::PrintableStream(out, true) << cli::format_table({{text, text}});
     const auto jobs = agent::decode_json<cli::ShownJobs>(text, cli::read_jobs).value;
     if (jobs) format_jobs(console, *jobs, 10);
     if (const auto job = agent::decode_json<cli::ShownJob>(text, cli::read_job).value) {

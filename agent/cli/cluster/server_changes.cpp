@@ -203,10 +203,10 @@ int wait_for_catch_up(const Console& console, const ChangeOptions& options) {
         for (const auto& server : std::get<std::vector<ListedServer>>(listed))
             if (server.address == options.server) missing = server.missing;
         if (console.shows_progress) {
-            console.err << "\r" << options.server << ": "
-                        << (missing ? std::to_string(*missing) + " entries behind"
-                                    : "not connected yet")
-                        << "        " << std::flush;
+            exact(console.err) << "\r" << printable(options.server) << ": "
+                               << (missing ? std::to_string(*missing) + " entries behind"
+                                           : "not connected yet")
+                               << "        " << std::flush;
         }
         const bool is_done = missing && *missing < missing_max;
         const bool is_late = std::chrono::steady_clock::now() >= give_up;

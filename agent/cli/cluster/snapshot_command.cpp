@@ -89,7 +89,7 @@ fs::path find_target(fs::path path) {
 
 // Gives a file its name only when it is complete. Pipes and devices get a stream.
 int save(const Console& console, const SnapshotOptions& options) {
-    if (options.file == "-") return download(console, options, console.out);
+    if (options.file == "-") return download(console, options, exact(console.out));
     std::error_code unknown;
     const auto status = fs::status(options.file, unknown);
     if (fs::exists(status) && !fs::is_regular_file(status)) {

@@ -97,8 +97,9 @@ int follow_status(const Console& console, const StatusOptions& options) {
             event.data, [&](const JsonReader& in) { return read_overview(console, in); });
         if (!overview.value) return unexpected_reply(overview.error);
         if (options.json) return event.data + "\n";
-        const auto* const clear = console.has_colours ? "\x1b[H\x1b[2J" : "";
-        return clear + format_time(console.clock_ms()) + " " + overview.value->text + "\n";
+        if (console.has_colours) exact(console.out) << "\x1b[H\x1b[2J";
+        console.out << format_time(console.clock_ms()) << " " << overview.value->text << "\n";
+        return "";
     };
     return watch_events(console, {options.http_addr, "status", read});
 }

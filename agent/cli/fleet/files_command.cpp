@@ -130,9 +130,7 @@ int diff_set(const Console& console, const FilesOptions& options) {
     auto compared = compare_set(options);
     if (const auto* failure = std::get_if<ApiFailure>(&compared))
         return complain(console, "files diff", *failure);
-    auto& text = std::get<std::string>(compared);
-    std::replace(text.begin(), text.end(), '\033', '?');  // Colours could hide a line.
-    console.out << printable(text, "\n\t");
+    console.out << printable(std::get<std::string>(compared), "\n\t");
     return exit_ok;
 }
 

@@ -17,11 +17,7 @@ std::string_view find_push_word(const ShownTurn& turn) {
 
 }  // namespace
 
-std::string as_plain_text(std::string_view text) {
-    std::string plain(text);
-    std::replace(plain.begin(), plain.end(), '\033', '?');
-    return printable(plain, "\t");
-}
+std::string as_plain_text(std::string_view text) { return printable(text, "\t"); }
 
 std::string JobLines::take_output(const ShownTurn& turn, Printed& printed) {
     const auto host = as_plain_text(turn.node);

@@ -90,7 +90,7 @@ private:
     }
 
     void clear_bar() {
-        if (std::exchange(has_bar_, false)) console_.err << "\r\033[K" << std::flush;
+        if (std::exchange(has_bar_, false)) exact(console_.err) << "\r\033[K" << std::flush;
     }
 
     int conclude(const ShownJob& job) {

@@ -159,7 +159,7 @@ int print_candidates(const Console& console,
     const auto begun = words.empty() ? std::string() : words.back();
     for (const auto& [word, what] : candidates(app, words)) {
         if (!word.starts_with(begun)) continue;
-        console.out << word << '\t' << what.substr(0, what.find('\n')) << '\n';
+        console.out << printable(word) << '\t' << what.substr(0, what.find('\n')) << '\n';
     }
     return exit_ok;
 }

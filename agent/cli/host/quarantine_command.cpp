@@ -38,7 +38,7 @@ int restore(const Console& console, const QuarantineOptions& options) {
                  std::string());
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "quarantine", *failure);
-    console.out << "restored " << options.id << "\n";
+    console.out << "restored " << printable(options.id) << "\n";
     return exit_ok;
 }
 

@@ -20,7 +20,7 @@ bool print(const Console& console,
         console.out << file << ": ok\n";
         return true;
     }
-    for (const auto& error : *errors) console.err << format(error) << "\n";
+    for (const auto& error : *errors) console.err << printable(format(error)) << "\n";
     return false;
 }
 
@@ -58,8 +58,8 @@ bool validate_services(const Console& console, const std::string& file) {
     std::vector<config::ConfigError> warnings;
     const auto declared = config::load_services_file(file, config::Scripts::allowed, &warnings);
     for (const auto& warning : warnings)
-        console.err << warning.file << ":" << warning.line << ": warning: " << warning.message
-                    << "\n";
+        console.err << warning.file << ":" << warning.line
+                    << ": warning: " << printable(warning.message) << "\n";
     return print(console, file, declared);
 }
 

@@ -30,7 +30,7 @@ int print_ids(const Console& console, const IdOptions& options) {
         return complain(console, "id", *failure);
     const auto format = *parse_id_format(options.format);
     for (std::int64_t i = 0; i < options.count && console.out.good(); ++i)
-        console.out << format_id(format, std::get<std::int64_t>(first) + i) << '\n';
+        exact(console.out) << format_id(format, std::get<std::int64_t>(first) + i) << '\n';
     return exit_ok;
 }
 

@@ -51,7 +51,7 @@ coord::Task<void> KeptEntry::end() {
 }
 
 void KeptEntry::say(const std::string& text) const {
-    console_.err << "roster " << keeping_.command << ": " << text << std::endl;
+    console_.err << "roster " << keeping_.command << ": " << printable(text) << std::endl;
 }
 
 coord::Task<void> KeptEntry::pause(std::chrono::milliseconds time) {

@@ -58,7 +58,7 @@ int get_key(const Console& console, const KvOptions& options) {
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain_of_kv(console, options.key, *failure);
     warn_if_old(console, "kv", result);
-    console.out << std::get<net::HttpReply>(result).body;
+    exact(console.out) << std::get<net::HttpReply>(result).body;
     if (options.json || ::isatty(STDOUT_FILENO) == 1) console.out << "\n";
     return exit_ok;
 }
@@ -152,7 +152,8 @@ int list_keys(const Console& console, const KvOptions& options) {
     const auto keys = read_names(reply);
     if (const auto* wrong = std::get_if<ApiFailure>(&keys)) return complain(console, "kv", *wrong);
     if (options.json) return print_json(console, reply);
-    for (const auto& key : std::get<std::vector<std::string>>(keys)) console.out << key << "\n";
+    for (const auto& key : std::get<std::vector<std::string>>(keys))
+        console.out << printable(key) << "\n";
     return exit_ok;
 }
 
@@ -200,7 +201,7 @@ int edit_key(const Console& console, const KvOptions& options) {
     if (!is_edited) {
         code = complain(console, "kv", {exit_failed, "the editor failed: the key is unchanged"});
     } else if (changed.value == before) {
-        console.err << options.key << " is unchanged\n";
+        console.err << printable(options.key) << " is unchanged\n";
     } else {
         changed.cas = index;
         const ApiClient api(options.http_addr);

@@ -56,7 +56,7 @@ std::optional<ApiFailure> take_at_once(const Console& console, const QueueOption
         const bool is_empty = failure->code == exit_not_found;
         return is_empty ? ApiFailure{exit_late, options.name + " is empty"} : *failure;
     }
-    console.out << std::get<net::HttpReply>(result).body << "\n";
+    exact(console.out) << std::get<net::HttpReply>(result).body << "\n";
     return std::nullopt;
 }
 
@@ -77,7 +77,7 @@ int take_from_queue(const Console& console, const QueueOptions& options) {
             const auto entry =
                 co_await coord::await_entry(client, "/roster/queues/" + options.name);
             has_taken = entry.has_value();
-            if (entry) console.out << *entry << "\n";
+            if (entry) exact(console.out) << *entry << "\n";
             if (entry) co_return exit_ok;
             const ApiFailure failure{
                 exit_failed, "cannot take from " + options.name + ": " + entry.error().message()};

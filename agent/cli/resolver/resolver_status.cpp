@@ -129,10 +129,10 @@ void print_status(const Console& console, const Status& status, bool as_json) {
             findings.push_back(
                 boost::json::object{{"Name", part}, {"Found", found}, {"Advice", advice}});
         }
-        console.out << boost::json::object{{"Works", status.code == exit_ok},
-                                           {"Verdict", status.verdict},
-                                           {"Findings", std::move(findings)}}
-                    << "\n";
+        exact(console.out) << boost::json::object{{"Works", status.code == exit_ok},
+                                                  {"Verdict", status.verdict},
+                                                  {"Findings", std::move(findings)}}
+                           << "\n";
         return;
     }
     std::vector<Row> rows;

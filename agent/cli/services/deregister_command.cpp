@@ -19,11 +19,9 @@ int deregister(const Console& console, const DeregisterOptions& options) {
     const ApiClient api(options.http_addr);
     const auto result =
         api.put("/v1/agent/service/deregister/" + coord::percent_encode(options.id), std::string());
-    if (const auto* failure = std::get_if<ApiFailure>(&result)) {
-        console.err << "roster deregister: " << failure->message << "\n";
-        return failure->code;
-    }
-    console.out << "deregistered " << options.id << "\n" << std::flush;
+    if (const auto* failure = std::get_if<ApiFailure>(&result))
+        return complain(console, "deregister", *failure);
+    console.out << "deregistered " << printable(options.id) << "\n" << std::flush;
     print_warning(console, "deregister", std::get<net::HttpReply>(result));
     return exit_ok;
 }

@@ -229,7 +229,8 @@ int drain(const Console& console, const DrainOptions& options) {
     const auto target = ask(options, "PUT", path);
     if (const auto* failure = std::get_if<ApiFailure>(&target))
         return complain(console, "drain", *failure);
-    console.out << "draining " << name_of(std::get<Target>(target)) << "\n" << std::flush;
+    console.out << "draining " << printable(name_of(std::get<Target>(target))) << "\n"
+                << std::flush;
     warn_of_wrong_clock(console, std::get<Target>(target));
     auto waiting = options;
     waiting.node = std::get<Target>(target).node;
@@ -246,7 +247,7 @@ int undrain(const Console& console, const DrainOptions& options) {
     if (const auto* failure = std::get_if<ApiFailure>(&target))
         return complain(console, "undrain", *failure);
     const auto& found = std::get<Target>(target);
-    console.out << "undrained " << name_of(found) << "\n";
+    console.out << "undrained " << printable(name_of(found)) << "\n";
     if (found.is_host_drained)
         console.out << "It stays out of service, because its whole host is drained: run 'roster "
                        "undrain --node "

@@ -121,7 +121,7 @@ private:
         std::string line;
         for (const auto& cell : row_of(console_, entry))
             line += (line.empty() || cell.empty() ? "" : "  ") + cell;
-        return printable(line) + "\n";
+        return printable(line, colour_mark) + "\n";
     }
 
     const Console& console_;

@@ -113,7 +113,8 @@ public:
             print_warning(console_, "register", std::get<net::HttpReply>(result));
             done_.push_back(&one);
         }
-        for (const auto* one : done_) console_.out << "registered " << one->title << "\n";
+        for (const auto* one : done_)
+            console_.out << "registered " << printable(one->title) << "\n";
         return last;
     }
 
@@ -136,7 +137,7 @@ private:
     void withdraw() {
         for (const auto* one : done_) {
             if (present_.contains(one->id)) {
-                console_.err << "roster register: " << one->title
+                console_.err << "roster register: " << printable(one->title)
                              << " existed before, and keeps its new definition\n";
                 continue;
             }

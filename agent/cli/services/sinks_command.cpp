@@ -121,7 +121,7 @@ int render_sink(const Console& console, const SinksOptions& options) {
         return complain(console, "sinks", *failure);
     auto& text = std::get<net::HttpReply>(result).body;
     if (!options.diff) {
-        console.out << text;
+        exact(console.out) << text;
         return exit_ok;
     }
     const auto file = file_of(client, options.name);

@@ -48,7 +48,7 @@ std::string format_key(const Console& console, const KeyChange& change) {
     if (!change.after) return paint(console, Colour::red, "-") + " " + change.key;
     const auto mark =
         change.is_new ? paint(console, Colour::green, "+") : paint(console, Colour::yellow, "~");
-    return mark + " " + change.key + " " + shorten(change.after->value);
+    return mark + " " + change.key + " " + printable(shorten(change.after->value));
 }
 
 // One line for each change; `nothing` if there are none.
@@ -56,10 +56,10 @@ template <class Changes, class Format>
 std::string
 format_changes(const Console& console, const Changes& changes, const char* nothing, Format format) {
     const auto time = paint(console, Colour::dim, format_time(console.clock_ms()));
-    if (changes.empty()) return time + "   " + nothing + "\n";
+    if (changes.empty()) return time + "   " + printable(nothing) + "\n";
     std::string text;
     for (const auto& change : changes)
-        text += printable(time + " " + format(console, change)) + "\n";
+        text += printable(time + " " + format(console, change), colour_mark) + "\n";
     return text;
 }
 

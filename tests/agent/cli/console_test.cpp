@@ -13,9 +13,19 @@ TEST(Console, colours_are_only_used_where_there_are_any) {
     const agent::cli::Console terminal{out, out, true, {}};
 
     EXPECT_EQ(agent::cli::paint(plain, agent::cli::Colour::red, "x"), "x");
-    EXPECT_EQ(agent::cli::paint(terminal, agent::cli::Colour::red, "x"), "\x1b[31mx\x1b[0m");
-    EXPECT_EQ(agent::cli::paint_health(terminal, "passing"), "\x1b[32mpassing\x1b[0m");
-    EXPECT_EQ(agent::cli::paint_health(terminal, "maintenance"), "\x1b[31mmaintenance\x1b[0m");
+    agent::cli::PrintableStream(out, true) << agent::cli::paint_health(terminal, "passing") +
+                                                  agent::cli::paint_health(terminal, "maintenance");
+    EXPECT_EQ(out.str(), "\x1b[32mpassing\x1b[0m\x1b[31mmaintenance\x1b[0m");
+}
+
+TEST(Console, only_exact_output_can_steer_the_terminal) {
+    std::ostringstream out;
+    agent::cli::PrintableStream stream(out, true);
+
+    stream << "\x1b[31m\xff" << '\r' << "\xffz\t" << 7 << '\n';
+    agent::cli::exact(stream) << "\x1b\xff";
+
+    EXPECT_EQ(out.str(), "\\u001b[31m\\xff\\r\\xffz\t7\n\x1b\xff");
 }
 
 TEST(Console, no_color_is_respected) {

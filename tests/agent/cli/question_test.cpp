@@ -18,7 +18,7 @@ TEST(Question, only_yes_agrees) {
     std::cin.rdbuf(input);
 
     EXPECT_EQ(answers, "yynnnn");
-    EXPECT_TRUE(said.str().starts_with("Go on? [y/N] "));
+    EXPECT_TRUE(said.str().starts_with("Go\\u0007on? [y/N] "));
     EXPECT_FALSE(can_ask(console)) << "it is not a terminal";
 }
 

@@ -1,6 +1,10 @@
 #include "agent/cli/table.hpp"
 
+#include "agent/cli/console.hpp"
+
 #include <gtest/gtest.h>
+
+#include <sstream>
 
 namespace {
 
@@ -12,15 +16,20 @@ TEST(Table, columns_are_aligned_and_the_last_is_not_padded) {
 }
 
 TEST(Table, colours_and_letters_of_several_bytes_have_the_width_that_is_seen) {
-    EXPECT_EQ(agent::cli::format_table({{"\x1b[32mab\x1b[0m", "x"}, {"äö", "y"}, {"abc", "z"}}),
-              "\x1b[32mab\x1b[0m   x\näö   y\nabc  z\n");
+    std::ostringstream out;
+    const agent::cli::Console terminal{out, out, true, {}};
+    const auto green = paint(terminal, agent::cli::Colour::green, "ab");
+
+    EXPECT_EQ(agent::cli::format_table({{green, "x"}, {"äö", "y"}, {"abc", "z"}}),
+              green + "   x\näö   y\nabc  z\n");
 }
 
 TEST(Table, a_cell_can_neither_steer_the_terminal_nor_begin_a_line) {
     EXPECT_EQ(agent::cli::format_table({{"a\x1b[2J\rb\x1b]0;x\x07",
                                          "c\nd\xc2\x9b"
                                          "1m\x7f"}}),
-              "a [2J b ]0;x   c d 1m \n");
+              R"(a\u001b[2J\rb\u001b]0;x\u0007  c\nd\u009b1m\u007f)"
+              "\n");
 }
 
 TEST(Table, long_lines_go_on_below_their_last_column) {

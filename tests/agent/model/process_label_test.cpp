@@ -16,7 +16,7 @@ TEST(ProcessLabel, names_this_process_and_its_program) {
 }
 
 TEST(ProcessLabel, tells_what_other_clients_say_without_control_characters) {
-    EXPECT_EQ(format(parse_label("10.0.0.1\x1b[2J")), "10.0.0.1 [2J");
+    EXPECT_EQ(format(parse_label("10.0.0.1\x1b[2J")), "10.0.0.1\\u001b[2J");
     EXPECT_EQ(format(parse_label("")), "unknown");
     EXPECT_EQ(format(parse_label("{\"pid\":\"x\",\"host\":7}")), "unknown");
     EXPECT_EQ(format(parse_label(std::string(1000, 'x'))).size(), 200U);

@@ -5,6 +5,19 @@
 namespace coord {
 namespace {
 
+TEST(Printable, escapes_what_steers_a_terminal_or_begins_a_line) {
+    EXPECT_EQ(coord::printable(std::string("\0\t\r\n\x1b\x7f", 6)), R"(\u0000\t\r\n\u001b\u007f)");
+    EXPECT_EQ(coord::printable("\xc2\x85\xc2\x9b\xe2\x80\xa8"), R"(\u0085\u009b\u2028)");
+    EXPECT_EQ(coord::printable("\xe2\x80\xae\xe2\x80\xac\xef\xbb\xbf"), R"(\u202e\u202c\ufeff)");
+    EXPECT_EQ(coord::printable("\x9b\xc0\x9b\xe2\x80"), R"(\x9b\xc0\x9b\xe2\x80)");
+}
+
+TEST(Printable, leaves_text_its_own_escapes_and_kept_bytes) {
+    for (const auto* text : {"", "Grüße 東京 🙂", R"(C:\data\u001b)"})
+        EXPECT_EQ(coord::printable(text), text);
+    EXPECT_EQ(coord::printable("a\n\r", "\n"), "a\n\\r");
+}
+
 TEST(Utf8, characters_have_a_code_point) {
     EXPECT_EQ(first_character("a€").point, U'a');
     EXPECT_EQ(first_character("ü").point, U'ü');

@@ -52,7 +52,7 @@ TEST(PeerGreeting, the_reason_for_a_refusal_is_made_printable) {
     const auto result = result_of(refusal);
 
     EXPECT_EQ(std::get<HelloFailure>(result).reason, std::nullopt);
-    EXPECT_THAT(std::get<HelloFailure>(result).why, HasSubstr("no?reason"));
+    EXPECT_THAT(std::get<HelloFailure>(result).why, HasSubstr("no\\nreason"));
 }
 
 TEST(PeerGreeting, an_invalid_address_is_not_dialled) {

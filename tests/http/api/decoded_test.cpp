@@ -62,7 +62,7 @@ TEST(Decoded, names_a_few_fields_and_no_control_characters) {
 
     const auto& [name, value] = response.header.at(0);
     EXPECT_EQ(name, "X-Roster-Ignored-Fields");
-    EXPECT_TRUE(value.starts_with("a?b, ") && value.ends_with(", ..."));
+    EXPECT_TRUE(value.starts_with("a\\nb, ") && value.ends_with(", ..."));
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ TEST_F(JobLinesTest, each_line_is_printed_once_when_it_is_whole) {
 
 TEST_F(JobLinesTest, lost_output_is_counted_and_none_controls_the_terminal) {
     EXPECT_EQ(take(orders::TurnState::done, "nd\n\x1b[8mx\r\n", 1010),
-              "a | [1003 bytes left out]\na | ?[8mx \na: done\n");
+              "a | [1003 bytes left out]\na | \\u001b[8mx\\r\na: done\n");
 }
 
 }  // namespace
