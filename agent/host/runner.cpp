@@ -54,6 +54,7 @@ coord::Task<void> Runner::pass_signals() {
             asio::buffer(&signal, sizeof signal), coord::use_tuple);
         if (error) co_return;
         const auto number = static_cast<int>(signal.ssi_signo);
+        note_signal(number);
         if (number == SIGINT || number == SIGQUIT || number == SIGTERM) is_told_to_end_ = true;
         // The kernel sends a terminal's keys to every program in the foreground.
         const bool is_key = signal.ssi_code == SI_KERNEL && number != SIGHUP;

@@ -3,7 +3,9 @@
 #include "agent/cli/command_line.hpp"
 #include "agent/config/config_files.hpp"
 #include "agent/host/data_dir.hpp"
+#include "agent/host/signals.hpp"
 #include "agent/main/agent.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/base/journal.hpp"
 #include "coord/base/log.hpp"
 #include "dns/settings.hpp"
@@ -45,7 +47,7 @@ std::vector<std::string> find_faults(const agent::config::Config& config) {
 
 void complain(const std::string& line) {
     if (coord::logs_to_journal()) return coord::logger("agent").error("{}", line);
-    std::fprintf(stderr, "%s\n", line.c_str());
+    std::fprintf(stderr, "%s\n", coord::printable(line).c_str());
 }
 
 // Commands on this host find the service's agent here, whatever http.listen says.
@@ -93,7 +95,10 @@ int run_agent(const agent::config::AgentArguments& arguments, char** argv) {
 int main(int argc, char** argv) {
     try {
         const auto command = agent::cli::run_command_line(argc, argv, find_faults);
-        if (const auto* code = std::get_if<int>(&command)) return *code;
+        if (const auto* code = std::get_if<int>(&command)) {
+            agent::host::end_by_noted_signal(*code);
+            return *code;
+        }
         return run_agent(std::get<agent::config::AgentArguments>(command), argv);
     } catch (const std::exception& error) {
         complain("roster: " + std::string(error.what()));

@@ -168,7 +168,7 @@ class CommandLine(unittest.TestCase):
         self.agent.put("/v1/agent/service/deregister/seen")
         hear(r"-.*127\.0\.0\.1:5")
         watch.send_signal(signal.SIGINT)
-        self.assertIn(watch.wait(100), (0, 130))
+        self.assertIn(watch.wait(100), (0, -signal.SIGINT))
 
     def test_watch_ends_with_its_reader(self):
         self.agent.put("/v1/agent/service/register", {"Name": "headed", "Port": 8})

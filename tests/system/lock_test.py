@@ -97,7 +97,7 @@ class Lock(WithAgent):
     def test_a_signal_stops_the_program_and_releases_the_lock(self):
         holder, _ = self.hold()
         holder.send_signal(signal.SIGTERM)
-        self.assertEqual(holder.wait(100), 128 + signal.SIGTERM)
+        self.assertEqual(holder.wait(100), -signal.SIGTERM)
         self.assertEqual(self.run_lock(self.name, "--wait", "5s", "--", "true")[0], 0)
 
     def test_the_next_owner_starts_when_all_child_processes_have_ended(self):
@@ -106,7 +106,7 @@ class Lock(WithAgent):
         wait_until("its first step runs", step.exists)
         waiting = self.start(self.name, "--", "sh", "-c", f"! kill -0 {step.read_text()}")
         holder.send_signal(signal.SIGTERM)
-        self.assertEqual(holder.wait(100), 128 + signal.SIGTERM)
+        self.assertEqual(holder.wait(100), -signal.SIGTERM)
         self.assertEqual(waiting.wait(100), 0)
 
     def test_nohup_protects_the_command_and_the_program(self):
@@ -129,7 +129,7 @@ class Lock(WithAgent):
         other = self.start(self.name, "--", "echo", "mine")
         wait_until("both wait", lambda: len(self.contenders()) == 3)
         waiting.send_signal(signal.SIGINT)
-        self.assertEqual(waiting.wait(100), 128 + signal.SIGINT)
+        self.assertEqual(waiting.wait(100), -signal.SIGINT)
         holder.stdin.close()
         self.assertEqual(other.communicate(timeout=5)[0], "mine\n")
 

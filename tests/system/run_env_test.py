@@ -3,6 +3,7 @@
 
 import subprocess
 import tempfile
+import signal
 import unittest
 
 import cases
@@ -46,7 +47,7 @@ class RunWithKeys(unittest.TestCase):
         wait_until("it serves again", lambda: self.agent.healthy_ports("app") == [81])
 
         self.runner.terminate()
-        self.assertEqual(self.runner.wait(15 * PATIENCE), 143)
+        self.assertEqual(self.runner.wait(15 * PATIENCE), -signal.SIGTERM)
         self.assertEqual(self.agent.healthy_ports("app"), [])
 
     def test_a_key_that_is_deleted_keeps_its_value(self):

@@ -81,7 +81,7 @@ class Shares(WithWorkers):
 
         before = self.running()
         workers[0].terminate()
-        self.assertEqual(workers[0].wait(60), 128 + signal.SIGTERM)
+        self.assertEqual(workers[0].wait(60), -signal.SIGTERM)
         self.await_plan(4, 4, 4)
         self.assertEqual({part for part, _ in self.running().items() - before.items()}, plan[workers[0].pid])
 

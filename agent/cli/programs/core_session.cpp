@@ -75,7 +75,7 @@ int run_in_session(const Console& console,
     boost::asio::signal_set signals(io);
     for (const int signal : host::without_ignored({SIGHUP, SIGINT, SIGTERM})) signals.add(signal);
     signals.async_wait([&](const auto& error, int signal) {
-        if (!error) coord::spawn(io, "interrupted", end(128 + signal));
+        if (!error) coord::spawn(io, "interrupted", end(host::note_signal(signal)));
     });
     coord::spawn(io, "session command", [&]() -> coord::Task<void> {
         const auto failure = co_await open_session(client, address, command.wait);

@@ -151,7 +151,7 @@ private:
     }
 
     coord::Task<int> explain(coord::Error error) {
-        if (interrupted_by_ != 0) co_return 128 + interrupted_by_;
+        if (interrupted_by_ != 0) co_return host::note_signal(interrupted_by_);
         if (error == coord::Errc::bad_arguments || error == coord::Errc::not_empty) {
             const auto why = co_await explain_other_use(error);
             co_return complain({exit_failed, why});
@@ -224,7 +224,7 @@ private:
     }
 
     void say(const std::string& text) {
-        console_.err << "roster " << options_.command << ": " << text << std::endl;
+        console_.err << "roster " << options_.command << ": " << printable(text) << std::endl;
     }
     int complain(const ApiFailure& failure) {
         return agent::cli::complain(console_, options_.command, failure);

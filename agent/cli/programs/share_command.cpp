@@ -43,7 +43,7 @@ public:
         for (const int signal : host::without_ignored({SIGHUP, SIGINT, SIGTERM}))
             signals_.add(signal);
         signals_.async_wait([this](const auto& error, int signal) {
-            if (!error) end(128 + signal);
+            if (!error) end(host::note_signal(signal));
         });
         coord::spawn(io_, "share", [this]() -> coord::Task<void> {
             auto failure = co_await open_session(client_, core_, std::nullopt);
@@ -115,7 +115,7 @@ private:
         });
     }
 
-    void say(const std::string& text) { console_.err << "roster share: " + text + "\n"; }
+    void say(const std::string& text) { console_.err << "roster share: " + printable(text) + "\n"; }
 
     const Console& console_;
     const shares::Application& application_;

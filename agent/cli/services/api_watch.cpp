@@ -38,7 +38,7 @@ public:
 
     int run(coord::Task<void> follow) {
         signals_.async_wait([this](const auto& error, int signal) {
-            if (!error) end(128 + signal);
+            if (!error) end(host::note_signal(signal));
         });
         watch_reader();
         coord::spawn(io_, "watch", std::move(follow));
