@@ -35,6 +35,7 @@ public:
     // Runs `work` on the http thread; drops it if that has stopped.
     void post(std::function<void()> work);
     void close();
+    [[nodiscard]] boost::asio::io_context& http_io() const { return http_io_; }
 
 private:
     struct Hinge;

@@ -82,10 +82,28 @@ coord::Task<void> Connection::run() {
         if (exchange.request.principal && exchange.request.principal->token.empty())
             principal_ = std::move(exchange.request.principal);
         if (!socket_.is_open()) break;
+        if (response.take_over) {
+            co_await switch_protocols(std::move(response));
+            break;
+        }
         open = co_await write(exchange, std::move(response));
     }
     close();
     counters_.closed.add();
+}
+
+// RFC 9110 §7.8. The client must wait for this reply before it sends anything else.
+coord::Task<void> Connection::switch_protocols(Response response) {
+    std::string text = "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\n";
+    for (const auto& [name, value] : response.header)
+        text += fmt::format("{}: {}\r\n", name, value);
+    text += "\r\n";
+    allow(options_.limits.reply);
+    auto [failed, written] =
+        co_await boost::asio::async_write(socket_, boost::asio::buffer(text), coord::use_tuple);
+    deadline_ = Clock::time_point::max();
+    const int socket = failed ? -1 : socket_.release(failed);
+    if (!failed) co_await response.take_over(socket);
 }
 
 coord::Task<bool> Connection::read_request(Exchange& exchange) {

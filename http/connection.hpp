@@ -84,6 +84,7 @@ private:
     coord::Task<bool> write(const Stream& stream);
     coord::Task<bool> write(const Pieces& pieces, bool is_chunked);
     coord::Task<bool> write(const Exchange& exchange, Response response);
+    coord::Task<void> switch_protocols(Response response);
     coord::Task<void> linger();
     void allow(std::chrono::milliseconds time) { deadline_ = Clock::now() + time; }
     void watch_hangup(std::function<void()> gone);

@@ -77,6 +77,8 @@ struct Response {
     Pieces pieces;                              // instead of `body`
     bool close = false;                         // close the connection after this response
     std::function<void()> sent;                 // called once the response has been sent
+    // With status 101: gets the connection's descriptor, and serves it to its end.
+    std::function<coord::Task<void>(int socket)> take_over;
 
     [[nodiscard]] const std::string& text() const { return shared ? *shared : body; }
 };

@@ -6,6 +6,7 @@
 #include "http/api/catalog.hpp"
 #include "http/api/cluster.hpp"
 #include "http/api/coordination.hpp"
+#include "http/api/core_relay.hpp"
 #include "http/api/drain.hpp"
 #include "http/api/envoy.hpp"
 #include "http/api/event.hpp"
@@ -202,6 +203,7 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/commands", .get = {list_commands, get_commands}},
     {.pattern = "/v1/roster/commands/", .put = {run_command, put_command}},
     {.pattern = "/v1/roster/core", .get = {read_agent, get_core}},
+    {.pattern = "/v1/roster/core/relay", .get = {use_sessions, get_core_relay}},
 
     {.pattern = "/v1/roster/drain",
      .get = {read_services, get_drain},

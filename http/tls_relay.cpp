@@ -53,6 +53,22 @@ coord::Task<std::size_t> TlsRelay::complete(Operation operation) {
     }
 }
 
+void TlsRelay::start(int plain) {
+    error_code
+        failed;  // The protocol does not matter: all stream sockets are used in the same way.
+    plain_.assign(asio::local::stream_protocol(), plain, failed);
+    if (failed) ::close(plain);
+    start();
+}
+
+coord::Task<bool> TlsRelay::handshake(std::shared_ptr<TlsRelay> relay) {
+    const auto step = [](SSL* session, std::size_t& done) {
+        done = 1;
+        return ::SSL_do_handshake(session);
+    };
+    co_return co_await relay->complete(step) != 0;
+}
+
 // Most connections are idle, so a buffer exists only while there is data to pass on.
 
 coord::Task<void> TlsRelay::receive() {

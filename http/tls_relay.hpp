@@ -1,7 +1,8 @@
 #pragma once
-// Passes bytes between a TLS client and a plain socket, which Connection serves.
+// Passes bytes between a TLS connection and a plain socket.
 //
-// Fed by:  Server, with clients that the core's TLS port has accepted.
+// Fed by:  Server, with clients that the core's TLS port has accepted; api/core_relay, with
+//          connections to the core.
 // Thread:  http.
 // Holds:   data waits in the sockets' buffers only. If one side stops reading, the relay stops
 //          reading from the other, so Connection's time limits also apply to the client.
@@ -31,7 +32,11 @@ public:
     TlsRelay(const TlsRelay&) = delete;
     TlsRelay& operator=(const TlsRelay&) = delete;
 
+    // For the client's side of TLS, before start().
+    static coord::Task<bool> handshake(std::shared_ptr<TlsRelay> relay);
     void start();
+    // The same, if the plain socket was not open yet. Takes over the descriptor.
+    void start(int plain);
     // Call it once the other end of the plain socket is closed. Gives the client `patience` to
     // receive the remaining data, then closes its connection.
     coord::Task<void> finish(std::chrono::milliseconds patience);

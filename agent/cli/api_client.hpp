@@ -67,8 +67,9 @@ public:
                                   std::string path,
                                   std::function<bool(std::string_view)> take_body) const;
 
-private:
     [[nodiscard]] net::HttpRequest request(const std::string& path) const;
+
+private:
     [[nodiscard]] net::HttpRequest put_request(const std::string& path, std::string body) const;
     [[nodiscard]] ApiResult call(const net::HttpRequest& request) const;
     [[nodiscard]] ApiResult judge(std::variant<net::HttpReply, net::HttpFailure> answer) const;

@@ -27,12 +27,12 @@ std::string user_name() {
 
 }  // namespace
 
-ProcessLabel label_of(const std::vector<std::string>& program) {
+ProcessLabel label_of(const std::vector<std::string>& program, const std::string& node) {
     std::array<char, 256> host{};
     ::gethostname(host.data(), host.size() - 1);
     std::string command;
     for (const auto& word : program) command += (command.empty() ? "" : " ") + word;
-    return {host.data(), ::getpid(), user_name(), tidy(command)};
+    return {node.empty() ? host.data() : node, ::getpid(), user_name(), tidy(command)};
 }
 
 std::string encode(const ProcessLabel& label) {

@@ -23,8 +23,8 @@ struct ProcessLabel {
 // The name of a session that locks nothing, but limits the lifetime of a key.
 inline constexpr std::string_view expiry_session = "roster kv put --ttl";
 
-// Describes this process, which runs `program`.
-ProcessLabel label_of(const std::vector<std::string>& program);
+// Describes this process, which runs `program`. Without `node`, the system names the host.
+ProcessLabel label_of(const std::vector<std::string>& program, const std::string& node = "");
 
 std::string encode(const ProcessLabel& label);
 ProcessLabel parse_label(std::string_view znode);

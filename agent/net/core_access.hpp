@@ -14,6 +14,9 @@
 
 namespace agent::net {
 
+// In the header Upgrade of /v1/roster/core/relay.
+inline constexpr std::string_view relay_upgrade = "zookeeper";
+
 boost::json::object encode_core_access(const coord::ClientOptions& options);
 std::optional<coord::ClientOptions> decode_core_access(std::string_view json);
 

@@ -7,6 +7,7 @@
 #include "agent/net/within.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/tls_context.hpp"
+#include "coord/base/tls_peer.hpp"
 
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/ssl.hpp>
@@ -59,15 +60,6 @@ std::string to_bytes(const Message& message) {
     std::ostringstream bytes;
     bytes << message;
     return std::move(bytes).str();
-}
-
-// The core's TLS port serves several protocols.
-void choose_http(SSL* session) {
-    std::string names(1, static_cast<char>(coord::http_protocol.size()));
-    names += coord::http_protocol;
-    ::SSL_set_alpn_protos(session,
-                          reinterpret_cast<const unsigned char*>(names.data()),
-                          static_cast<unsigned>(names.size()));
 }
 
 // A redirect of a request that is not a GET or HEAD becomes a GET, as browsers and Go do;
@@ -195,7 +187,7 @@ private:
         tcp_->server = url.authority();
         auto& stream = tcp_->tls.emplace(tcp_->socket, *tcp_->context);
         if (request_.tls) {
-            choose_http(stream.native_handle());
+            coord::offer_protocol(stream.native_handle(), coord::http_protocol);
             resume_session(stream.native_handle(), url.authority());
         }
         const auto& name = request_.tls_server_name.empty() ? url.host : request_.tls_server_name;

@@ -33,6 +33,14 @@ std::string area_of(std::string_view path) {
     return std::string(path.substr(0, std::min(end, shown_max)));
 }
 
+// The user's agent has checked the right to use locks.
+std::shared_ptr<const Rules> rules_of_relayed_user() {
+    auto rules = std::make_shared<Rules>();
+    rules->set_prefix(Resource::node, "", Access::read);
+    rules->set_prefix(Resource::session, "", Access::own);
+    return rules;
+}
+
 }  // namespace
 
 CoreGate::CoreGate(std::shared_ptr<const Permissions> permissions)
@@ -54,7 +62,11 @@ void CoreGate::remove_host(std::string_view node) { hosts_.erase(escape_componen
 coord::ClientRights CoreGate::meet(int socket, const coord::TlsPeer* certificate) {
     const auto client = std::make_shared<Client>();
     const bool is_server = certificate != nullptr && is(*certificate, "roster:role:server");
-    if (is_server || (certificate != nullptr && is(*certificate, "roster:role:agent"))) {
+    if (certificate != nullptr && certificate->is_user) {
+        client->caller = host::find_caller(socket);
+        client->known.rules = rules_of_relayed_user();
+        client->is_relayed = true;
+    } else if (is_server || (certificate != nullptr && is(*certificate, "roster:role:agent"))) {
         client->known.node = certificate->common_name;
         client->known.is_server = is_server;
         client->known.hosts = &hosts_;
@@ -73,7 +85,7 @@ coord::ClientRights CoreGate::meet(int socket, const coord::TlsPeer* certificate
 coord::Ruling CoreGate::judge(Client& client, const coord::ZnodeUse& use) {
     const auto access_control = permissions_->access_control();
     if (access_control == config::AccessControl::off) return {};
-    if (client.from != permissions_) {
+    if (!client.is_relayed && client.from != permissions_) {
         client.from = permissions_;
         client.known.rules = permissions_->of(client.caller);
     }

@@ -4,7 +4,8 @@
 // Fed by:  the core, with each new client and each znode that it uses; the configuration.
 // Read by: the core; the metrics.
 // Thread:  coord.
-// Holds:   a client with a certificate of the cluster is the agent that the certificate names. All
+// Holds:   a client with a certificate of the cluster is the agent that the certificate names,
+//          unless that agent only relays a user. All
 //          others are identified as by the HTTP API: a client with the right `operate` may use
 //          every znode. A changed configuration also applies to open connections.
 
@@ -41,6 +42,7 @@ private:
         CoreClient known;
         host::Caller caller;                      // if the client is not an agent
         std::shared_ptr<const Permissions> from;  // the source of its rules
+        bool is_relayed = false;                  // a user of another host; its rules never change
     };
 
     coord::Ruling judge(Client& client, const coord::ZnodeUse& use);

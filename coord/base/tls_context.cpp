@@ -173,7 +173,7 @@ int choose_protocol(SSL* /*session*/,
     std::string_view rest(reinterpret_cast<const char*>(offered), offered_size);
     while (!rest.empty()) {
         const auto name = rest.substr(1, static_cast<unsigned char>(rest.front()));
-        if (name == join_protocol || name == http_protocol) {
+        if (name == join_protocol || name == http_protocol || name == user_protocol) {
             *chosen = reinterpret_cast<const unsigned char*>(name.data());
             *size = static_cast<unsigned char>(name.size());
             return SSL_TLSEXT_ERR_OK;

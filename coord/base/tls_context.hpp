@@ -34,6 +34,8 @@ enum class TlsRole { server, client };
 inline constexpr std::string_view join_protocol = "roster-join";
 // The ALPN protocol of an HTTP client.
 inline constexpr std::string_view http_protocol = "http/1.1";
+// The ALPN protocol of an agent that relays a user of its host. The client gets a user's rights.
+inline constexpr std::string_view user_protocol = "roster-user";
 
 // Whether a server asks its clients for a certificate, and serves clients without one.
 enum class ClientCertificate { none, optional, required };

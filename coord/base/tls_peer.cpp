@@ -222,4 +222,17 @@ void expect_server(SSL* session, const std::string& name) {
     ::X509_VERIFY_PARAM_set1_host(rules, name.c_str(), name.size());
 }
 
+void offer_protocol(SSL* session, std::string_view protocol) {
+    std::vector<unsigned char> names{static_cast<unsigned char>(protocol.size())};
+    names.insert(names.end(), protocol.begin(), protocol.end());
+    ::SSL_set_alpn_protos(session, names.data(), static_cast<unsigned>(names.size()));
+}
+
+std::string_view chosen_protocol(const SSL* session) {
+    const unsigned char* name = nullptr;
+    unsigned int size = 0;
+    ::SSL_get0_alpn_selected(session, &name, &size);
+    return {reinterpret_cast<const char*>(name), size};
+}
+
 }  // namespace coord

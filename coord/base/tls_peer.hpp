@@ -9,6 +9,7 @@
 #include <openssl/types.h>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace coord {
@@ -22,6 +23,7 @@ struct TlsPeer {
     std::vector<std::string> uris;       // from the same extension: "roster:role:server"
     std::string key;        // SHA-256 of its public key (SubjectPublicKeyInfo), in hexadecimal
     std::string authority;  // the same of the trusted authority; empty for a resumed session
+    bool is_user = false;   // the certificate's owner only relays one of its users
 };
 
 // Returns nullopt if the peer has shown no certificate, or none that could be verified.
@@ -35,5 +37,9 @@ std::string fingerprint(EVP_PKEY* key);
 // Call it before a client's handshake: the server's certificate must then be valid for `name`, a
 // host name or an address. Host names are also sent to the server (SNI).
 void expect_server(SSL* session, const std::string& name);
+// Call it before a client's handshake, to ask for this protocol by ALPN.
+void offer_protocol(SSL* session, std::string_view protocol);
+// Returns the protocol that ALPN has selected, or "".
+std::string_view chosen_protocol(const SSL* session);
 
 }  // namespace coord

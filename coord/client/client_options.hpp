@@ -4,8 +4,12 @@
 // Fed by:  the configuration; a restarted agent, which resumes its session.
 // Read by: Client, ClientSession.
 
+#include "coord/base/async.hpp"
 #include "coord/base/tls_context.hpp"
+#include "coord/client/hosts.hpp"
 #include "coord/proto/requests.hpp"
+
+#include <boost/asio/ip/tcp.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -30,6 +34,9 @@ struct ClientOptions {
     std::string connect;  // "zk1:2181,zk2:2181/chroot", as ZooKeeper's connection string
     // Replaces `connect`: returns the descriptor of a connected stream socket, or -1.
     std::function<int()> dial = {};
+    // Connects the socket to this server in another way than directly. Returns whether it has.
+    std::function<Task<bool>(boost::asio::ip::tcp::socket&, const EnsembleHost&)> connect_through =
+        {};
     std::chrono::milliseconds session_timeout{10000};
     std::optional<SessionIdentity> resume;  // resume this session if it is still alive
     std::optional<ClientTls> tls = {};      // nullopt: plain connections

@@ -58,6 +58,9 @@ Task<bool> ClientSession::connect(std::shared_ptr<Link> link, EnsembleHost host)
         // The protocol does not matter: all stream sockets are used in the same way.
         link->socket.assign(asio::ip::tcp::v4(), descriptor, failed);
         if (failed) ::close(descriptor);
+    } else if (options_.connect_through) {
+        if (!co_await options_.connect_through(link->socket, host)) co_return false;
+        failed.clear();
     } else if (!failed) {
         const asio::ip::tcp::endpoint endpoint(address, host.port);
         std::tie(failed) = co_await link->socket.async_connect(endpoint, use_tuple);

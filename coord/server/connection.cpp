@@ -92,7 +92,7 @@ void Connection::continue_handshake() {
 // As ZooKeeper's X509AuthenticationProvider: the subject of the client's certificate becomes its
 // id.
 void Connection::introduce() {
-    const auto peer = tls_->peer();
+    auto peer = tls_->peer();
     if (host_.options.has_authority()) {
         const auto protocol = tls_->protocol();
         asks_to_join_ = protocol == join_protocol;
@@ -102,10 +102,11 @@ void Connection::introduce() {
         if (phase == Phase::gone) return;
         if (!peer || !host_.describes(*peer)) return drop(host_.counters.hosts_refused);
         if (protocol == http_protocol) return pass_to_http(*peer);
+        peer->is_user = protocol == user_protocol;
     }
     if (host_.options.find_rights)
         rights = host_.options.find_rights(socket_.native_handle(), peer ? &*peer : nullptr);
-    if (!peer) return;
+    if (!peer || peer->is_user) return;
     if (peer->subject.size() > host_.options.auth_bytes_max) {
         drop(host_.counters.auth_failures);
         return;

@@ -173,11 +173,6 @@ void TlsChannel::close_notify() {
     ::ERR_clear_error();
 }
 
-std::string_view TlsChannel::protocol() const {
-    const unsigned char* name = nullptr;
-    unsigned int size = 0;
-    ::SSL_get0_alpn_selected(session_, &name, &size);
-    return {reinterpret_cast<const char*>(name), size};
-}
+std::string_view TlsChannel::protocol() const { return chosen_protocol(session_); }
 
 }  // namespace coord

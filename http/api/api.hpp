@@ -34,7 +34,8 @@ struct Api {
     AgentDoor& agent;
     Gate& gate;
     std::function<std::vector<coord::Metric>()> own_metrics;
-    Proxy* proxy = nullptr;  // null: the catalog has everything
+    Proxy* proxy = nullptr;                                      // null: the catalog has everything
+    std::shared_ptr<int> core_relays = std::make_shared<int>();  // Each open one has a copy.
 };
 
 // How long a handler waits for the agent thread, including writes to the ensemble.

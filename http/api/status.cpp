@@ -36,7 +36,9 @@ coord::Task<Response> get_peers(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_core(Api& api, const Request& request) {
-    co_return reply(request, agent::net::encode_core_access(api.options.core_access));
+    auto access = agent::net::encode_core_access(api.options.core_access);
+    access["Node"] = text(api.options.node);
+    co_return reply(request, access);
 }
 
 coord::Task<Response> refuse_mesh(Api&, const Request&) {

@@ -5,6 +5,7 @@ The allowed operations are compared with tests/golden/core_rights.txt. `--write`
 """
 
 import json
+import shutil
 import subprocess
 import sys
 
@@ -12,7 +13,7 @@ import cases
 import machines
 import needs
 from bare_hosts import BareHosts
-from roster import ROOT, wait_until
+from roster import BINARY, PATIENCE, ROOT, wait_until
 
 GOLDEN = ROOT / "tests/golden/core_rights.txt"
 NOBODY = 65534
@@ -124,6 +125,46 @@ class Strangers(BareHosts):
         self.assertEqual(text, GOLDEN.read_text())
         self.assertIn('client="user ', first.log())
         self.assertEqual(first.addresses("api"), [member.address], "the member itself can write")
+
+    def test_a_user_of_a_host_without_a_server_locks_and_shares_through_the_agent(self):
+        first, member, _ = self.hosts
+        member.configure('[[grant]]\nuser = "*"\nmay = ["read"]\n[[grant]]\nuser = "nobody"\nmay = ["kv"]\n')
+        first.start()
+        member.start().roster("join", first.invite())
+        self.directory.chmod(0o755)
+        binary = shutil.copy(BINARY, self.directory / "roster")
+
+        def as_user(user, *arguments):
+            return [*member.inside, "setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups", binary, *arguments]
+
+        def run(user, *arguments):
+            return subprocess.run(as_user(user, *arguments), capture_output=True, text=True, timeout=60 * PATIENCE, cwd="/")
+
+        def keep_running(*arguments):
+            process = subprocess.Popen(as_user(NOBODY, *arguments, "--", "sleep", "600"), cwd="/")
+            self.addCleanup(process.wait)
+            self.addCleanup(process.terminate)
+            return process
+
+        owner = keep_running("lock", "backup")
+        keep_running("share", "mail", "--parts", "2")
+        wait_until("the lock names the node", lambda: "host2" in first.roster("locks").stdout)
+        wait_until("the share names the node", lambda: "host2" in first.roster("shares", "mail", fails=None).stdout)
+        member.stop()
+        member.start()
+        self.assertNotEqual(first.roster("lock", "backup", "--wait", "0s", "--", "true", fails=True).returncode, 0)
+        owner.terminate()
+        owner.wait(20 * PATIENCE)
+        self.assertEqual(run(NOBODY, "lock", "backup", "--wait", "30s", "--", "echo", "mine").stdout, "mine\n")
+        self.assertEqual(run(NOBODY, "queue", "put", "jobs", "one").returncode, 0)
+        self.assertEqual(run(NOBODY, "queue", "take", "jobs").stdout, "one\n")
+
+        refused = run(1, "lock", "backup", "--", "echo", "mine")
+        self.assertEqual((refused.returncode != 0, refused.stdout), (True, ""))
+        self.assertIn("Permission denied", refused.stderr)
+        elsewhere = member.run("curl", "-s", "-w", "%{http_code}", "-o", "/dev/null",
+                               f"http://127.0.0.1:8500/v1/roster/core/relay?server={first.address}:2888")
+        self.assertEqual(elsewhere.stdout, "400")
 
 
 if __name__ == "__main__":

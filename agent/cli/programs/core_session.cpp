@@ -1,5 +1,6 @@
 #include "agent/cli/programs/core_session.hpp"
 
+#include "agent/cli/programs/core_relay.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/host/signals.hpp"
 #include "agent/net/core_access.hpp"
@@ -11,6 +12,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <unistd.h>
 #include <utility>
 
 namespace agent::cli {
@@ -28,7 +30,7 @@ std::chrono::milliseconds shorten(std::chrono::milliseconds patience, Wait wait)
 
 }  // namespace
 
-std::variant<coord::ClientOptions, ApiFailure> ask_for_core(const ApiClient& api, Wait wait) {
+std::variant<OfferedCore, ApiFailure> ask_for_core(const ApiClient& api, Wait wait) {
     boost::asio::io_context io;
     ApiResult result;
     coord::spawn(io, "ask for core", [&]() -> coord::Task<void> {
@@ -39,7 +41,13 @@ std::variant<coord::ClientOptions, ApiFailure> ask_for_core(const ApiClient& api
     auto options = net::decode_core_access(std::get<net::HttpReply>(result).body);
     if (!options) return ApiFailure{exit_no_core, unexpected_reply("it names no core").message};
     options->session_timeout = command_session_timeout;
-    return std::move(*options);
+    if (options->tls && !options->tls->files.key.empty() &&
+        ::access(options->tls->files.key.c_str(), R_OK) != 0) {
+        if (auto failure = use_relay(api, *options)) return std::move(*failure);
+    }
+    const auto node = read_object(result, [](const JsonReader& in) { return in.text("Node"); });
+    const auto* name = std::get_if<std::string>(&node);
+    return OfferedCore{std::move(*options), name == nullptr ? "" : *name};
 }
 
 coord::Task<std::optional<ApiFailure>>
@@ -60,7 +68,7 @@ int run_in_session(const Console& console,
     auto core = ask_for_core(ApiClient(command.http_addr), command.wait);
     if (const auto* failure = std::get_if<ApiFailure>(&core))
         return complain(console, command.name, *failure);
-    auto& options = std::get<coord::ClientOptions>(core);
+    auto& options = std::get<OfferedCore>(core).client;
     const auto address = options.connect;
     boost::asio::io_context io;
     coord::Client client(io, std::move(options));

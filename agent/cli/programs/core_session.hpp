@@ -25,8 +25,13 @@ inline constexpr std::chrono::seconds command_session_timeout{15};
 
 using Wait = std::optional<std::chrono::milliseconds>;  // as given by --wait; nullopt: forever
 
+struct OfferedCore {
+    coord::ClientOptions client;
+    std::string node;  // the agent's; empty before 0.4.0
+};
+
 // Asks the agent for the core's address. A short `wait` also shortens this request's timeout.
-std::variant<coord::ClientOptions, ApiFailure> ask_for_core(const ApiClient& api, Wait wait);
+std::variant<OfferedCore, ApiFailure> ask_for_core(const ApiClient& api, Wait wait);
 
 // Starts the client. Returns a failure if it has no session after a few seconds.
 coord::Task<std::optional<ApiFailure>>

@@ -40,12 +40,13 @@ std::string path_of(const HeldRunOptions& options) {
 
 class HeldRun {
 public:
-    HeldRun(const Console& console, const HeldRunOptions& options, coord::ClientOptions core)
+    HeldRun(const Console& console, const HeldRunOptions& options, OfferedCore core)
         : console_(console),
           options_(options),
           path_(path_of(options)),
-          core_(core.connect),
-          client_(io_, std::move(core)),
+          node_(std::move(core.node)),
+          core_(core.client.connect),
+          client_(io_, std::move(core.client)),
           late_(io_),
           signals_(io_) {
         if (options_.owners_max > 0)
@@ -81,7 +82,7 @@ private:
         coord::LockRequest request;
         request.path = path_;
         request.kind = options_.is_shared ? coord::LockKind::shared : coord::LockKind::exclusive;
-        request.data = encode(label_of(options_.program));
+        request.data = encode(label_of(options_.program, node_));
         request.waits = [this] { wait_for_owner(); };
         return request;
     }
@@ -233,6 +234,7 @@ private:
     const Console& console_;
     const HeldRunOptions& options_;
     std::string path_;
+    std::string node_;
     std::string core_;
     asio::io_context io_;
     coord::Client client_;
@@ -274,9 +276,9 @@ int run_while_held(const Console& console, const HeldRunOptions& options) {
     if (const auto* failure = std::get_if<ApiFailure>(&core))
         return complain(console, options.command, {exit_no_core, failure->message});
     try {
-        return HeldRun(console, options, std::move(std::get<coord::ClientOptions>(core))).run();
+        return HeldRun(console, options, std::move(std::get<OfferedCore>(core))).run();
     } catch (const std::runtime_error& unusable) {
-        // For example, this user cannot read the certificates.
+        // For example, a certificate is damaged.
         return complain(console, options.command, {exit_no_core, unusable.what()});
     }
 }

@@ -138,7 +138,6 @@ void close_input() {
 }
 
 int run_share(const Console& console, ShareOptions options) {
-    options.application.process = label_of(options.run.program);
     options.run.share = options.application.share;
     options.run.parts = options.application.parts;
     if (const auto timeout = net::parse_duration(options.stop_timeout))
@@ -149,14 +148,15 @@ int run_share(const Console& console, ShareOptions options) {
     auto core = ask_for_core(ApiClient(options.run.http_addr), std::nullopt);
     if (const auto* failure = std::get_if<ApiFailure>(&core))
         return complain(console, "share", {exit_no_core, failure->message});
+    auto& offered = std::get<OfferedCore>(core);
+    options.application.process = label_of(options.run.program, offered.node);
     close_input();
     try {
-        const int code =
-            ShareRun(console, options, std::move(std::get<coord::ClientOptions>(core))).run();
+        const int code = ShareRun(console, options, std::move(offered.client)).run();
         host::set_guard_deadline(std::chrono::steady_clock::time_point::max());
         return code;
     } catch (const std::runtime_error& unusable) {
-        // For example, this user cannot read the certificates.
+        // For example, a certificate is damaged.
         return complain(console, "share", {exit_no_core, unusable.what()});
     }
 }

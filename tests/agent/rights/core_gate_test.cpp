@@ -33,6 +33,19 @@ TEST(CoreGate, a_certificate_with_a_role_makes_an_agent) {
     EXPECT_FALSE(gate.meet(closed, nullptr)(writes_key).is_allowed);
 }
 
+TEST(CoreGate, a_relayed_user_may_lock_but_has_no_rights_of_its_host) {
+    CoreGate gate(permissions(config::AccessControl::on));
+    auto relayed = certificate("host1", "server");
+    relayed.is_user = true;
+    const auto rights = gate.meet(closed, &relayed);
+
+    EXPECT_TRUE(rights({Kind::remove, "/roster/locks/backup/lock-1"}).is_allowed);
+    EXPECT_FALSE(rights(writes_key).is_allowed);
+    EXPECT_FALSE(rights({Kind::read, "/roster/acl"}).is_allowed);
+    EXPECT_FALSE(rights({Kind::write, "/services/web/1@host1"}).is_allowed);
+    EXPECT_FALSE(rights({Kind::read_all, "/"}).is_allowed);
+}
+
 TEST(CoreGate, agents_may_read_everything_and_others_only_without_access_control) {
     CoreGate gate(permissions(config::AccessControl::off));
     const auto agent = certificate("host1", "agent");
