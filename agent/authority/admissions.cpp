@@ -381,7 +381,7 @@ coord::Task<std::optional<std::vector<Admissions::Listed>>> Admissions::list() {
 coord::Task<std::variant<Admissions::Listed, Refusal>> Admissions::find(const std::string& node) {
     const auto key = co_await client_.get_data(path(claim_of(node)));
     if (!key && key.error() == Errc::no_node)
-        co_return Refusal{"the cluster has admitted no host named " + node};
+        co_return Refusal{"the cluster has admitted no host named " + node, true};
     if (!key) co_return Refusal{std::string(no_answer)};
     const auto found = co_await client_.get_data(path("keys/" + key->data));
     if (!found) co_return Refusal{std::string(no_answer)};

@@ -52,7 +52,7 @@ bool is_certifiable(std::string_view node);
 
 struct Refusal {
     std::string why;
-    bool is_unknown = false;  // there is no such invitation
+    bool is_unknown = false;  // there is no such invitation or host
 };
 
 class Admissions {

@@ -18,7 +18,7 @@ namespace agent::authority {
 
 struct ClusterAnswer {
     std::string refusal = {};  // a sentence; empty: done
-    bool is_unknown = false;   // refused, because there is no such invitation
+    bool is_unknown = false;   // refused, because there is no such invitation or host
     bool restarts = false;     // the agent restarts now. For an invitation: ask again afterwards
     std::string token = {};    // the invitation
     std::vector<Invitation> invitations = {};

@@ -298,6 +298,8 @@ coord::Task<ClusterAnswer> HostMembership::list_invitations() {
 }
 
 coord::Task<ClusterAnswer> HostMembership::revoke_invitation(std::string id) {
+    if (!credentials_ && find_hindrance().empty())
+        co_return ClusterAnswer{.refusal = "this host has made no invitation", .is_unknown = true};
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
     const auto done = co_await admissions_->revoke_invitation(std::move(id));
     const auto* const refusal = std::get_if<Refusal>(&done);
@@ -316,6 +318,9 @@ coord::Task<ClusterAnswer> HostMembership::answer_first(coord::Task<ClusterAnswe
 
 coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
     if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
+    if (!credentials_)
+        co_return ClusterAnswer{.refusal = "the cluster has admitted no host named " + node,
+                                .is_unknown = true};
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
     const auto replace = [this](auto servers) {
         return keeper_->replace_authority(std::move(servers));
@@ -324,7 +329,8 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
     static_cast<void>(co_await here_->client.sync(members_path));
     co_await follow_servers();
     const auto done = co_await admissions_->revoke(node, replace);
-    if (const auto* refusal = std::get_if<Refusal>(&done)) co_return refuse(refusal->why);
+    if (const auto* refusal = std::get_if<Refusal>(&done))
+        co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
     co_await registry::retire_host(here_->client, std::move(node));
     if (std::get<HostRole>(done) == HostRole::agent) {
         co_await admissions_->end_change();  // It may have been the last one to follow.

@@ -125,7 +125,8 @@ class Joining(BareHosts):
         third.roster("join", "--discard", first.invite("--server"))
         self.assertTrue(pathlib.Path(third.data, "coord.replaced").is_dir())
         first.refusal("join", fourth.invite())
-        self.assertIn("nobody", first.refusal("members", "revoke", "nobody"))
+        unknown = first.roster("members", "revoke", "nobody", fails=True)
+        self.assertEqual((unknown.returncode, "nobody" in unknown.stderr), (4, True))
         stolen = pathlib.Path(second.data, "authority")
         self.assertEqual(sorted(file.name for file in stolen.iterdir()), ["authority.pem", "host.key", "host.pem", "place.json"])
         for credentials in (None, stolen, pathlib.Path(fourth.data, "authority")):
