@@ -61,6 +61,7 @@ struct AbsentHost {
     std::int64_t since_ms = 0;
     std::vector<std::string> services = {};  // as last seen
     std::string version = {};                // of its agent
+    bool was_server = false;
 
     bool operator==(const AbsentHost&) const = default;
 };
@@ -186,6 +187,7 @@ constexpr auto fields_of(const AbsentHost*) {
         Field{&AbsentHost::since_ms, {.znode = "since"}},
         Field{&AbsentHost::services, {.znode = "services"}},
         Field{&AbsentHost::version, {.znode = "version"}},
+        Field{&AbsentHost::was_server, {.znode = "server"}},
     };
 }
 constexpr auto fields_of(const HostsBulletin*) {

@@ -128,7 +128,8 @@ Cause diagnose_lost(const std::vector<Testimony>& others) {
         return {FindingKind::network_part,
                 "only some hosts reach it: a part of the network has failed"};
     if (outside.open)
-        return {FindingKind::agent_gone, "its agent has ended, but its services still answer"};
+        return {FindingKind::agent_gone,
+                "its agent has ended or cannot reach the core, but its services still answer"};
     if (outside.refused)
         return {FindingKind::agent_gone, "the host is up, but its agent and services have ended"};
     if (outside.silent)

@@ -81,6 +81,15 @@ bool is_stuck_server(const Inquiry& inquiry, const AbsentHost& host) {
     });
 }
 
+// A server whose name is not known may be this host's.
+bool is_removed_server(const Inquiry& inquiry, const AbsentHost& host) {
+    const auto may_be_its = [&](const auto& one) {
+        return one.node.empty() || one.node == host.node;
+    };
+    return host.was_server && !inquiry.servers.empty() &&
+           std::none_of(inquiry.servers.begin(), inquiry.servers.end(), may_be_its);
+}
+
 bool has_stuck_server(const Inquiry& inquiry, const std::string& host) {
     return std::any_of(inquiry.servers.begin(), inquiry.servers.end(), [&](const auto& server) {
         return server.node == host && server.is_stuck;
@@ -194,6 +203,10 @@ void Findings::conclude_lost(const Inquiry& inquiry,
     }
     auto cause = diagnose_lost(heard.others);
     if (is_stuck_server(inquiry, host)) cause = {FindingKind::disk_full, std::string(stuck_cause)};
+    if (is_removed_server(inquiry, host))
+        cause = {FindingKind::agent_gone,
+                 "its server was removed from the core: 'roster servers add' brings it back, "
+                 "'roster members forget' takes it off the list"};
     to.push_back({.id = host.node,
                   .kind = cause.kind,
                   .host = host.node,

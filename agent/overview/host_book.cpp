@@ -67,7 +67,8 @@ std::map<std::string, std::optional<HostRecord>> review(const HostRecords& known
         const auto found = known.find(node);
         if (found == known.end() && known.size() + changes.size() >= hosts_max) continue;
         const bool is_known = found != known.end() && found->second.state == Presence::here;
-        HostRecord record{host.id, host.address, host.version, Presence::here, now_ms};
+        HostRecord record{
+            host.id, host.address, host.version, Presence::here, now_ms, {}, host.is_server};
         if (is_known) record.since_ms = found->second.since_ms;
         if (!is_known || record != found->second) changes[node] = std::move(record);
     }
@@ -98,7 +99,8 @@ HostsBulletin list_absent(const HostRecords& known, const SeenHosts& here) {
                                    absence_of(record.state),
                                    record.since_ms,
                                    record.services,
-                                   record.version});
+                                   record.version,
+                                   record.is_server});
     }
     auto& absent = bulletin.absent;
     std::sort(absent.begin(), absent.end(), [](const auto& a, const auto& b) {

@@ -37,6 +37,7 @@ struct HostRecord {
     Presence state{};
     std::int64_t since_ms = 0;
     std::vector<std::string> services = {};  // if it is gone: as last seen
+    bool is_server = false;
 
     bool operator==(const HostRecord&) const = default;
 };
@@ -48,6 +49,7 @@ constexpr auto fields_of(const HostRecord*) {
         Field{&HostRecord::state, {.znode = "state"}},
         Field{&HostRecord::since_ms, {.znode = "since"}},
         Field{&HostRecord::services, {.znode = "services"}},
+        Field{&HostRecord::is_server, {.znode = "server"}},
     };
 }
 std::string encode(const HostRecord& record);
@@ -61,6 +63,7 @@ struct SeenHost {
     bool is_leaving = false;  // its agent announced that
     bool is_revoked = false;
     std::vector<std::string> services = {};
+    bool is_server = false;
 };
 
 using HostRecords = std::map<std::string, HostRecord, std::less<>>;  // by node

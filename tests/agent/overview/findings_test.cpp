@@ -112,6 +112,22 @@ TEST_F(FindingsTest, names_a_lost_host) {
     EXPECT_EQ(found[0].kind, agent_gone);
 }
 
+TEST_F(FindingsTest, says_that_a_lost_server_was_removed) {
+    hosts.known = 5;
+    lose(2);
+    conclude();
+    const auto is_called_removed = [&](bool was_server, const std::string& listed) {
+        hosts.absent[0].was_server = was_server;
+        servers = {{.node = "host1"}, {.node = listed}};
+        return conclude(Findings::patience).at(0).cause.starts_with("its server was removed");
+    };
+
+    EXPECT_TRUE(is_called_removed(true, "host3"));
+    EXPECT_FALSE(is_called_removed(true, "host2"));
+    EXPECT_FALSE(is_called_removed(true, ""));
+    EXPECT_FALSE(is_called_removed(false, "host3"));
+}
+
 TEST_F(FindingsTest, a_lost_server_that_has_stayed_connected_cannot_write) {
     hosts.known = 5;
     lose(2);
