@@ -85,6 +85,7 @@ std::string dynamic_path(std::string_view name) {
 struct DynamicNames::State {
     explicit State(coord::Client& client)
         : cache(client, std::string(dynamic_root), 1, names.callbacks()) {
+        cache.take_forbidden_root_as_empty();  // DNS must not wait for ever.
         names.subscribe([this](const auto&) { size.set(names.entries().size()); });
     }
 

@@ -289,6 +289,7 @@ TreeCache::TreeCache(Client& client,
           client, std::move(root), depth, std::move(callbacks), following)) {}
 
 TreeCache::~TreeCache() { stop(); }
+void TreeCache::take_forbidden_root_as_empty() { state_->may_be_forbidden = true; }
 void TreeCache::start() { state_->start(); }
 void TreeCache::stop() { state_->stop(); }
 void TreeCache::follow(std::string_view child) { state_->follow(child); }

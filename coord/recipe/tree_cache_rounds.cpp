@@ -117,8 +117,11 @@ Task<void> TreeCache::State::begin_full(std::uint64_t mine) {
     const auto children = chosen.followed();
     const auto opened = co_await subscription.open(children);
     if (!current(mine)) co_return;
-    if (!opened) co_return give_up(opened.error());
-    is_subscribed = true;
+    const auto is_excused = [this](const Error& error) {
+        return may_be_forbidden && error == Errc::no_auth;
+    };
+    if (!opened && !is_excused(opened.error())) co_return give_up(opened.error());
+    is_subscribed = opened.has_value();
     ++walks;
     begun_at = client.last_zxid();  // A new session had seen none before.
     take_children(root, children);
@@ -128,7 +131,12 @@ Task<void> TreeCache::State::begin_full(std::uint64_t mine) {
         if (current(mine) && done) done = co_await read_root(mine);
     }
     if (!current(mine)) co_return;
-    if (!done) co_return give_up(done.error());
+    if (!done && !is_excused(done.error())) co_return give_up(done.error());
+    if (!done)
+        logger("coord.recipe")
+            .warn("tree cannot be read, and counts as empty root={} error={}",
+                  root,
+                  done.error().message());
     pump();
 }
 

@@ -203,6 +203,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     boost::asio::steady_timer listing_timer;
     std::minstd_rand random{std::random_device{}()};
     std::list<std::shared_ptr<Waiter>> waiters;
+    bool may_be_forbidden = false;  // the root
 };
 
 }  // namespace coord
