@@ -194,6 +194,7 @@ struct CoordConfig {
     std::optional<coord::TlsOptions> peer_tls;  // [coord.peer_tls]
     std::chrono::milliseconds session_timeout{10'000};
     std::chrono::milliseconds write_patience{5'000};  // how long an API write waits for the core
+    std::size_t jute_maxbuffer = 1048575;             // of the ensemble in `connect`
     CoordTlsConfig tls;
     CoordConnectTlsConfig connect_tls;
     // The embedded core expires sessions at most half a second late.

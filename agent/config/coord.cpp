@@ -251,6 +251,7 @@ void read_coord(TableReader& in, CoordConfig& coord) {
             coord.session_timeout,
             duration(session_timeout_min, session_timeout_max));
     in.take("write_patience", coord.write_patience, duration({}, write_patience_max));
+    in.take("jute_maxbuffer", coord.jute_maxbuffer, integer<std::size_t>(64 << 10, 1 << 30));
     read_section(in, "tls", coord.tls, read_coord_tls);
     read_section(in, "connect_tls", coord.connect_tls, read_coord_connect_tls);
     in.take_list("four_letter_words",

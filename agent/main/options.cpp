@@ -91,6 +91,7 @@ coord::ClientOptions client_options(const config::Config& config) {
     coord::ClientOptions options;
     options.connect = coord.connect;
     options.session_timeout = coord.session_timeout;
+    if (!coord.connect.empty()) options.request_bytes_max = coord.jute_maxbuffer;
     if (!coord.connect.empty() && coord.connect_tls.enabled) {
         options.tls = coord::ClientTls{coord.connect_tls.files, coord.connect_tls.server_name};
     }

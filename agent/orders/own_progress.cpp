@@ -1,6 +1,7 @@
 #include "agent/orders/own_progress.hpp"
 
 #include "agent/orders/ledger.hpp"
+#include "agent/registry/local_services.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -30,7 +31,7 @@ OwnProgress::OwnProgress(coord::Client& client,
       writer_(
           client.io(),
           client,
-          {},
+          {.session_percent = registry::progress_session_percent},
           [this](const auto& path) {
               const auto found = entries_.find(path);
               return found == entries_.end() ? std::nullopt
@@ -41,8 +42,8 @@ OwnProgress::OwnProgress(coord::Client& client,
 bool OwnProgress::put(const std::string& name, Progress progress, Lifeline lifeline) {
     const auto path = progress_path({name, node_});
     const bool is_new = !entries_.contains(path);
-    if (is_new && entries_.size() >= own_progress_max) forget_oldest_result();
-    if (is_new && entries_.size() >= own_progress_max) return false;
+    while (is_new && !has_room_for(path))
+        if (!forget_oldest_result()) return false;
     if (lifeline.process == 0 && lifeline.ttl.count() == 0) lifeline.ttl = progress_ttl;
     auto& entry = entries_[path];
     const bool is_urgent = is_new || progress.state != entry.progress.state;
@@ -64,7 +65,22 @@ bool OwnProgress::end(const std::string& name, ProgressState result, int process
     return put(name, std::move(progress), {});
 }
 
-void OwnProgress::forget_oldest_result() {
+bool OwnProgress::has_room_for(const std::string& path) const {
+    if (entries_.size() >= own_progress_max) return false;
+    const auto room = client_.ephemeral_room(registry::progress_session_percent);
+    if (!room.is_limited()) return true;
+    auto bytes = path.size();
+    for (const auto& entry : entries_) bytes += entry.first.size();
+    return room.holds(entries_.size() + 1, bytes);
+}
+
+std::string OwnProgress::describe_limit() const {
+    const auto limit = "a host can have the progress of " + std::to_string(entries_.size());
+    if (entries_.size() >= own_progress_max) return limit + " programs";
+    return limit + " such programs: " + std::string(registry::session_is_full);
+}
+
+bool OwnProgress::forget_oldest_result() {
     const auto age = [](const auto& entry) {
         return std::pair(entry.second.progress.state == ProgressState::running,
                          entry.second.reported);
@@ -73,8 +89,10 @@ void OwnProgress::forget_oldest_result() {
         std::min_element(entries_.begin(), entries_.end(), [&](const auto& a, const auto& b) {
             return age(a) < age(b);
         });
-    if (oldest->second.progress.state == ProgressState::running) return;
+    if (oldest == entries_.end() || oldest->second.progress.state == ProgressState::running)
+        return false;
     writer_.changed(entries_.extract(oldest).key());
+    return true;
 }
 
 void OwnProgress::tick_later() {

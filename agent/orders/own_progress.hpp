@@ -40,6 +40,8 @@ public:
 
     // Returns false if there are too many.
     bool put(const std::string& name, Progress progress, Lifeline lifeline);
+    // Explains why put() has failed.
+    [[nodiscard]] std::string describe_limit() const;
     // Sets the result of progress that has none, or that `process` has reported. Returns false if
     // there is no such progress.
     bool end(const std::string& name, ProgressState result, int process = 0);
@@ -61,7 +63,8 @@ private:
     void tick_later();
     // Returns false if the entry must go.
     bool look_at(const std::string& path, Entry& entry);
-    void forget_oldest_result();
+    [[nodiscard]] bool has_room_for(const std::string& path) const;
+    bool forget_oldest_result();  // Returns false if there is none.
 
     coord::Client& client_;
     std::string node_;

@@ -124,6 +124,9 @@ Verdict Registrations::refuse_service(const ServiceDefinition& service, bool rep
     if (auto wrong = validate(service); !wrong.empty()) return invalid(std::move(wrong));
     if (!services_.contains(service.id) && services_.size() >= services_max_)
         return over_limit("services", services_max_);
+    if (!has_room_for(service))
+        return Rejection{Rejection::Kind::limit,
+                         "too many services on this agent: " + std::string(session_is_full)};
     auto ids = replace ? std::set<std::string>{} : checks_of(service.id);
     std::size_t added = 0;
     for (const auto& check : service.checks) {
@@ -134,6 +137,15 @@ Verdict Registrations::refuse_service(const ServiceDefinition& service, bool rep
         return invalid("Validation failed: a service may have at most 64 checks");
     if (checks_.size() + added > checks_max_) return over_limit("checks", checks_max_);
     return {};
+}
+
+bool Registrations::has_room_for(const ServiceDefinition& service) const {
+    if (!room_.is_limited()) return true;
+    const auto bytes = instance_path(service.name, service.id, node_.name).size();
+    const auto known = services_.find(service.id);
+    if (known == services_.end()) return room_.holds(services_.size() + 1, path_bytes_ + bytes);
+    const auto before = path_of(known->second).size();
+    return bytes <= before || room_.holds(services_.size(), path_bytes_ + bytes - before);
 }
 
 Verdict Registrations::refuse_check(const CheckDefinition& check) const {
@@ -151,7 +163,7 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     local.definition = std::move(service);
     local.source = source;
     const auto path = path_of(local);
-    service_at_[path] = id;
+    if (service_at_.insert_or_assign(path, id).second) path_bytes_ += path.size();
     confirm_gone(path);  // It should exist after all.
     changes_.keys.insert(to_key(service_key, id));
     touch_owner(id);
@@ -209,7 +221,7 @@ void Registrations::erase_service(const std::string& id) {
 // The file keeps the path until the removal is confirmed. If the agent restarts within the session,
 // the znode may still exist.
 void Registrations::leave(const std::string& path) {
-    service_at_.erase(path);
+    path_bytes_ -= service_at_.erase(path) * path.size();
     stale_outputs_.erase(path);
     leaving_.insert(path);
     changes_.keys.insert(to_key(leaving_key, path));
@@ -637,7 +649,8 @@ std::string Registrations::restore_service(const std::string& key, std::string_v
     auto& [service, has_maintenance] = *saved.value;
     const auto id = service.definition.id;
     if (key != to_key(service_key, id)) return "it holds another id: " + id;
-    service_at_[path_of(service)] = id;
+    const auto path = path_of(service);
+    if (service_at_.insert_or_assign(path, id).second) path_bytes_ += path.size();
     services_[id] = std::move(service);
     count(id, 1, 0);
     if (has_maintenance) outdated_.insert(key);

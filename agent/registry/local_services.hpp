@@ -12,6 +12,7 @@
 #include "agent/model/service.hpp"
 #include "agent/registry/drained.hpp"
 #include "agent/registry/local_service.hpp"
+#include "coord/client/ephemeral_room.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -39,6 +40,10 @@ struct Rejection {
     std::string message;  // the whole plain-text body
 };
 
+inline constexpr std::string_view session_is_full =
+    "Apache ZooKeeper cannot end a session with more or longer paths. Use fewer or shorter names "
+    "and ids, or raise jute.maxbuffer on all its servers and then coord.jute_maxbuffer here";
+
 // Empty means success.
 using Verdict = std::optional<Rejection>;
 
@@ -65,6 +70,8 @@ public:
                   std::size_t checks_max,
                   Outputs outputs = Outputs::first_lines);
 
+    // Limits the paths of all services together. Those that are registered already stay.
+    void set_room(coord::EphemeralRoom room) { room_ = room; }
     // Fills in defaults and validates. Keeps existing checks unless `replace_checks`.
     Verdict
     put_service(ServiceDefinition service, Source source, bool replace_checks, std::int64_t now_ms);
@@ -139,6 +146,7 @@ private:
     void forget_config(const std::set<std::string>& but_services,
                        const std::set<std::string>& but_checks);
     [[nodiscard]] Verdict refuse_service(const ServiceDefinition& service, bool replace) const;
+    [[nodiscard]] bool has_room_for(const ServiceDefinition& service) const;
     [[nodiscard]] Verdict refuse_check(const CheckDefinition& check) const;
     void store_service(ServiceDefinition service, Source source, std::int64_t now_ms);
     void store_check(CheckDefinition check, std::int64_t now_ms);
@@ -171,6 +179,8 @@ private:
     std::map<std::string, std::string> awaiting_files_;
     std::size_t services_max_;
     std::size_t checks_max_;
+    coord::EphemeralRoom room_;
+    std::size_t path_bytes_ = 0;  // of all services
     Outputs outputs_;
     std::map<std::string, LocalService> services_;
     std::map<std::string, Check> checks_;

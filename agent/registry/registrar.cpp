@@ -30,6 +30,7 @@ std::filesystem::path file_in(const std::filesystem::path& data_dir) {
 ReconcilerOptions claiming(std::string path) {
     ReconcilerOptions options;
     options.claim = std::move(path);
+    options.session_percent = services_session_percent;
     return options;
 }
 
@@ -195,9 +196,11 @@ coord::Task<Verdict> Registrar::State::commit(Verdict refused, std::string path,
     apply();
     reconciler.compare(path);  // Even without a change, success means that the znode exists.
     if (auto failed = co_await keep()) co_return failed;
-    if (!co_await reconciler.reached(std::move(path), options.patience))
+    if (co_await reconciler.reached(path, options.patience)) co_return Verdict{};
+    if (!reconciler.crowded_out().contains(path))
         co_return not_committed(what, reconciler.namesake());
-    co_return Verdict{};
+    co_return Rejection{Rejection::Kind::unavailable,
+                        what + " is accepted, but not written: " + std::string(session_is_full)};
 }
 
 coord::Task<Verdict> Registrar::State::keep() {
@@ -314,6 +317,7 @@ coord::Task<bool> Registrar::withdraw() {
 
 void Registrar::on_session_state(coord::SessionState session) {
     state_->session = session;
+    state_->registrations.set_room(state_->client.ephemeral_room(services_session_percent));
     if (state_->drained_known) state_->reconciler.on_session_state(session);
 }
 
@@ -448,6 +452,12 @@ coord::Task<Verdict> Registrar::apply_config(std::vector<ServiceDefinition> serv
     if (refused) state->rejected.add();
     state->apply();
     const auto failed = co_await state->keep();
+    const auto& unwritten = state->reconciler.crowded_out();
+    if (!refused && !unwritten.empty()) {
+        refused = Rejection{Rejection::Kind::limit,
+                            std::to_string(unwritten.size()) +
+                                " services are not written: " + std::string(session_is_full)};
+    }
     co_return refused ? refused : failed;
 }
 

@@ -2,6 +2,7 @@
 
 #include "agent/model/service.hpp"
 #include "agent/registry/complaints.hpp"
+#include "agent/registry/local_services.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
@@ -17,6 +18,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -56,6 +58,7 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
         std::size_t written = 0;  // hash of the znode's content; valid while it is ours
         bool queued = false;
         bool on_its_way = false;
+        bool has_room = false;  // it is counted, because its znode may exist
         std::vector<std::shared_ptr<Waiter>> waiters;
     };
     using Entries = std::unordered_map<std::string, Entry>;
@@ -76,6 +79,10 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     void enqueue(Entries::value_type& entry);
     void pump();
     bool claim_first();
+    [[nodiscard]] bool fits(const Entries::value_type& entry) const;
+    bool take_room(Entries::value_type& entry);
+    void wait_for_room(Entries::value_type& entry);
+    void use_free_room();
     coord::Task<void> reconcile(std::string path);
     void conclude(const std::string& path,
                   std::uint64_t generation,
@@ -115,8 +122,11 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
 
     Entries entries;
     std::deque<std::string> queue;
-    std::vector<std::string> refused;  // for the next retry
-    bool claim_held = false;           // by this session; without a claim: from the start
+    std::vector<std::string> refused;   // for the next retry
+    std::set<std::string> crowded_out;  // wanted, but not in the ensemble for lack of room
+    std::size_t counted_paths = 0;
+    std::size_t counted_bytes = 0;
+    bool claim_held = false;  // by this session; without a claim: from the start
     std::optional<Namesake> namesake;
     // The last other session that held the claim, and how we asked whether its agent is alive.
     struct Asked {
@@ -189,19 +199,65 @@ bool Reconciler::State::claim_first() {
     return true;
 }
 
+bool Reconciler::State::fits(const Entries::value_type& entry) const {
+    return entry.second.has_room || entry.first == options.claim ||
+           client.ephemeral_room(options.session_percent)
+               .holds(counted_paths + 1, counted_bytes + entry.first.size());
+}
+
+bool Reconciler::State::take_room(Entries::value_type& entry) {
+    if (!fits(entry)) return false;
+    if (entry.first == options.claim || std::exchange(entry.second.has_room, true)) return true;
+    ++counted_paths;
+    counted_bytes += entry.first.size();
+    return true;
+}
+
+void Reconciler::State::wait_for_room(Entries::value_type& entry) {
+    crowded_out.insert(entry.first);
+    failures.add();
+    if (const auto refusals = complaints.add(Clock::now()); refusals > 0)
+        coord::logger("agent.registrar")
+            .error("znode not written path={} why=\"{}\" refusals={}",
+                   entry.first,
+                   session_is_full,
+                   refusals);
+}
+
+void Reconciler::State::use_free_room() {
+    while (!crowded_out.empty()) {
+        auto& entry = *entries.find(*crowded_out.begin());
+        if (!take_room(entry)) return;
+        crowded_out.erase(crowded_out.begin());
+        enqueue(entry);
+    }
+}
+
 coord::Task<void> Reconciler::State::reconcile(std::string path) {
     const auto self = shared_from_this();
     const auto of_session = session_number;
     const auto generation = entries.at(path).generation;
     const auto content = wanted(path);
+    crowded_out.erase(path);
+    // Without room, a znode that an earlier release has left in this session must go.
+    const bool lacks_room = content && !take_room(*entries.find(path));
     coord::Error error;
-    if (content)
+    if (content && !lacks_room)
         error = co_await bring_about(path, *content);
     else
         error = co_await take_away(path);
     --in_flight;
     if (stopped) co_return;
-    conclude(path, generation, of_session, error);
+    auto& entry = *entries.find(path);
+    if (lacks_room && !error) {
+        entry.second.on_its_way = false;
+        if (entry.second.generation != generation || fits(entry))
+            enqueue(entry);
+        else
+            wait_for_room(entry);
+    } else {
+        conclude(path, generation, of_session, error);
+    }
     pump();
 }
 
@@ -237,7 +293,12 @@ void Reconciler::State::settle(Entries::iterator entry, std::uint64_t generation
     unsettled.add(-1);
     if (at.presence == Presence::ours) return;
     const auto removed = path;
+    if (at.has_room) {
+        --counted_paths;
+        counted_bytes -= removed.size();
+    }
     entries.erase(entry);
+    use_free_room();
     gone(removed);
 }
 
@@ -538,6 +599,7 @@ void Reconciler::on_session_state(coord::SessionState session_state) {
     const auto now = state.client.session().id;
     if (state.session != now && state.session != coord::SessionId{}) state.compare_all_again();
     state.session = now;
+    state.use_free_room();
     state.pump();
 }
 
@@ -574,6 +636,8 @@ coord::Task<bool> Reconciler::withdraw(std::string farewell) {
 }
 
 bool Reconciler::settled() const { return state_->unsettled.value() == 0; }
+
+const std::set<std::string>& Reconciler::crowded_out() const { return state_->crowded_out; }
 
 const std::optional<Namesake>& Reconciler::namesake() const { return state_->namesake; }
 

@@ -8,6 +8,7 @@
 //          operation per path and `in_flight_max` paths are in flight. All znodes are ephemeral and
 //          belong to the current session; those of an earlier session are replaced. A new session
 //          compares every path again, a new connection only those that were in flight.
+//          Paths that do not fit into the session (coord::EphemeralRoom) wait for room.
 // Errors:  none. Writes that the ensemble refuses are counted, logged and retried after a second.
 
 #include "coord/base/async.hpp"
@@ -21,6 +22,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,11 +32,16 @@ namespace agent::registry {
 // Returns how to create a missing parent. A service's znode disappears with its last instance.
 coord::CreateMode parent_mode(std::string_view path);
 
+// How an agent divides the room of its session. The rest is for a dozen znodes named after the node.
+inline constexpr std::size_t services_session_percent = 85;
+inline constexpr std::size_t progress_session_percent = 10;
+
 struct ReconcilerOptions {
     std::size_t in_flight_max = 256;
     std::chrono::milliseconds retry_after{1000};
     // The znode that claims the node's name for this agent. Written first. Empty: none.
-    std::string claim;
+    std::string claim = {};
+    std::size_t session_percent = 100;  // for all other paths together
 };
 
 // Another live agent with our node's name. It keeps the name as long as it lives.
@@ -78,6 +85,8 @@ public:
     coord::Task<bool> withdraw(std::string farewell);
 
     [[nodiscard]] bool settled() const;
+    // The paths that are not written for lack of room.
+    [[nodiscard]] const std::set<std::string>& crowded_out() const;
     // The other agent that holds our name. Empty if the name is ours, or not claimed yet.
     [[nodiscard]] const std::optional<Namesake>& namesake() const;
     // Callable from any thread.

@@ -403,6 +403,11 @@ std::chrono::milliseconds Client::session_timeout() const { return session_->tim
 std::chrono::steady_clock::time_point Client::attached_after() const {
     return session_->attached_after();
 }
+EphemeralRoom Client::ephemeral_room(std::size_t percent) const {
+    if (!session_->is_with_apache()) return {};
+    return {session_->request_bytes_max() * percent / 100,
+            sizeof(std::int32_t) + session_->chroot().size()};
+}
 Zxid Client::last_zxid() const { return session_->last_zxid(); }
 boost::asio::io_context& Client::io() const { return session_->io(); }
 std::vector<Metric> Client::metrics() const { return session_->metrics(); }

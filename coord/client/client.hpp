@@ -18,6 +18,7 @@
 #include "coord/base/metrics.hpp"
 #include "coord/base/result.hpp"
 #include "coord/client/client_options.hpp"
+#include "coord/client/ephemeral_room.hpp"
 #include "coord/proto/error.hpp"
 #include "coord/proto/records.hpp"
 #include "coord/proto/requests.hpp"
@@ -147,6 +148,9 @@ public:
     // Valid after the first `connected`; {0} before.
     [[nodiscard]] SessionIdentity session() const;
     [[nodiscard]] std::chrono::milliseconds session_timeout() const;  // as negotiated
+    // Returns this part of the room for the session's ephemerals. It has no limit with our own
+    // servers, and before the first connection.
+    [[nodiscard]] EphemeralRoom ephemeral_room(std::size_t percent) const;
     // When the last connection requested the session. The leader has received something from this
     // client after that.
     [[nodiscard]] std::chrono::steady_clock::time_point attached_after() const;

@@ -78,6 +78,11 @@ public:
 
     // True while connected to a server that has agreed on feeds.
     [[nodiscard]] bool has_feeds() const { return has_feeds_ && state_ == SessionState::connected; }
+    // See Client::ephemeral_room. Only our own servers agree on feeds.
+    [[nodiscard]] bool is_with_apache() const {
+        return joined_at_ != Clock::time_point() && !has_feeds_ && !options_.dial;
+    }
+    [[nodiscard]] std::size_t request_bytes_max() const { return options_.request_bytes_max; }
     FeedId add_feed(ReceiveChanges receive);
     void remove_feed(FeedId feed) { feeds_.erase(feed); }  // not from a feed's callback
     // An empty body means that the server does not know the changes.

@@ -56,9 +56,7 @@ keep_progress(Api& api, const Request& request, std::string name, agent::orders:
         if (body.is_only_result && !all.end(name, body.progress.state, body.lifeline.process))
             co_return plain(404, "No progress of this name is running on this host");
         if (!body.is_only_result && !all.put(name, body.progress, body.lifeline))
-            co_return plain(429,
-                            "Limit reached: a host can have the progress of " +
-                                std::to_string(agent::orders::own_progress_max) + " programs");
+            co_return plain(429, "Limit reached: " + all.describe_limit());
         co_return reply(request, json::value(true));
     };
     co_return co_await on_agent(api, std::move(work));

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """An agent on three Apache ZooKeeper servers: everything works as with a single server, also while servers restart."""
 
+import pathlib
 import subprocess
+import tempfile
 import threading
 import unittest
 
@@ -9,6 +11,7 @@ import cases
 from apache_ensemble import ApacheEnsemble
 from end_to_end_test import EndToEnd
 from kazoo.client import KazooClient
+from kazoo.security import make_acl
 from roster import BINARY, Agent, wait_until
 
 
@@ -100,6 +103,69 @@ class OnThreeServers(EndToEnd, unittest.TestCase):
         self.survive(lambda session: self.ensemble.leader)
         # The status must show the new leader.
         wait_until("the agent knows", self.knows_the_leader)
+
+    def client(self):
+        client = KazooClient(self.connect)
+        client.start(20)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        return client
+
+    def configured(self, text):
+        """Returns the arguments for an agent with this configuration, whose data outlives it."""
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (directory / "roster.toml").write_text(text)
+        return ("--node", "second", "--config", str(directory / "roster.toml")), directory
+
+    def test_the_ensemble_survives_an_agent_that_dies_with_a_full_session(self):
+        def fill(agent, path, body):
+            for count in range(800):  # 2.4 MB of paths, if nothing stopped it
+                reply = agent.request("PUT", path(count), body(count))
+                if reply.status != 200:
+                    self.assertEqual((reply.status, b"jute.maxbuffer" in reply.body), (429, True), reply.body)
+                    return count
+            return self.fail("nothing was refused")
+
+        def service(number):
+            return {"Name": "long", "ID": f"{number:03}" + "@" * 1000, "Port": 80}
+
+        client = self.client()
+        with Agent("--node", "second", connect=self.connect, session_timeout="4s") as agent:
+            count = fill(agent, lambda _: "/v1/agent/service/register", service)
+            self.assertGreater(count, 280)
+            fill(agent, lambda number: f"/v1/roster/progress/{number}" + "%40" * 290, lambda _: {"Percent": 1})
+            agent.put("/v1/agent/service/register", {**service(0), "Port": 81})
+            agent.put("/v1/agent/service/deregister/" + service(1)["ID"])
+            agent.put("/v1/agent/service/register", service(count))
+            agent.kill()
+
+        wait_until("its session has ended", lambda: not client.exists("/roster/nodes/second"), 30)
+        self.survive(lambda _: self.ensemble.leader)  # It loads its log.
+
+    def test_services_of_files_wait_for_room_in_the_session(self):
+        arguments, directory = self.configured("[coord]\njute_maxbuffer = 65536\n" + "".join(
+            f'[[service]]\nname = "long"\nid = "{number:02}{"x" * 1000}"\nport = {number + 1}\n' for number in range(60)))
+        with Agent(*arguments, connect=self.connect) as agent:
+            def reload():
+                return subprocess.run([BINARY, "reload", "--http-addr", f"127.0.0.1:{agent.http_port}"],
+                                      capture_output=True, text=True, timeout=60)
+
+            wait_until("those that fit are found", lambda: agent.healthy_ports("long") == list(range(1, 54)))
+            self.assertIn("jute.maxbuffer", agent.log())
+            self.assertIn("7 services are not written", reload().stderr)
+            file = directory / "roster.toml"
+            head, *services = file.read_text().split("[[service]]")
+            file.write_text("[[service]]".join([head, *services[10:]]))
+            self.assertEqual(reload().stderr, "")
+            wait_until("the others follow", lambda: agent.healthy_ports("long") == list(range(11, 61)))
+
+    def test_an_agent_answers_without_dynamic_names_that_it_must_not_read(self):
+        client = self.client()
+        client.ensure_path("/roster/dns")
+        client.set_acls("/roster/dns", [make_acl("world", "anyone", admin=True)])
+        with Agent("--node", "second", connect=self.connect) as agent:
+            self.assertIn("root=/roster/dns", agent.log())
+            self.assertEqual(agent.dig("nothing.service.roster.internal")[0], "NXDOMAIN")
 
     def test_the_status_lists_the_servers_and_the_leader(self):
         wait_until("it knows", self.knows_the_leader)

@@ -40,6 +40,22 @@ protected:
     Registrations state_{test_node("host1"), 10, 100};
 };
 
+TEST_F(RegistrationsTest, the_paths_of_all_services_must_fit_into_the_session) {
+    state_.set_room({2 * (web_path.size() + 4), 4});
+    const auto is_refused = [&](const char* name, const char* id) {
+        const auto refused = put(test_service(name, id));
+        return refused && refused->kind == Rejection::Kind::limit;
+    };
+
+    EXPECT_FALSE(is_refused("web", "web-1"));
+    EXPECT_TRUE(is_refused("web", "web-22"));
+    EXPECT_FALSE(is_refused("web", "web-2"));
+    EXPECT_FALSE(is_refused("api", "web-2"));
+    EXPECT_TRUE(is_refused("longer", "web-2"));
+    EXPECT_FALSE(state_.remove_service("web-1"));
+    EXPECT_FALSE(is_refused("longer", "web-2"));
+}
+
 TEST_F(RegistrationsTest, a_new_service_changes_its_znode_and_its_lines) {
     ASSERT_FALSE(put(web(2)));
 
