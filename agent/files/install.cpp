@@ -58,7 +58,8 @@ private:
 
     [[nodiscard]] bool has(const Label& label) const {
         const auto& holding = *reply_.holding;
-        return holding.label == label && holding.is_complete && holding.edits.empty();
+        return holding.label == label && holding.is_complete && holding.edits.empty() &&
+               !holding.has_links;
     }
 
     coord::Task<std::string> stage(const InstallRequest& request) {

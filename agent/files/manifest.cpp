@@ -15,9 +15,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Empty for a file that is too large, or that has just become something else.
+// Empty for a file that is too large or closed to us, or that has just become something else.
 std::string read_digest(const fs::path& file) {
     const int descriptor = ::open(file.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (descriptor < 0 && (errno == EACCES || errno == ENOENT || errno == ELOOP)) return {};
     if (descriptor < 0)
         throw std::system_error(errno, std::generic_category(), "cannot read " + file.string());
     struct ::stat found {};
@@ -43,17 +44,25 @@ std::optional<Manifest> read_manifest(const fs::path& file) {
     return decode_fields<Manifest>(text.str()).value;
 }
 
-std::vector<Difference> compare(const Manifest& manifest, const fs::path& folder) {
+std::vector<Difference>
+compare(const Manifest& manifest, const fs::path& place, const std::string& entry) {
     std::vector<Difference> differences;
     auto missing = manifest.digests;
-    for (const auto& entry : fs::recursive_directory_iterator(folder)) {
-        const auto type = entry.symlink_status().type();
-        if (type == fs::file_type::directory) continue;
-        auto name = entry.path().lexically_relative(folder).string();
+    std::erase_if(missing,
+                  [&](const auto& one) { return !entry.empty() && !is_within(one.first, entry); });
+    const auto meet = [&](const fs::path& path, std::string name) {
         const auto expected = missing.extract(name);
-        const bool is_file = type == fs::file_type::regular;
-        if (!is_file || expected.empty() || expected.mapped() != read_digest(entry.path()))
+        const bool is_file = fs::is_regular_file(fs::symlink_status(path));
+        if (!is_file || expected.empty() || expected.mapped() != read_digest(path))
             differences.push_back({std::move(name), is_file});
+    };
+    if (!entry.empty() && !(entry.ends_with('/') && fs::is_directory(fs::symlink_status(place)))) {
+        meet(place, entry);
+        return differences;
+    }
+    for (const auto& found : fs::recursive_directory_iterator(place)) {
+        if (fs::is_directory(found.symlink_status())) continue;
+        meet(found.path(), entry + found.path().lexically_relative(place).string());
         if (differences.size() > files_max) return differences;
     }
     for (const auto& [name, digest] : missing) differences.push_back({name});

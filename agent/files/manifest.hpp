@@ -41,7 +41,10 @@ struct Difference {
     std::string name;
     bool is_file = false;  // it is a regular file, so a person may have written it
 };
-// The names that are changed, missing or added.
-std::vector<Difference> compare(const Manifest& manifest, const std::filesystem::path& folder);
+// The names that are changed, missing or added. `place` is the folder of the whole version, or
+// else the file or folder of one `entry` of `into`.
+std::vector<Difference> compare(const Manifest& manifest,
+                                const std::filesystem::path& place,
+                                const std::string& entry = {});
 
 }  // namespace agent::files

@@ -1,6 +1,7 @@
 #include "agent/files/shelf.hpp"
 
 #include "agent/files/manifest.hpp"
+#include "agent/files/tree_copy.hpp"
 #include "coord/base/file.hpp"
 
 #include <algorithm>
@@ -73,6 +74,14 @@ fs::path first_free(const fs::path& path, IsFree is_free) {
 
 fs::path manifest_of(const fs::path& version) { return version.string() + ".json"; }
 
+fs::path hidden_beside(const fs::path& target, const char* suffix) {
+    return target.parent_path() / ("." + target.filename().string() + suffix);
+}
+
+// The place of a link or a copy that is about to be exchanged with `target`.
+fs::path spare_of(const fs::path& target) { return hidden_beside(target, ".roster-new"); }
+fs::path first_aside_of(const fs::path& target) { return hidden_beside(target, ".before-roster"); }
+
 // A shelf that exists stays where it is. A new one goes beside the shortest real path.
 fs::path find_shelf(const std::string& set, const Into& into) {
     fs::path best;
@@ -119,16 +128,19 @@ void check_target(const std::string& name, const fs::path& target, const Files& 
     struct ::statx mounted {};
     if (::statx(AT_FDCWD, target.c_str(), AT_SYMLINK_NOFOLLOW, 0, &mounted) == 0 &&
         (mounted.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
-        throw std::runtime_error(target.string() + " is a mount point, and cannot become a link");
+        throw std::runtime_error(target.string() + " is a mount point, and cannot be replaced");
 }
 
 // Gives `staged` the owner and mode that `real` has now. If that is new, `staged` gets `mode` and
-// the owner of the set's nearest folder.
+// the owner of the set's nearest folder. A file that was pushed as executable becomes so.
 void inherit(const fs::path& staged, fs::path real, const fs::path& top, ::mode_t mode) {
     struct ::stat old {};
     bool is_found = ::stat(real.c_str(), &old) == 0;
     const bool was_folder = S_ISDIR(old.st_mode);
-    if (is_found && was_folder == fs::is_directory(staged)) mode = old.st_mode & 0777U;
+    if (is_found && was_folder == fs::is_directory(staged)) {
+        const bool gains_x = !was_folder && (mode & ~old.st_mode & S_IXUSR) != 0;
+        mode = (old.st_mode & 0777U) | (gains_x ? (old.st_mode & 0444U) >> 2U : 0U);
+    }
     const auto named = real;
     while (!is_found && real != top) {
         real = real.parent_path();
@@ -187,6 +199,9 @@ bool Shelf::is_linked(const std::string& name, const Path& target) const {
 Parsed<Holding> Shelf::look() const {
     return attempt_for_value([this] {
         Holding holding{.is_approved = !is_there(folder_ / previous_link)};
+        holding.has_links = std::any_of(into_.begin(), into_.end(), [this](const auto& one) {
+            return is_linked(one.first, one.second);
+        });
         const auto version = read_link(folder_ / current_link);
         const auto manifest = read_manifest(manifest_of(folder_ / version));
         if (version.empty() || !manifest) return holding;
@@ -201,7 +216,7 @@ std::vector<std::string> Shelf::find_edits() const {
     const auto version = folder_ / read_link(folder_ / current_link);
     const auto manifest = read_manifest(manifest_of(version));
     if (!manifest) return {};
-    Into known;  // these were links when the version was activated
+    Into known;  // these got the version when it was activated
     std::set_intersection(into_.begin(),
                           into_.end(),
                           manifest->into.begin(),
@@ -209,11 +224,10 @@ std::vector<std::string> Shelf::find_edits() const {
                           std::inserter(known, known.end()));
     std::set<std::string> edits;
     for (const auto& [name, target] : known) {
-        if (!is_linked(name, target)) edits.insert(target);
+        const auto shown = is_linked(name, target) ? version / without_slash(name) : Path(target);
+        for (const auto& difference : compare(*manifest, shown, name))
+            edits.insert(real_path(known, difference.name));
     }
-    for (const auto& difference : compare(*manifest, version))
-        edits.insert(real_path(known, difference.name));
-    edits.erase("");
     std::vector<std::string> first(edits.begin(), edits.end());
     first.resize(std::min(first.size(), edits_told_max));
     return first;
@@ -329,11 +343,8 @@ Parsed<std::string> Shelf::activate(const Path& sealed) {
         std::string kept = has_written_files(folder_ / former) ? (folder_ / former).string() : "";
         if (!is_there(folder_ / previous_link)) make_link(former, folder_ / previous_link);
         release_former_targets();
-        for (const auto& [name, target] : into_) {
-            const auto aside = adopt(name, target).string();
-            const bool is_edit = std::find(edits.begin(), edits.end(), target) != edits.end();
-            if (is_edit && !aside.empty()) kept += (kept.empty() ? "" : ", ") + aside;
-        }
+        const auto aside = link_targets();
+        kept += (kept.empty() || aside.empty() ? "" : ", ") + aside;
         switch_to(sealed.filename());
         return describe_edits(edits) + (edits.empty() || kept.empty() ? "" : "; kept in " + kept);
     });
@@ -345,34 +356,45 @@ void Shelf::release_former_targets() {
     if (linked.into == into_) return;
     for (const auto& [name, target] : linked.into) {
         const auto now = into_.find(name);
-        if ((now != into_.end() && now->second == target) || !is_linked(name, target)) continue;
-        const auto shown = folder_ / current_link / without_slash(name);
-        before_change_();
-        if (::renameat2(AT_FDCWD, shown.c_str(), AT_FDCWD, target.c_str(), RENAME_EXCHANGE) != 0) {
-            fs::remove(target);  // It is on another file system, or its file is missing.
-            if (fs::exists(shown)) fs::copy(shown, target, fs::copy_options::recursive);
-        }
-        coord::sync_directory(Path(target).parent_path());
+        if (now == into_.end() || now->second != target) unlink_target(name, target);
     }
     before_change_();
     coord::replace_file(folder_ / linked_file, encode(Manifest{.into = into_}));
 }
 
-// Turns a real path into a link without changing what it shows: the current version gets a link
-// to the place where the file is about to be kept. Returns that place; empty if there is none.
-Shelf::Path Shelf::adopt(const std::string& name, const Path& target) {
-    if (is_linked(name, target)) return {};
-    const auto shown = folder_ / current_link / without_slash(name);
-    before_change_();
-    fs::remove_all(shown);
-    if (!is_there(target)) {
-        make_link(link_text(name, target), target);
-        return {};
+// Turns the real paths into links without changing what they show. Returns where edits are kept.
+std::string Shelf::link_targets() {
+    const auto version = folder_ / read_link(folder_ / current_link);
+    const auto manifest = read_manifest(manifest_of(version)).value_or(Manifest());
+    std::string kept;
+    for (const auto& [name, target] : into_) {
+        if (is_linked(name, target)) continue;
+        const auto shown = version / without_slash(name);
+        const auto known = manifest.into.find(name);
+        const bool is_known = known != manifest.into.end() && known->second == target;
+        const auto spare = spare_of(target);
+        before_change_();
+        fs::remove_all(shown);
+        fs::remove_all(spare);
+        if (!is_there(target)) {
+            make_link(link_text(name, target), target);
+        } else if (is_known && compare(manifest, target, name).empty()) {
+            copy_tree(target, shown);  // Its owners and modes may have changed.
+            make_link(link_text(name, target), spare);
+            exchange(target, spare);
+            before_change_();
+            fs::remove_all(spare);
+        } else if (const auto aside = set_aside(name, target); is_known) {
+            kept += (kept.empty() ? "" : ", ") + aside.string();
+        }
     }
-    const auto hidden = "." + target.filename().string() + ".before-roster";
-    auto aside = first_free(target.parent_path() / hidden, [&](const auto& path) {
-        return !is_there(path) || is_linked(name, path);
-    });
+    return kept;
+}
+
+// The current version gets a link to the place where the file is about to be kept. Returns that.
+Shelf::Path Shelf::set_aside(const std::string& name, const Path& target) {
+    const auto shown = folder_ / current_link / without_slash(name);
+    auto aside = make_room_aside(name, target);
     make_open_folder(shown.parent_path());
     make_link(aside, shown);
     make_link(link_text(name, target), aside);
@@ -380,17 +402,68 @@ Shelf::Path Shelf::adopt(const std::string& name, const Path& target) {
     return aside;
 }
 
+// A file is kept in a folder of its own, because logrotate also reads hidden files. Folders and
+// relative links stay at their depth, so that links still resolve.
+Shelf::Path Shelf::make_room_aside(const std::string& name, const Path& target) {
+    const auto text = read_link(target);
+    const bool is_covered = !name.ends_with('/') && (text.empty() || text.is_absolute());
+    const auto is_free = [&](const Path& path) { return !is_there(path) || is_linked(name, path); };
+    auto aside = first_free(first_aside_of(target), [&](const Path& path) {
+        if (!is_covered) return is_free(path);
+        return !is_there(path) ||
+               (fs::is_directory(fs::symlink_status(path)) && is_free(path / target.filename()));
+    });
+    if (!is_covered) return aside;
+    make_open_folder(aside);
+    return aside / target.filename();
+}
+
+// Replaces our link with what it shows: a copy, or the file that was set aside.
+void Shelf::unlink_target(const std::string& name, const Path& target) {
+    if (!is_linked(name, target)) return;
+    const auto shown = folder_ / current_link / without_slash(name);
+    auto real = read_link(shown);
+    before_change_();
+    if (real.empty() && is_there(shown)) {
+        real = spare_of(target);
+        fs::remove_all(real);
+        copy_tree(shown, real);
+    }
+    // A link to nothing would match patterns such as *.conf, and stop the program.
+    if (!is_there(real)) {
+        fs::remove(target);
+        return;
+    }
+    exchange(real, target);
+    fs::remove(real);
+    if (real.parent_path() != target.parent_path()) ::rmdir(real.parent_path().c_str());
+}
+
+// Release 0.3.0 kept former files without a folder around them.
+void Shelf::cover_former_files(const std::string& name, const Path& target) {
+    const auto original = folder_ / originals / without_slash(name);
+    first_free(first_aside_of(target), [&](const Path& former) {
+        if (!fs::is_regular_file(fs::symlink_status(former))) return !is_there(former);
+        const auto aside = make_room_aside(name, target);
+        fs::rename(former, aside);
+        if (read_link(original) == former) make_link(aside, original);
+        return false;
+    });
+}
+
+// `other` is a link.
 void Shelf::exchange(const Path& one, const Path& other) {
     before_change_();
     if (::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE) != 0) {
         if (errno != EINVAL) fail_to("replace", one);
-        // NFS and some others cannot exchange names, so `one` is missing for a moment.
+        // NFS and some others cannot exchange names, so the real path is missing for a moment.
         const auto text = fs::read_symlink(other);
         fs::remove(other);
         fs::rename(one, other);
         fs::create_symlink(text, one);
     }
     coord::sync_directory(one.parent_path());
+    if (other.parent_path() != one.parent_path()) coord::sync_directory(other.parent_path());
 }
 
 void Shelf::make_link(const Path& text, const Path& link) {
@@ -400,7 +473,6 @@ void Shelf::make_link(const Path& text, const Path& link) {
     coord::sync_directory(link.parent_path());
 }
 
-// A link to nothing would match patterns such as *.conf, and stop the program: so those go.
 void Shelf::switch_to(const Path& text) {
     if (text != read_link(folder_ / current_link)) {
         const auto next = folder_ / "next";
@@ -408,22 +480,26 @@ void Shelf::switch_to(const Path& text) {
         before_change_();
         coord::rename_durably(next, folder_ / current_link);
     }
-    for (const auto& [name, target] : into_) {
-        if (is_linked(name, target) && !fs::exists(target)) fs::remove(target);
-    }
+    for (const auto& [name, target] : into_) unlink_target(name, target);
 }
 
 std::string Shelf::restore() {
     return attempt([this] {
         const auto good = read_link(folder_ / previous_link);
-        if (!good.empty()) switch_to(good);
+        if (good.empty()) return;
+        if (good != read_link(folder_ / current_link)) link_targets();
+        switch_to(good);
     });
 }
 
 std::string Shelf::approve() {
     return attempt([this] {
         before_change_();
+        for (const auto& [name, target] : into_) fs::remove_all(spare_of(target));  // of a crash
         if (fs::remove(folder_ / previous_link)) coord::sync_directory(folder_);
+        for (const auto& [name, target] : into_) {
+            if (!name.ends_with('/') && !is_linked(name, target)) cover_former_files(name, target);
+        }
     });
 }
 

@@ -1,12 +1,16 @@
 #pragma once
 // Keeps the versions of one set on this host's disk, and switches all its files at once.
 //
-//   /etc/nginx/nginx.conf  ->  .roster-web/current/nginx.conf
-//   /etc/nginx/.nginx.conf.before-roster    what stood there before
+//   /etc/nginx/nginx.conf                   a copy of .roster-web/current/nginx.conf
+//   /etc/nginx/.nginx.conf.before-roster/   holds what stood there before
 //   /etc/nginx/.roster-web/current  ->  v7
 //                          previous ->  v6  exists until the program has accepted `current`
 //                          v7/, v7.json     a version, and its digests once it has passed the check
 //                          v0/              links to what stood there before
+//
+// For a switch, the real paths become links into `current`, and then copies again. They cannot stay
+// links: systemd takes those for aliases, others refuse them or judge the resolved path. Release
+// 0.3.0 left the links; they go at the next switch.
 //
 // The shelf stands beside the real paths: so the same users can read it, and the same sandboxes
 // write it.
@@ -36,6 +40,7 @@ struct Holding {
     bool is_approved = true;              // the program has been reloaded since the last switch
     bool is_complete = true;              // `into` has not changed since the version was staged
     std::vector<std::string> edits = {};  // the first real paths that were changed by hand
+    bool has_links = false;               // a switch was interrupted, or was made by release 0.3.0
 
     bool operator==(const Holding&) const = default;
 };
@@ -46,6 +51,7 @@ constexpr auto fields_of(const Holding*) {
         Field{&Holding::is_approved, {.znode = "approved"}},
         Field{&Holding::is_complete, {.znode = "complete"}},
         Field{&Holding::edits, {.znode = "edits"}},
+        Field{&Holding::has_links, {.znode = "links"}},
     };
 }
 
@@ -86,7 +92,11 @@ private:
     void prune();
     void write_files(const Path& staged, const Files& files);
     void release_former_targets();
-    Path adopt(const std::string& name, const Path& target);
+    std::string link_targets();
+    Path set_aside(const std::string& name, const Path& target);
+    Path make_room_aside(const std::string& name, const Path& target);
+    void unlink_target(const std::string& name, const Path& target);
+    void cover_former_files(const std::string& name, const Path& target);
     void exchange(const Path& one, const Path& other);
     void make_link(const Path& text, const Path& link);
     void switch_to(const Path& text);

@@ -23,7 +23,7 @@ inline constexpr std::size_t file_name_bytes_max = 1024;
 
 struct File {
     std::string content = {};
-    bool is_executable = false;  // counts only where a host has no such file yet
+    bool is_executable = false;  // false: a file that a host has keeps its mode
 
     bool operator==(const File&) const = default;
 };

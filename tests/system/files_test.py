@@ -34,7 +34,7 @@ class TenHosts(NginxHosts):
         self.push("first")
         self.push(self.word, "--reason", "ticket 7")
         self.expect_served(self.word)
-        self.assertEqual(self.member.run("stat", "-L", "-c", "%U:%G %a", "/etc/nginx/nginx.conf").stdout, "root:www-data 640\n")
+        self.assertEqual(self.member.run("stat", "-c", "%U:%G %a", "/etc/nginx/nginx.conf").stdout, "root:www-data 640\n")
         self.assertIn("original", self.member.run("cat", "/etc/nginx/.site.before-roster/a.conf").stdout)
         self.assertIn("ticket 7", self.member.roster("files", "history", "web").stdout)
         wait_until("the journal tells it", lambda: "ticket 7" in self.member.roster("journal", "web").stdout)
@@ -134,7 +134,7 @@ class TenHosts(NginxHosts):
 
         self.push(self.word, "--overwrite")
         self.expect_served(self.word)
-        self.assertIn("by hand", self.member.run("cat", "/etc/nginx/.nginx.conf.before-roster.2").stdout)
+        self.assertIn("by hand", self.member.run("cat", "/etc/nginx/.nginx.conf.before-roster.2/nginx.conf").stdout)
 
     def test_of_two_pushes_at_once_the_second_is_refused(self):
         with self.holding(self.member, "check") as await_held:

@@ -92,7 +92,7 @@ TEST_F(FilesInstall, an_edit_refuses_unless_it_may_be_overwritten) {
 
     again.overwrites = true;
     EXPECT_EQ(ask(again).error, "");
-    EXPECT_THAT(activate(1, "one").note, testing::HasSubstr(".roster-web/v1"));
+    EXPECT_THAT(activate(1, "one").note, testing::HasSubstr(".main.conf.before-roster.2"));
     EXPECT_TRUE(show("one"));
 }
 

@@ -25,7 +25,7 @@ TEST_F(FilesKeeper, one_no_and_no_file_is_touched) {
     EXPECT_EQ(push("one"), Outcome::refused);
 
     EXPECT_TRUE(view().pushes[0].why.starts_with("b: "));
-    EXPECT_FALSE(is_symlink(a.etc / "main.conf") || is_symlink(b.etc / "main.conf"));
+    EXPECT_TRUE(a.show("old") && b.show("old"));
 }
 
 TEST_F(FilesKeeper, one_failed_reload_takes_all_hosts_back) {

@@ -47,12 +47,14 @@ TEST_F(FilesShelf, staging_touches_no_real_path) {
     EXPECT_EQ(shelf().find_sealed({1, "a"}), "") << "it has not passed its check";
 }
 
-TEST_F(FilesShelf, real_paths_become_links_and_what_stood_there_is_kept) {
+TEST_F(FilesShelf, real_paths_stay_plain_files_and_what_stood_there_is_kept) {
     EXPECT_EQ(take(1, files_with("new")), "");
 
     EXPECT_TRUE(show("new"));
-    EXPECT_EQ(fs::read_symlink(etc / "site"), ".roster-web/current/site");
-    EXPECT_EQ(read_text(etc / ".main.conf.before-roster"), "old");
+    EXPECT_EQ(fs::canonical(etc / "site"), fs::canonical(etc) / "site");
+    EXPECT_EQ(fs::canonical(etc / "main.conf"), fs::canonical(etc) / "main.conf");
+    EXPECT_EQ(status("main.conf").st_nlink, 1U) << "cron refuses hard links";
+    EXPECT_EQ(read_text(etc / ".main.conf.before-roster/main.conf"), "old");
     EXPECT_EQ(read_text(etc / ".site.before-roster/deep/old"), "old");
     EXPECT_EQ(holding(), Holding{label_of(1, files_with("new"))});
 }
@@ -120,18 +122,70 @@ TEST_F(FilesShelf, going_back_from_the_first_version_leaves_no_link_to_nothing) 
 
 TEST_F(FilesShelf, edits_are_found_and_never_removed) {
     ASSERT_EQ(take(1, files_with("one")), "");
-    write_text(etc / "site/a", "through the link");
+    write_text(etc / "site/a", "in place");
     fs::remove(etc / "main.conf");
-    write_text(etc / "main.conf", "instead of the link");
+    write_text(etc / "main.conf", "replaced");
     EXPECT_THAT(holding().edits, testing::ElementsAre(etc / "main.conf", etc / "site/a"));
 
     EXPECT_THAT(take(2, files_with("two")), HasSubstr(".main.conf.before-roster.2"));
     for (const std::uint32_t number : {3U, 4U, 5U}) EXPECT_EQ(take(number, files_with("more")), "");
 
     EXPECT_TRUE(show("more"));
-    EXPECT_EQ(read_text(etc / ".main.conf.before-roster.2"), "instead of the link");
-    EXPECT_EQ(read_text(etc / ".roster-web/v1/site/a"), "through the link");
+    EXPECT_EQ(read_text(etc / ".main.conf.before-roster.2/main.conf"), "replaced");
+    EXPECT_EQ(read_text(etc / ".site.before-roster.2/a"), "in place");
     EXPECT_FALSE(fs::exists(etc / ".roster-web/v2")) << "others are removed";
+}
+
+TEST_F(FilesShelf, going_back_brings_the_very_files_with_their_links_and_modes) {
+    fs::create_symlink("../main.conf", etc / "site/link");
+    const auto inode = status("main.conf").st_ino;
+    ASSERT_EQ(switch_shelf(shelf(), 1, files_with("one")), "");
+    EXPECT_EQ(shelf().restore(), "");
+    EXPECT_EQ(status("main.conf").st_ino, inode);
+    EXPECT_EQ(read_text(etc / "site/link"), "old");
+    EXPECT_FALSE(fs::exists(etc / ".main.conf.before-roster") || holding().has_links);
+
+    ASSERT_EQ(take(1, files_with("one")), "");
+    fs::permissions(etc / "site/a", fs::perms(0600));
+    ASSERT_EQ(switch_shelf(shelf(), 2, files_with("two")), "");
+    EXPECT_EQ(shelf().restore(), "");
+    EXPECT_TRUE(show("one"));
+    EXPECT_EQ(status("site/a").st_mode & 07777U, 0600U);
+}
+
+TEST_F(FilesShelf, a_file_that_is_pushed_as_executable_becomes_so) {
+    fs::permissions(etc / "main.conf", fs::perms(0640));
+    auto files = files_with("one");
+    files["main.conf"].is_executable = true;
+
+    EXPECT_EQ(take(1, files), "");
+
+    EXPECT_EQ(status("main.conf").st_mode & 07777U, 0750U);
+}
+
+TEST_F(FilesShelf, the_links_of_release_0_3_0_work_until_the_next_switch) {
+    const auto label = label_of(1, files_with("one"));
+    ASSERT_EQ(shelf().seal(
+                  shelf().stage(label, files_with("one")).value.value(), label, files_with("one")),
+              "");
+    fs::create_directory(etc / ".roster-web/v0");
+    fs::create_symlink("v1", etc / ".roster-web/current");
+    for (const std::string name : {"main.conf", "site"}) {
+        fs::rename(etc / name, etc / ("." + name + ".before-roster"));
+        fs::create_symlink(etc / ("." + name + ".before-roster"), etc / ".roster-web/v0" / name);
+        fs::create_symlink(".roster-web/current/" + name, etc / name);
+    }
+    EXPECT_EQ(holding(), (Holding{.label = label, .has_links = true}));
+    write_text(etc / "site/a", "through the link");
+
+    EXPECT_THAT(take(2, files_with("two")), HasSubstr("site/a was edited"));
+
+    EXPECT_TRUE(show("two"));
+    EXPECT_EQ(holding(), Holding{label_of(2, files_with("two"))});
+    EXPECT_EQ(read_text(etc / ".roster-web/v1/site/a"), "through the link");
+    EXPECT_FALSE(fs::is_regular_file(etc / ".main.conf.before-roster"));
+    EXPECT_EQ(shelf().activate(shelf().find_sealed({})).error, "");
+    EXPECT_TRUE(show("old"));
 }
 
 TEST_F(FilesShelf, a_path_that_is_no_longer_configured_keeps_its_file) {

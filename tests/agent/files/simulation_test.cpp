@@ -234,7 +234,8 @@ private:
 
     Phase activate(Host& host, Shelf& shelf) {
         const auto number = host.label.number;
-        if (shelf.look().value.value().label == host.label) return Phase::reload;
+        const auto holding = shelf.look().value.value();
+        if (holding.label == host.label && !holding.has_links) return Phase::reload;
         EXPECT_FALSE(refused_.contains(number)) << host.name << " activates what was refused";
         if (number != 0) {
             for (const auto& voter : tree_.order(number).hosts)
