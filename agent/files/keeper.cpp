@@ -22,6 +22,9 @@ namespace {
 constexpr std::chrono::milliseconds first_retry{500};
 constexpr std::chrono::milliseconds look_interval{300'000};  // finds edits; the longest retry
 constexpr std::chrono::seconds report_patience{2};
+// An offer lists the names that the host takes, as far as they fit into its znode.
+constexpr std::size_t offered_name_bytes_max = orders::offers_bytes_max / 2;
+constexpr std::size_t bytes_per_offered_name = 6;  // of JSON; escapes may double a name
 
 // One set of this host.
 struct KeptSet {
@@ -72,12 +75,19 @@ struct Keeper::State : std::enable_shared_from_this<State> {
     void configure(const std::vector<config::FilesConfig>& configs) {
         auto former = std::exchange(sets, {});
         std::vector<orders::Offer> offers;
+        std::size_t name_bytes = 0;
         for (const auto& config : configs) {
             auto known = former.extract(config.set);
             const auto& set = sets[config.set] = known ? known.mapped() : add(config);
             set->config = config;
             set->wake();
-            offers.push_back({order_kind, config.set});
+            orders::Params taken;
+            for (const auto& [name, target] : config.into) {
+                taken[name] = "";
+                name_bytes += 2 * name.size() + bytes_per_offered_name;
+            }
+            if (name_bytes > offered_name_bytes_max) taken.clear();
+            offers.push_back({order_kind, config.set, std::move(taken)});
         }
         for (const auto& [name, set] : former) {
             set->is_removed = true;
@@ -257,6 +267,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         if (reply.error.empty() && reply.holding->is_approved) co_return std::string();
         set.report.note = reply.note;
         if (reply.error.empty()) reply.error = co_await confirm(set, trial);
+        co_await trial.refresh();
         (reply.error.empty() ? activations : failures).add();
         if (reply.error.empty())
             coord::logger("agent.files")

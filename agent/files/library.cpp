@@ -178,8 +178,64 @@ struct Library::State : std::enable_shared_from_this<State> {
 
     // ---- pushing
 
+    // By host.
+    [[nodiscard]] std::map<std::string, const orders::Offer*>
+    find_offers(const std::string& set) const {
+        std::map<std::string, const orders::Offer*> found;
+        for (const auto& [node, offers] : orders.board()->ledger().offers()) {
+            for (const auto& offer : offers.offers) {
+                if (offer.kind == order_kind && offer.name == set && !orders.has_left(node))
+                    found[node] = &offer;
+            }
+        }
+        return found;
+    }
+
+    // The result has the hosts of the request, also those that are away, in `order.hosts`.
+    coord::Task<Placed> choose(const PushRequest& request) {
+        orders::Placement trial{.order = {.kind = order_kind, .name = request.set},
+                                .targets = request.targets,
+                                .only_offering = true};
+        trial.targets.is_dry_run = true;
+        auto chosen = co_await orders.place(std::move(trial));
+        if (chosen.refusal == Refusal::invalid && find_offers(request.set).empty())
+            co_return Placed{Refusal::missing,
+                             "no host has [[files]] with set = \"" + request.set + "\""};
+        auto& order = chosen.order;
+        order.hosts.insert(order.hosts.end(), order.away.begin(), order.away.end());
+        co_return chosen;
+    }
+
+    [[nodiscard]] std::string find_ignored(const std::string& set,
+                                           const Files& files,
+                                           const std::vector<std::string>& hosts) const {
+        const auto all = find_offers(set);
+        std::vector<const orders::Offer*> offers;
+        for (const auto& host : hosts) {
+            if (const auto found = all.find(host); found != all.end())
+                offers.push_back(found->second);
+        }
+        return name_ignored(files, offers);
+    }
+
+    // Returns the version whose other files a push keeps.
+    coord::Task<StoredVersion> read_kept(const PushRequest& request,
+                                         const Decision& decision,
+                                         const std::vector<std::string>& hosts) {
+        std::set<std::uint32_t> numbers;
+        if (!name_choice(request.targets.on).empty())
+            for (const auto& host : hosts) numbers.insert(decided_for(decision, host).number);
+        if (numbers.size() > 1)
+            co_return StoredVersion{Refusal::invalid,
+                                    "the chosen hosts have different versions to keep: choose "
+                                    "hosts with the same one, or push all files"};
+        co_return co_await read(request.set, numbers.empty() ? 0 : *numbers.begin());
+    }
+
     // Returns the files that the request stands for.
-    coord::Task<StoredVersion> gather(const PushRequest& request, const SetRecords& records) {
+    coord::Task<StoredVersion> gather(const PushRequest& request,
+                                      const SetRecords& records,
+                                      const std::vector<std::string>& hosts) {
         if (request.rollback) {
             auto number = *request.rollback;
             if (number == 0) number = find_earlier(records.history).value_or(Label()).number;
@@ -188,7 +244,7 @@ struct Library::State : std::enable_shared_from_this<State> {
                                     "the set \"" + request.set + "\" has no earlier version"};
         }
         StoredVersion gathered;
-        if (request.keeps) gathered = co_await read(request.set, 0);
+        if (request.keeps) gathered = co_await read_kept(request, records.decision, hosts);
         if (gathered.refusal != Refusal::none) co_return gathered;
         gathered.files = combine(request.files, std::move(gathered.files));
         gathered.why = find_fault(gathered.files);
@@ -208,9 +264,21 @@ struct Library::State : std::enable_shared_from_this<State> {
             co_return refuse_second(set, records.value->history.pushes.back());
         if (sets.is_full() && !sets.find(set))
             co_return Placed{Refusal::invalid, "a cluster may have at most 1000 sets of files"};
-        const auto gathered = co_await gather(request, *records.value);
+        const auto chosen = co_await choose(request);
+        if (chosen.refusal != Refusal::none) co_return chosen;
+        const auto& hosts = chosen.order.hosts;
+        const auto gathered = co_await gather(request, *records.value, hosts);
         if (gathered.refusal != Refusal::none) co_return Placed{gathered.refusal, gathered.why};
-        co_return co_await orders.place(make_placement(request, *records.value, gathered.files));
+        // A whole version may have other files, such as a README. Single files are meant to arrive.
+        const auto ignored = find_ignored(set, combine(request.files), hosts);
+        if (!ignored.empty() && request.keeps)
+            co_return Placed{
+                Refusal::invalid,
+                "no chosen host takes " + ignored +
+                    ": a name must be in \"into\" of [[files]], or below a folder there"};
+        auto placement = make_placement(request, *records.value, gathered.files);
+        if (!ignored.empty()) placement.order.params[ignored_param] = ignored;
+        co_return co_await orders.place(std::move(placement));
     }
 
     [[nodiscard]] Placed refuse_second(const std::string& set, const Push& first) const {
@@ -391,6 +459,7 @@ std::vector<SetView> Library::view(const std::string& only) const {
         if (name == znode->set && is_wanted(name)) views[name] = state.view(name);
     }
     for (const auto& [node, offers] : state.orders.board()->ledger().offers()) {
+        if (state.orders.has_left(node)) continue;
         for (const auto& offer : offers.offers) {
             if (offer.kind != order_kind || !is_plain_name(offer.name) || !is_wanted(offer.name))
                 continue;

@@ -36,6 +36,7 @@ inline constexpr const char* version_param = "version";
 inline constexpr const char* digest_param = "digest";
 inline constexpr const char* push_param = "push";  // Push::serial
 inline constexpr const char* overwrite_param = "overwrite";
+inline constexpr const char* ignored_param = "ignored";  // see name_ignored()
 
 // Hosts that a push with --on has given another version than the rest.
 struct Group {

@@ -1,7 +1,10 @@
 #include "agent/files/rollout.hpp"
 
+#include "agent/model/field_json.hpp"
+
 #include <algorithm>
 #include <charconv>
+#include <set>
 #include <utility>
 
 namespace agent::files {
@@ -11,6 +14,7 @@ using orders::TurnState;
 using Turns = std::map<std::string, orders::Turn>;
 
 constexpr std::size_t withdrawn_max = 20;
+constexpr std::size_t ignored_bytes_max = 200;  // fits into a parameter of an order
 
 bool contains(const std::vector<Label>& labels, const Label& label) {
     return std::find(labels.begin(), labels.end(), label) != labels.end();
@@ -105,6 +109,28 @@ Course steer(const Decision& decision,
     if (!holding->is_approved) return {holding->label, is_returning && decided.number != 0};
     if (!holding->is_complete && holding->label == decided) return {decided};
     return {};
+}
+
+std::string name_ignored(const Files& files, const std::vector<const orders::Offer*>& offers) {
+    std::set<std::string_view> entries;
+    for (const auto* offer : offers) {
+        if (offer->params.empty()) return {};
+        for (const auto& entry : offer->params) entries.insert(entry.first);
+    }
+    std::string text;
+    std::size_t more = 0;
+    for (const auto& file : files) {
+        const auto& name = file.first;
+        const auto takes_it = [&](auto entry) { return is_within(name, entry); };
+        if (std::any_of(entries.begin(), entries.end(), takes_it)) continue;
+        if (text.empty())
+            text = valid_utf8(name, ignored_bytes_max);
+        else if (more == 0 && text.size() + name.size() < ignored_bytes_max)
+            text += ", " + name;
+        else
+            ++more;
+    }
+    return more == 0 ? text : text + " and " + std::to_string(more) + " more";
 }
 
 Label label_for(const History& history, const std::string& digest) {

@@ -43,6 +43,9 @@ Course steer(const Decision& decision,
 
 // ---- a push
 
+// Names the first files that none of the hosts takes: "a, b and 3 more". Empty if there are none.
+// `offers`: the hosts' offers of the set. One without names, as of release 0.3.0, may take anything.
+std::string name_ignored(const Files& files, const std::vector<const orders::Offer*>& offers);
 // Returns the label of the kept version with these bytes, or the next label.
 Label label_for(const History& history, const std::string& digest);
 // The version that a rollback takes by default: the one before the last that was activated.

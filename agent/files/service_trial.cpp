@@ -8,6 +8,8 @@ namespace {
 
 // Most reload commands only send a signal, so the program needs this time to act on it.
 constexpr std::chrono::milliseconds trial_pause{300};
+constexpr std::chrono::milliseconds refresh_pause{50};
+constexpr std::chrono::seconds refresh_patience{2};
 
 }  // namespace
 
@@ -28,6 +30,7 @@ std::vector<std::string> find_checks(const std::vector<std::string>& wanted,
 }
 
 coord::Task<void> ServiceTrial::begin(std::vector<std::string> check_ids) {
+    all_ = check_ids;
     for (auto& id : check_ids) {
         const auto status = co_await runner_.try_once(id);
         if (status.health != Health::critical) passed_.push_back(std::move(id));
@@ -43,6 +46,16 @@ coord::Task<std::string> ServiceTrial::await_passing(std::chrono::milliseconds p
         if (failure.empty() || std::chrono::steady_clock::now() >= deadline) co_return failure;
     }
     co_return std::string();
+}
+
+coord::Task<void> ServiceTrial::refresh() {
+    const auto since = std::chrono::steady_clock::now();
+    const auto is_open = [&](const auto& id) { return !runner_.confirm(id, since); };
+    while (std::count_if(all_.begin(), all_.end(), is_open) > 0 &&
+           std::chrono::steady_clock::now() < since + refresh_patience) {
+        pause_.expires_after(refresh_pause);
+        co_await pause_.async_wait(coord::use_tuple);
+    }
 }
 
 coord::Task<std::string> ServiceTrial::find_failure() {

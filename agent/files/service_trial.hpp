@@ -33,12 +33,16 @@ public:
     coord::Task<void> begin(std::vector<std::string> check_ids);
     // Waits until the checks pass again. Returns the failure of one that does not, or nothing.
     coord::Task<std::string> await_passing(std::chrono::milliseconds patience);
+    // Runs the checks so that their results count, and waits a moment until they pass. Otherwise
+    // a failure under the former files would stay until the next interval.
+    coord::Task<void> refresh();
 
 private:
     coord::Task<std::string> find_failure();
 
     checks::CheckRunner& runner_;
     boost::asio::steady_timer pause_;
+    std::vector<std::string> all_;
     std::vector<std::string> passed_;
 };
 

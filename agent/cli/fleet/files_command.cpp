@@ -1,4 +1,5 @@
 #include "agent/cli/commands.hpp"
+#include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/fleet/local_files.hpp"
 #include "agent/cli/fleet/push_follower.hpp"
 #include "agent/cli/fleet/set_tables.hpp"
@@ -107,6 +108,8 @@ std::variant<std::string, ApiFailure> compare_set(const FilesOptions& options) {
     if (const auto* failure = std::get_if<ApiFailure>(&read)) return *failure;
     const auto& set = std::get<ShownSet>(read);
     const bool is_local = !options.paths.empty();
+    if (!is_local && options.from == 0 && options.to == 0 && set.history.empty())
+        return ApiFailure{exit_not_found, "the set \"" + options.set + "\" was never pushed"};
     const auto newer = options.to != 0 ? options.to : set.last.version;
     const auto older = is_local ? set.version : find_before(set, newer);
     const auto from = fetch_version(options, options.from != 0 ? options.from : older);
@@ -117,9 +120,9 @@ std::variant<std::string, ApiFailure> compare_set(const FilesOptions& options) {
     if (is_local) {
         auto local = read_local_files(options.base, options.paths);
         if (!local.value) return ApiFailure{exit_failed, local.error};
-        to = NamedFiles{
-            "new",
-            files::combine(std::move(*local.value), options.keeps ? before.files : files::Files())};
+        to = NamedFiles{"new",
+                        files::combine(std::move(local.value->files),
+                                       options.keeps ? before.files : files::Files())};
     }
     auto lines = diff_versions(before, std::get<NamedFiles>(to));
     if (!lines.value) return ApiFailure{exit_failed, lines.error};
@@ -156,11 +159,13 @@ int push_set(const Console& console, const FilesOptions& options) {
         return refuse(exit_usage, "name the files and folders to push, or use --from-key");
     const auto local = read_local_files(options.base, options.paths);
     if (!local.value) return refuse(exit_failed, local.error);
-    if (auto fault = find_fault(files::combine(*local.value));
+    if (auto fault = find_fault(files::combine(local.value->files));
         !options.paths.empty() && !fault.empty())
         return refuse(exit_failed, std::move(fault));
+    for (const auto& link : local.value->links)
+        console.err << "roster files push: " << as_plain_text(link) << "\n";
     boost::json::object all;
-    for (const auto& [name, file] : *local.value)
+    for (const auto& [name, file] : local.value->files)
         all[name] = {{"Content", coord::to_base64(file.content)},
                      {"Executable", file.is_executable}};
     for (const auto& pair : options.keys) {
@@ -186,10 +191,19 @@ int roll_set_back(const Console& console, const FilesOptions& options) {
 
 using FilesAction = int (*)(const Console&, const FilesOptions&);
 
+// `roster files --http-addr A push` must not push to another agent.
+void take_flags_of_files(const CLI::App& files, OrderFlags& flags) {
+    for (const auto* typed : files.parse_order()) {
+        if (typed->check_lname("json")) flags.json = true;
+        if (typed->check_lname("http-addr")) flags.http_addr = typed->as<std::string>();
+    }
+}
+
 FilesOptions& choose_files_action(CLI::App& command, Choice& choice, FilesAction action) {
     const auto options = std::make_shared<FilesOptions>();
     command.callback([&command, &choice, options, action] {
         if (!command.get_subcommands().empty()) return;
+        if (action != list_sets) take_flags_of_files(*command.get_parent(), options->flags);
         choice.command = [options, action, &console = choice.console] {
             return action(console, *options);
         };
@@ -265,6 +279,8 @@ void add_files_command(CLI::App& app, Choice& choice) {
     auto* const paths = add_paths(diff, compared);
     add_version_number(diff, "--from", compared.from, "The older version");
     add_version_number(diff, "--to", compared.to, "The newer version")->excludes(paths);
+    diff.get_option("--keep")->needs(paths);
+    diff.get_option("--directory")->needs(paths);
     add_http_addr(diff, compared.flags.http_addr);
 
     auto& rollback = *files.add_subcommand("rollback", "Push an earlier version again");

@@ -22,12 +22,16 @@ struct PlacedPush {
     ShownJob job;
     std::string set;
     std::string version;
+    std::string ignored;  // the files that no host takes
 };
 
 PlacedPush read_placed_push(const JsonReader& in) {
-    return {read_job(in), in.text("Name"), read_inner(in, "Params", [](const JsonReader& params) {
-                return as_plain_text(params.text("version"));
-            })};
+    const auto param = [&in](std::string_view key) {
+        return read_inner(in, "Params", [key](const JsonReader& params) {
+            return as_plain_text(params.text(key));
+        });
+    };
+    return {read_job(in), in.text("Name"), param("version"), param("ignored")};
 }
 
 void announce_push(const Console& console, const PlacedPush& push, bool is_dry_run) {
@@ -87,6 +91,9 @@ int follow_push(const Console& console,
         return complain(console, command, *failure);
     const auto& push = std::get<PlacedPush>(read);
     if (!flags.json) announce_push(console, push, flags.targets.is_dry_run);
+    if (!push.ignored.empty())
+        console.err << "roster " << command << ": no chosen host takes " << push.ignored
+                    << ": see \"into\" of [[files]]\n";
     if (flags.targets.is_dry_run || net::parse_duration(flags.wait) == std::chrono::milliseconds(0))
         return flags.json ? print_json(console, placed) : exit_ok;
 
@@ -115,7 +122,9 @@ int follow_push(const Console& console,
             command,
             {exit_partly,
              version + " is decided; the hosts that fell silent take it when they are back"});
-    if (!flags.json) console.out << version << " is active\n";
+    if (!flags.json)
+        console.out << version << " is active"
+                    << (push.ignored.empty() ? "" : ", without " + push.ignored) << "\n";
     return exit_ok;
 }
 

@@ -40,6 +40,46 @@ TEST_F(FilesLibrary, a_push_may_keep_the_other_files) {
     EXPECT_EQ(b.shown(), contents_of(expected));
 }
 
+TEST_F(FilesLibrary, a_name_that_no_host_takes_is_refused_alone_and_named_in_a_whole_version) {
+    auto files = files_with("one");
+    files["README"] = {};
+    const auto whole = place({"web", files});
+    ASSERT_EQ(await_outcome(whole), Outcome::activated);
+
+    EXPECT_EQ(whole.order.params.at(ignored_param), "README");
+    for (const auto* name : {"mian.conf", "a", "site", "sites/a", "main.conf/"})
+        EXPECT_EQ(place({"web", {{name, {}}}, true}).refusal, Refusal::invalid) << name;
+    EXPECT_EQ(await_outcome(place({"web", {{"site/new", {}}}, true})), Outcome::activated);
+}
+
+TEST_F(FilesLibrary, chosen_hosts_keep_the_files_of_their_own_version) {
+    const auto add = [&](const std::string& name, const std::string& on) {
+        return place({.set = "web", .files = {{name, {"x"}}}, .keeps = true, .targets = {{on}}});
+    };
+    ASSERT_EQ(push("one"), Outcome::activated);
+    ASSERT_EQ(await_outcome(add("site/first", "b")), Outcome::activated);
+
+    EXPECT_EQ(await_outcome(add("site/second", "b")), Outcome::activated);
+
+    EXPECT_TRUE(b.shown().contains("site/first") && b.shown().contains("site/second"));
+    EXPECT_EQ(add("site/third", "a,b").refusal, Refusal::invalid);
+}
+
+TEST_F(FilesLibrary, a_revoked_host_is_not_listed) {
+    end_second_session();
+    overview::Bulletins bulletins;
+    auto& host = bulletins.hosts.absent.emplace_back();
+    host.node = "b";
+    host.why = overview::Absence::stopped;
+    first().orders.publish(bulletins);
+    EXPECT_EQ(view().hosts.size(), 2U);
+
+    host.why = overview::Absence::revoked;
+    first().orders.publish(bulletins);
+
+    EXPECT_EQ(view().hosts.size(), 1U);
+}
+
 TEST_F(FilesLibrary, the_largest_version_arrives) {
     auto files = files_with("one");
     auto& content = files["main.conf"].content;
@@ -55,7 +95,7 @@ TEST_F(FilesLibrary, a_dry_run_and_a_push_without_hosts_leave_nothing) {
         place({.set = "web", .files = files_with("one"), .targets = {.is_dry_run = true}});
 
     EXPECT_EQ(dry.order.hosts, (std::vector<std::string>{"a", "b"}));
-    EXPECT_EQ(place({"other", files_with("one")}).refusal, Refusal::invalid);
+    EXPECT_EQ(place({"other", files_with("one")}).refusal, Refusal::missing);
     EXPECT_TRUE(
         coord::run_task(io, first().client.get_children(std::string(files_root)))->names.empty());
 }
