@@ -87,7 +87,8 @@ void configure_agent(config::Config& config, const Credentials& credentials) {
     config.coord.connect = connect_string(rank_servers(certified, fleet_of(credentials)));
     if (certified == config.node) return;
     coord::logger("agent.authority")
-        .warn("the cluster knows this host by another name, which it keeps node={} known_as={}",
+        .warn("the cluster knows this host by another name, which it keeps; to rename it, see "
+              "\"A new name\" in cluster.md node={} known_as={}",
               config.node,
               certified);
     config.node = certified;

@@ -5,6 +5,7 @@ import errno
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import time
@@ -187,6 +188,21 @@ class Joining(BareHosts):
         second.start().roster("join", token)
 
         wait_until("both are there", lambda: first.members() == [first.name, "renamed"], 30)
+
+    def test_a_host_that_has_joined_is_renamed_as_the_manual_says(self):
+        first, second = (host.start() for host in self.hosts[:2])
+        second.roster("join", first.invite())
+        second.roster("register", "--name", "api", "--port", "81")
+
+        first.roster("members", "revoke", second.name)
+        second.stop()
+        for folder in ("authority", "coord"):
+            shutil.rmtree(f"{second.data}/{folder}", ignore_errors=True)
+        second.arguments[1] = "renamed"
+        second.start().roster("join", first.invite())
+
+        wait_until("it has its new name", lambda: first.members() == [first.name, "renamed"], 30)
+        wait_until("it has kept its service", lambda: first.addresses("api") == [second.address])
 
     def test_hosts_can_change_their_address(self):
         first, second, third, agent = (host.start() for host in self.hosts)
