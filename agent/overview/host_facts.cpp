@@ -9,11 +9,12 @@
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
-#include <set>
+#include <map>
 #include <sstream>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+#include <utility>
 
 namespace agent::overview {
 namespace {
@@ -64,12 +65,81 @@ bool is_below(std::uint64_t free, std::uint64_t all, std::uint64_t percent) {
     return all != 0 && free < all / 100 * percent;
 }
 
-// The kernel writes a space as \040.
-std::string with_spaces(std::string path) {
-    constexpr std::string_view space = "\\040";
-    for (auto at = path.find(space); at != std::string::npos; at = path.find(space, at))
-        path.replace(at, space.size(), " ");
+// The kernel and /etc/fstab write a space as \040.
+std::string unescape_folder(std::string path) {
+    constexpr std::array<std::pair<std::string_view, char>, 4> escapes{
+        {{"\\040", ' '}, {"\\011", '\t'}, {"\\012", '\n'}, {"\\134", '\\'}}};
+    for (const auto& [escape, byte] : escapes)
+        for (auto at = path.find(escape); at != std::string::npos; at = path.find(escape, at + 1))
+            path.replace(at, escape.size(), 1, byte);
     return path;
+}
+
+bool has_mount_option(const std::string& options, const std::string& option) {
+    return ("," + options + ",").find("," + option + ",") != std::string::npos;
+}
+
+// Returns for each folder of /etc/fstab whether it is mounted for writing.
+std::map<std::string, bool> read_fstab(const std::string& fstab) {
+    std::map<std::string, bool> folders;
+    std::istringstream lines(fstab);
+    for (std::string line; std::getline(lines, line);) {
+        std::string source;
+        std::string folder;
+        std::string type;
+        std::string options;
+        std::istringstream(line) >> source >> folder >> type >> options;
+        if (folder.size() > 1 && folder.ends_with('/')) folder.pop_back();
+        if (!source.starts_with('#')) folders[folder] = !has_mount_option(options, "ro");
+    }
+    return folders;
+}
+
+struct MountLine {
+    std::string id;
+    std::string device;
+    std::string folder;
+    std::string type;
+    std::string options;  // of the file system; the agent's sandbox makes each mount read-only
+};
+
+// "36 25 8:17 / /srv ro,noatime shared:1 - ext4 /dev/sdb1 rw"
+MountLine read_mount_line(const std::string& line) {
+    MountLine read;
+    std::istringstream fields(line);
+    std::string skipped;
+    fields >> read.id >> skipped >> read.device >> skipped >> read.folder;
+    while (fields >> skipped && skipped != "-") {
+    }
+    fields >> read.type >> skipped >> read.options;
+    return read;
+}
+
+bool is_on_local_disk(std::string_view type) {
+    constexpr std::array<std::string_view, 18> local{"bcachefs",
+                                                     "btrfs",
+                                                     "exfat",
+                                                     "ext2",
+                                                     "ext3",
+                                                     "ext4",
+                                                     "f2fs",
+                                                     "fuseblk",
+                                                     "hfsplus",
+                                                     "jfs",
+                                                     "msdos",
+                                                     "nilfs2",
+                                                     "ntfs3",
+                                                     "reiserfs",
+                                                     "ubifs",
+                                                     "vfat",
+                                                     "xfs",
+                                                     "zfs"};
+    return std::find(local.begin(), local.end(), type) != local.end();
+}
+
+bool holds_data(const Disk& disk) {
+    return !(disk.path + "/").starts_with("/boot/") && disk.path != "/efi" &&
+           !disk.path.starts_with("/media/");
 }
 
 }  // namespace
@@ -90,14 +160,14 @@ Room room_on(const Disk& disk) {
         return is_below(disk.free_bytes, disk.bytes, percent) ||
                is_below(disk.free_files, disk.files, percent);
     };
-    if (disk.is_read_only || lacks(none)) return Room::none;
+    if (disk.is_read_only || lacks(none)) return holds_data(disk) ? Room::none : Room::little;
     return lacks(little) ? Room::little : Room::enough;
 }
 
 std::string describe_full(const std::vector<Disk>& disks) {
     for (const auto& disk : disks) {
-        if (disk.is_read_only) return "the disk of " + disk.path + " can only be read";
-        if (room_on(disk) == Room::none) return "the disk of " + disk.path + " is full";
+        if (room_on(disk) != Room::none) continue;
+        return "the disk of " + disk.path + (disk.is_read_only ? " can only be read" : " is full");
     }
     return {};
 }
@@ -127,58 +197,62 @@ std::optional<Disk> read_disk(const std::string& path) {
                 .is_read_only = (found.f_flag & ST_RDONLY) != 0};
 }
 
-// A line: "36 25 8:17 / /srv ro,noatime shared:1 - ext4 /dev/sdb1 rw". The agent's sandbox makes each
-// mount read-only, so only the last field tells whether others can write.
-std::vector<std::string> find_mounts(const std::string& mountinfo) {
+std::vector<Mount> Mounts::find(const std::string& mountinfo, const std::string& fstab) {
     constexpr std::size_t path_bytes_max = 200;
-    constexpr std::array<std::string_view, 7> local{
-        "ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "zfs"};
-    std::vector<std::string> folders;
+    const auto listed = read_fstab(fstab);
+    const auto before = std::exchange(for_writing_, {});
+    std::vector<Mount> mounts;
     std::istringstream lines(mountinfo);
     for (std::string line; std::getline(lines, line);) {
-        std::istringstream fields(line);
-        std::string folder;
-        std::string skipped;
-        fields >> skipped >> skipped >> skipped >> skipped >> folder;
-        while (fields >> skipped && skipped != "-") {
-        }
-        std::string type;
-        std::string options;
-        fields >> type >> skipped >> options;
-        const bool is_local = std::find(local.begin(), local.end(), type) != local.end();
-        const bool is_for_data =
-            !(folder + "/").starts_with("/boot/") && !folder.starts_with("/media/");
-        if (is_local && is_for_data && options.starts_with("rw") && folder.size() <= path_bytes_max)
-            folders.push_back(with_spaces(std::move(folder)));
+        const auto [id, device, folder, type, options] = read_mount_line(line);
+        const bool is_local = is_on_local_disk(type);
+        if ((!is_local && folder != "/") || folder.size() > path_bytes_max) continue;
+        auto key = id + " " + device + " " + folder;
+        const auto entry = is_local ? listed.find(folder) : listed.end();
+        const bool is_read_only = !has_mount_option(options, "rw");
+        if (is_read_only && !(entry == listed.end() ? before.contains(key) : entry->second))
+            continue;
+        for_writing_.insert(std::move(key));
+        // After an error, the ext4 of newer kernels still says "rw".
+        const bool has_failed = has_mount_option(options, "emergency_ro");
+        mounts.push_back({unescape_folder(folder), is_read_only || has_failed});
     }
-    std::stable_sort(folders.begin(), folders.end(), [](const auto& a, const auto& b) {
-        return a.size() < b.size();
+    std::stable_sort(mounts.begin(), mounts.end(), [](const auto& a, const auto& b) {
+        return a.folder.size() < b.folder.size();
     });
-    return folders;
+    return mounts;
 }
 
-std::vector<Disk> read_disks(const std::filesystem::path& data_dir) {
+std::vector<Disk> read_disks(const std::filesystem::path& data_dir,
+                             const std::vector<Mount>& mounts) {
+    constexpr std::size_t mounts_max = 1024;
     std::vector<Disk> disks;
-    std::set<::dev_t> devices;
+    std::map<::dev_t, std::size_t> places;  // in `disks`
     const auto add = [&](std::optional<Disk> disk) {
         struct ::stat folder {};
-        const bool is_folder =
-            disk && ::stat(disk->path.c_str(), &folder) == 0 && S_ISDIR(folder.st_mode);
-        if (is_folder && devices.insert(folder.st_dev).second) disks.push_back(std::move(*disk));
+        if (!disk || ::stat(disk->path.c_str(), &folder) != 0 || !S_ISDIR(folder.st_mode)) return;
+        const auto [place, is_new] = places.emplace(folder.st_dev, disks.size());
+        if (is_new)
+            disks.push_back(std::move(*disk));
+        else if (disk->is_read_only)
+            disks[place->second].is_read_only = true;
     };
     add(read_disk(data_dir));
-    // The root of an immutable system is read-only on purpose.
-    if (auto root = read_disk("/"); root && !root->is_read_only) add(std::move(root));
-    for (const auto& folder : find_mounts(read_whole("/proc/self/mountinfo"))) {
-        if (disks.size() >= disks_max) break;
-        auto disk = read_disk(folder);
-        if (disk) disk->is_read_only = false;
+    for (std::size_t i = 0; i < std::min(mounts.size(), mounts_max); ++i) {
+        auto disk = read_disk(mounts[i].folder);
+        if (disk) disk->is_read_only = mounts[i].has_turned_read_only;
+        if (disk && disk->is_read_only && !holds_data(*disk)) continue;
         add(std::move(disk));
     }
+    if (disks.size() <= disks_max) return disks;
+    std::stable_sort(disks.begin() + 1, disks.end(), [](const Disk& a, const Disk& b) {
+        return room_on(a) > room_on(b);
+    });
+    disks.resize(disks_max);
     return disks;
 }
 
-HostFacts read_host(const std::filesystem::path& data_dir) {
+HostFacts read_host(const std::filesystem::path& data_dir, Mounts& mounts) {
     HostFacts facts;
     double load = 0;
     if (::getloadavg(&load, 1) == 1) facts.load_percent = static_cast<std::uint32_t>(load * 100);
@@ -187,7 +261,8 @@ HostFacts read_host(const std::filesystem::path& data_dir) {
     const auto memory = find_memory(read_whole);
     facts.memory_bytes = memory.bytes;
     facts.free_memory_bytes = memory.free_bytes;
-    facts.disks = read_disks(data_dir);
+    facts.disks = read_disks(
+        data_dir, mounts.find(read_whole("/proc/self/mountinfo"), read_whole("/etc/fstab")));
     return facts;
 }
 

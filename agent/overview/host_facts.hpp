@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -77,7 +78,8 @@ inline constexpr std::size_t facts_bytes_max = 8U << 10U;  // as JSON
 std::string encode(const HostFacts& facts);
 Parsed<HostFacts> decode_facts(std::string_view json);
 
-// A full disk breaks programs now; one that fills breaks them soon.
+// A full disk breaks programs now; one that fills breaks them soon. Services keep no data in /boot
+// and /media, so these have at least a little room.
 enum class Room : std::uint8_t { enough, little, none };
 Room room_on(const Disk& disk);
 // Why nothing more can be written: "the disk of /var/lib/roster is full"; empty if it can.
@@ -96,13 +98,31 @@ struct Memory {
 Memory find_memory(const ReadFile& read);
 
 std::optional<Disk> read_disk(const std::string& path);
-// The folders where local, writable file systems are mounted, from the text of /proc/self/mountinfo;
-// the shortest names first. /boot and /media are left out: services keep no data there.
-std::vector<std::string> find_mounts(const std::string& mountinfo);
+
+struct Mount {
+    std::string folder;
+    bool has_turned_read_only = false;
+
+    bool operator==(const Mount&) const = default;
+};
+
+// Tells a file system that has turned read-only from one that is so on purpose.
+class Mounts {
+public:
+    // Returns the local file systems that are meant to be written, the shortest names first. That
+    // is so if /etc/fstab says it, or else if an earlier call has seen them writable.
+    std::vector<Mount> find(const std::string& mountinfo, const std::string& fstab);
+
+private:
+    std::set<std::string> for_writing_;  // by mount id, device and folder
+};
+
 inline constexpr std::size_t disks_max = 16;
-// The disks of `data_dir`, of / and of find_mounts(), each of them once.
-std::vector<Disk> read_disks(const std::filesystem::path& data_dir);
+// The disks of `data_dir` and of `mounts`, each of them once. If there are too many, those that lack
+// room stay.
+std::vector<Disk> read_disks(const std::filesystem::path& data_dir,
+                             const std::vector<Mount>& mounts);
 // Everything but the node's name, the version and the clock.
-HostFacts read_host(const std::filesystem::path& data_dir);
+HostFacts read_host(const std::filesystem::path& data_dir, Mounts& mounts);
 
 }  // namespace agent::overview

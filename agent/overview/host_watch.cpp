@@ -25,11 +25,10 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
         : io(context), options(std::move(given)), timer(io) {}
 
     coord::Task<HostFacts> read() {
-        const auto work = [](std::filesystem::path data_dir) -> coord::Task<HostFacts> {
-            co_return read_host(data_dir);
+        const auto work = [](State* self) -> coord::Task<HostFacts> {
+            co_return read_host(self->options.data_dir, self->mounts);
         };
-        auto reading =
-            boost::asio::co_spawn(disk, work(options.data_dir), boost::asio::use_awaitable);
+        auto reading = boost::asio::co_spawn(disk, work(this), boost::asio::use_awaitable);
         auto read = co_await net::within(io, disks_answer_within, "host", std::move(reading));
         auto facts = std::move(read).value_or(HostFacts());
         facts.node = options.node;
@@ -96,6 +95,7 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     bool is_trying = false;
     std::chrono::steady_clock::time_point next_asked_look;
     boost::asio::steady_timer timer;
+    Mounts mounts;  // belongs to the thread below, which ends first
     boost::asio::thread_pool disk{1};
     bool is_stopped = false;
 };

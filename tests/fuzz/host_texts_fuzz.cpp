@@ -86,7 +86,7 @@ void try_template(const std::string& text) {
 }
 
 void try_kernel_files(const std::string& text) {
-    agent::overview::find_mounts(text);
+    agent::overview::Mounts().find(text, text);
     agent::overview::find_memory([&](const std::string&) { return text.substr(0, 512); });
     agent::host::place_in(text, "/", [] { return true; });
     agent::host::place_in(text, text.substr(0, text.size() / 2), [] { return false; });

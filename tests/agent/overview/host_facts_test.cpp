@@ -57,21 +57,43 @@ TEST(HostFacts, tells_a_full_disk_from_one_that_fills) {
     EXPECT_EQ(describe_full({{"/", 1000 * mib, 500 * mib}}), "");
 }
 
+TEST(HostFacts, a_full_disk_without_data_is_only_a_warning) {
+    for (const auto* path : {"/boot", "/boot/efi", "/media/stick"})
+        EXPECT_EQ(room_on({path, 1000 * mib, 0}), Room::little) << path;
+    EXPECT_EQ(room_on({"/bootstrap", 1000 * mib, 0}), Room::none);
+}
+
 TEST(HostFacts, finds_the_local_disks_that_services_can_write_to) {
-    const auto mounts = find_mounts(
+    const auto mounts = Mounts().find(
         "31 1 8:17 / /var/lib/my\\040data ro,noatime shared:1 master:2 - xfs /dev/sdb1 rw,attr2\n"
-        "25 1 8:1 / / ro,relatime - ext4 /dev/sda1 rw,errors=remount-ro\n"
-        "26 25 8:2 / /boot rw - ext2 /dev/sda2 rw\n"
+        "25 1 0:31 / / ro,relatime - overlay overlay rw,lowerdir=/a\n"
+        "26 25 8:2 / /home ro - jfs /dev/sda2 rw\n"
         "27 25 0:5 / /proc rw - proc proc rw\n"
         "28 25 0:40 / /shared rw - nfs4 files:/shared rw\n"
         "29 25 7:0 / /image ro - ext4 /dev/loop0 ro\n"
-        "30 25 cut\n");
+        "30 25 cut\n",
+        "");
 
-    EXPECT_EQ(mounts, (std::vector<std::string>{"/", "/var/lib/my data"}));
+    EXPECT_EQ(mounts, (std::vector<Mount>{{"/"}, {"/home"}, {"/var/lib/my data"}}));
+}
+
+TEST(HostFacts, tells_a_disk_that_has_turned_read_only_from_one_that_is_meant_to_be) {
+    const std::string line = "26 25 8:2 / /srv ro - ext4 /dev/sda2 ";
+    const std::vector<Mount> turned{{"/srv", true}};
+    Mounts mounts;
+    EXPECT_TRUE(mounts.find(line + "ro", "#/dev/sda2 /srv ext4 defaults").empty());
+    EXPECT_EQ(mounts.find(line + "rw,errors=remount-ro", ""), std::vector<Mount>{{"/srv"}});
+    EXPECT_EQ(mounts.find(line + "ro", ""), turned);
+    EXPECT_EQ(mounts.find(line + "ro", ""), turned) << "it stays so";
+    EXPECT_TRUE(mounts.find(line + "ro", "/dev/sda2 /srv ext4 noatime,ro 0 2").empty());
+
+    EXPECT_EQ(Mounts().find(line + "ro", "UUID=1\t/srv/ ext4 errors=remount-ro 0 2"), turned);
+    EXPECT_EQ(Mounts().find(line + "rw,errors=remount-ro,emergency_ro", ""), turned);
 }
 
 TEST(HostFacts, reads_this_host) {
-    const auto here = read_host("/tmp");
+    Mounts mounts;
+    const auto here = read_host("/tmp", mounts);
 
     EXPECT_GT(here.memory_bytes, mib);
     EXPECT_GE(here.memory_bytes, here.free_memory_bytes);
