@@ -34,7 +34,12 @@ bool is_known_to_reboot(const std::vector<std::string>& run) {
     const auto has = [&run](std::string_view word) {
         return std::find(run.begin(), run.end(), word) != run.end();
     };
-    if (program == "systemctl") return has("reboot") || has("kexec");
+    const auto has_verb = [&has](const std::string& verb) {
+        return has(verb) || has(verb + ".target");
+    };
+    if (program == "systemctl")
+        return has_verb("reboot") || has_verb("soft-reboot") || has_verb("kexec");
+    if (program == "init" || program == "telinit") return has("6");
     return program == "reboot" || (program == "shutdown" && (has("-r") || has("--reboot")));
 }
 

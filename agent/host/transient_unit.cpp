@@ -296,6 +296,26 @@ coord::Parsed<UnitRun> TransientUnit::look() {
     return {std::move(run), {}};
 }
 
+std::optional<std::uint32_t> count_soft_reboots() {
+    ::sd_bus* bus = nullptr;
+    if (::sd_bus_open_system(&bus) < 0) return std::nullopt;
+    ::sd_bus_set_method_call_timeout(bus, call_patience_us);
+    CallError failure;
+    std::uint32_t count = 0;
+    const auto result = ::sd_bus_get_property_trivial(bus,
+                                                      systemd_name,
+                                                      systemd_path,
+                                                      manager_interface,
+                                                      "SoftRebootsCount",
+                                                      &failure.error,
+                                                      'u',
+                                                      &count);
+    ::sd_bus_close_unref(bus);
+    if (result >= 0 || ::sd_bus_error_has_name(&failure.error, SD_BUS_ERROR_UNKNOWN_PROPERTY) != 0)
+        return count;
+    return std::nullopt;
+}
+
 UnitOutput
 read_unit_output(const std::string& unit, const std::string& cursor, std::size_t bytes_max) {
     constexpr std::string_view field = "MESSAGE=";

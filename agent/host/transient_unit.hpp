@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -66,6 +67,10 @@ private:
     std::string name_;
     std::unique_ptr<::sd_bus, ::sd_bus* (*)(::sd_bus*)> bus_;  // null: systemd is unreachable
 };
+
+// Returns how often systemd has restarted all programs without the kernel. Before version 256 that is
+// always 0. Returns nothing if systemd does not answer.
+std::optional<std::uint32_t> count_soft_reboots();
 
 // Returns what the unit has written after `cursor`; empty: from its start. With a flood of output, it
 // skips to the end.

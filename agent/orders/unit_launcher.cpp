@@ -133,7 +133,9 @@ struct CommandDuty {
         RunStatus status{RunState::refused,
                          "the root helper got a malformed request: " + request.error};
         if (request.value) status = co_await perform(std::move(*request.value));
-        status.boot = boot_id();
+        // A soft reboot keeps the kernel and the first process.
+        const auto soft = co_await sinks::on_disk(pool, [] { return host::count_soft_reboots(); });
+        if (soft) status.boot = boot_id() + (*soft == 0 ? "" : "/" + std::to_string(*soft));
         co_return boost::json::serialize(fields_json(status, &Keys::znode, Defaults::written));
     }
 

@@ -29,6 +29,9 @@ memory_max = "512M"
 
 TEST(ConfigCommands, the_usual_ways_to_reboot_are_known) {
     for (const auto* run : {"['/usr/bin/systemctl', 'reboot']",
+                            "['/usr/bin/systemctl', 'soft-reboot']",
+                            "['/usr/bin/systemctl', 'start', 'reboot.target']",
+                            "['/sbin/init', '6']",
                             "['/sbin/reboot']",
                             "['/sbin/shutdown', '-r', 'now']",
                             "['/x']\nreboots = true"})
