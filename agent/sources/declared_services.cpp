@@ -1,12 +1,25 @@
 #include "agent/sources/declared_services.hpp"
 
 #include "agent/config/services.hpp"
+#include "agent/config/spelling.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace agent::sources {
+namespace {
+
+// Returns why a repair cannot run this action; empty if it can.
+std::string find_action_fault(const std::string& action,
+                              const std::vector<config::CommandConfig>& commands) {
+    if (action == config::restart_action) return {};
+    auto fault = config::find_repair_fault(action, commands);
+    if (fault.empty() || config::nearest(action, {config::restart_action}).empty()) return fault;
+    return "unknown action \"" + action + "\": did you mean \"restart\"?";
+}
+
+}  // namespace
 
 DeclaredServices::DeclaredServices(boost::asio::io_context& io,
                                    registry::Registrar& registrar,
@@ -73,9 +86,10 @@ coord::Task<std::string> DeclaredServices::apply() {
         directory_.is_whole() ? registry::Undeclared::removed : registry::Undeclared::kept;
     const auto verdict =
         co_await registrar_.apply_config(std::move(services), std::move(checks), undeclared);
-    const auto faults = find_repair_faults();
+    auto faults = find_repair_faults();
     if (!faults.empty())
         coord::logger("agent").warn("a repair cannot run: {}", faults.substr(0, faults.find('\n')));
+    for (const auto& fault : unit_faults_) faults += fault + "\n";
     if (!verdict) co_return directory_.find_errors() + faults;
     coord::logger("agent").warn("declared in files, but not applied: {}", verdict->message);
     co_return directory_.find_errors() + faults + verdict->message;
@@ -85,8 +99,7 @@ coord::Task<std::string> DeclaredServices::apply() {
 std::string DeclaredServices::find_repair_faults() const {
     std::string faults;
     for (const auto& rule : in_files_.repairs) {
-        if (rule.action == config::restart_action) continue;
-        const auto fault = config::find_repair_fault(rule.action, commands_);
+        const auto fault = find_action_fault(rule.action, commands_);
         if (fault.empty()) continue;
         const auto file = directory_.find_file(rule.service);
         faults += (file.empty() ? "check " + rule.check : file) + ": " + fault + "\n";
@@ -94,12 +107,26 @@ std::string DeclaredServices::find_repair_faults() const {
     return faults;
 }
 
+void DeclaredServices::check_unit_repairs() {
+    const auto before = std::exchange(unit_faults_, {});
+    for (const auto& one : units_.followed().list_repairables({})) {
+        for (const auto& rule : one.rules) {
+            const auto fault = find_action_fault(rule.action, commands_);
+            if (!fault.empty()) unit_faults_.insert(one.unit + ": Repair=: " + fault);
+        }
+    }
+    for (const auto& fault : unit_faults_)
+        if (!before.contains(fault)) coord::logger("agent").warn("a repair cannot run: {}", fault);
+}
+
 void DeclaredServices::carry_out(const UnitOrders& orders) {
+    check_unit_repairs();
     for (const auto& id : orders.to_deregister) {
-        const auto known = registrar_.services().find(id);
-        if (known == registrar_.services().end() || known->second.source != Source::unit) continue;
+        // It looks at the registrar only now, because an earlier order may still be waiting.
         coord::spawn(io_, "deregister unit", [this, id]() -> coord::Task<void> {
-            co_await registrar_.withdraw_service(id);
+            const auto known = registrar_.services().find(id);
+            if (known != registrar_.services().end() && known->second.source == Source::unit)
+                co_await registrar_.withdraw_service(id);
         });
     }
     for (const auto& service : orders.to_register)

@@ -16,6 +16,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -61,6 +62,7 @@ public:
 
 private:
     [[nodiscard]] std::string find_repair_faults() const;
+    void check_unit_repairs();
     void carry_out(const UnitOrders& orders);
     coord::Task<void> register_unit(ServiceDefinition service);
 
@@ -72,6 +74,7 @@ private:
     config::ServicesFile in_files_;                // by those of services.d
     std::vector<config::RepairRule> repairs_;      // of both
     std::vector<config::Repairable> repairables_;  // of both, but not of units
+    std::set<std::string> unit_faults_;            // in the Repair= of loaded units
     ServicesDir directory_;
     SystemdUnits units_;
 };
