@@ -6,11 +6,8 @@
 namespace agent::host {
 namespace {
 
-// A unit whose process has crashed is deactivating, too, but without a job.
-void note_stop(Unit& unit) {
-    if (unit.active_state == "deactivating" && unit.has_job) unit.was_stopped = true;
-    if (unit.active_state == "activating" || unit.active_state == "active")
-        unit.was_stopped = false;
+bool has_ended(const Unit& unit) {
+    return unit.active_state == "inactive" || unit.active_state == "failed";
 }
 
 }  // namespace
@@ -35,16 +32,26 @@ void KnownUnits::take_answer(Unit unit) {
     unloaded_.erase(unit.name);
     loaded_.insert(unit.name);
     auto& known = units_[unit.name];
-    unit.was_stopped = known.was_stopped;
-    note_stop(unit);
+    unit.was_stopped = known.was_stopped && unit.active_state == "failed";
     known = std::move(unit);
 }
 
-void KnownUnits::take_change(Unit unit) {
+bool KnownUnits::take_change(Unit unit) {
     changed_.insert(unit.name);
-    note_stop(unit);
     auto& known = units_[unit.name];
+    const bool ends_by_itself = has_ended(unit) && !has_ended(known) && !unit.has_job;
+    unit.may_restart = ends_by_itself || (known.may_restart && has_ended(unit));
+    unit.was_stopped = known.was_stopped && unit.active_state == "failed";
     known = std::move(unit);
+    return ends_by_itself;
+}
+
+// A start that fails has a job, too, but only a stop is "done" if it leaves the unit failed.
+// try-restart of a failed unit is "done" as well, but its job is not the unit's.
+void KnownUnits::take_job_end(const std::string& name, std::string_view result) {
+    const auto found = units_.find(name);
+    if (found == units_.end() || !found->second.has_job) return;
+    found->second.was_stopped = result == "done" && found->second.active_state == "failed";
 }
 
 void KnownUnits::take_removal(const std::string& name) {

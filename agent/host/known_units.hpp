@@ -7,6 +7,8 @@
 // Holds:   systemd removes all units when it reloads or restarts, and a new connection may have
 //          missed the signal that says so. It answers no question in the meantime. So a removal
 //          counts only if a list has come since the last reload, on this connection.
+//          Before Restart= acts, a signal calls the unit inactive or failed. Only an answer proves
+//          that it stays so.
 
 #include "agent/host/unit.hpp"
 
@@ -14,6 +16,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 
 namespace agent::host {
 
@@ -27,8 +30,11 @@ public:
     void take_list(const std::set<std::string>& names);
     // Everything about one unit.
     void take_answer(Unit unit);
-    // A unit that find() has returned, with the properties of a signal.
-    void take_change(Unit unit);
+    // A unit that find() has returned, with the properties of a signal. Returns true if the caller
+    // must ask systemd about it.
+    bool take_change(Unit unit);
+    // A job of the unit has ended. `result`: "done", "failed", "canceled", …
+    void take_job_end(const std::string& name, std::string_view result);
     void take_removal(const std::string& name);
 
     // Null: not loaded.

@@ -20,7 +20,9 @@ struct Unit {
     std::string type = {};           // "simple", "notify", …
     std::string program = {};        // of its ExecStart=, the last one
     bool has_job = false;            // systemd has been told to start or stop it
-    bool was_stopped = false;        // on purpose, since it last started; it may still have failed
+    bool was_stopped = false;        // it has failed, but it was stopped on purpose
+    bool awaits_restart = false;     // its process has ended, and RestartSec= runs
+    bool may_restart = false;        // it has just ended; systemd has not yet said what follows
 };
 
 struct UnitReports {

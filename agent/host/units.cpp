@@ -55,6 +55,13 @@ void read_job(::sd_bus_message* in, bool& has_job) {
     if (::sd_bus_message_read(in, "v", "(uo)", &number, &path) > 0) has_job = number != 0;
 }
 
+// Since version 254, "auto-restart-queued" follows.
+void read_sub_state(::sd_bus_message* in, bool& awaits_restart) {
+    std::string state;
+    read_text(in, state);
+    awaits_restart = state.starts_with("auto-restart");
+}
+
 void read_file(::sd_bus_message* in, std::vector<std::string>& to) {
     std::string file;
     read_text(in, file);
@@ -94,6 +101,8 @@ void read_properties(::sd_bus_message* in, Unit& unit) {
             read_text(in, unit.name);
         else if (name == "ActiveState")
             read_text(in, unit.active_state);
+        else if (name == "SubState")
+            read_sub_state(in, unit.awaits_restart);
         else if (name == "Result")
             read_text(in, unit.result);
         else if (name == "ExecMainStatus")
@@ -267,6 +276,8 @@ struct Units::State {
             ::sd_bus_message_read(signal, "b", &begins);
             return begins != 0 ? known.await_list() : list();
         }
+        if (::sd_bus_message_is_signal(signal, manager, "JobRemoved") > 0)
+            return take_job_end(signal);
         const bool is_new = ::sd_bus_message_is_signal(signal, manager, "UnitNew") > 0;
         const bool is_gone = ::sd_bus_message_is_signal(signal, manager, "UnitRemoved") > 0;
         const char* name = "";
@@ -282,6 +293,14 @@ struct Units::State {
         }
     }
 
+    void take_job_end(::sd_bus_message* signal) {
+        const char* name = "";
+        const char* result = "";
+        ::sd_bus_message_skip(signal, "uo");
+        if (::sd_bus_message_read(signal, "ss", &name, &result) > 0)
+            known.take_job_end(name, result);
+    }
+
     void take_change(::sd_bus_message* signal) {
         const auto* found = known.find(name_at(::sd_bus_message_get_path(signal)));
         if (found == nullptr) return;
@@ -289,7 +308,8 @@ struct Units::State {
         ::sd_bus_message_read(signal, "s", &interface);
         auto unit = *found;
         read_properties(signal, unit);
-        known.take_change(std::move(unit));
+        const auto name = unit.name;
+        if (known.take_change(std::move(unit))) ask(name);
     }
 
     // ---- reports

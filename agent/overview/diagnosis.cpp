@@ -86,7 +86,7 @@ void look_at(const host::Unit& unit, Sighting& saw) {
     const bool has_failed = !unit.result.empty() && unit.result != "success";
     if (unit.active_state == "active" || !has_failed) {
         const bool is_off = unit.active_state == "inactive" || unit.active_state == "failed";
-        saw.process = is_off ? Process::ended : Process::runs;
+        saw.process = is_off || unit.awaits_restart ? Process::ended : Process::runs;
         return;
     }
     saw.process = Process::ended;

@@ -10,7 +10,10 @@ namespace {
 using overview::FindingKind;
 
 Condition condition_of(const host::Unit* unit) {
-    if (unit == nullptr || unit->active_state == "inactive") return Condition::left;
+    if (unit == nullptr) return Condition::left;
+    if (unit->may_restart || (unit->has_job && unit->active_state != "active"))
+        return Condition::busy;
+    if (unit->active_state == "inactive") return Condition::left;
     if (unit->active_state == "failed") return unit->was_stopped ? Condition::left : Condition::ill;
     return unit->active_state == "active" ? Condition::well : Condition::busy;
 }

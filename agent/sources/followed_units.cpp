@@ -13,9 +13,9 @@ bool is_active(const std::optional<host::Unit>& unit) {
                     unit->active_state == "refreshing");
 }
 
-// A restart, also that of Restart=, passes through "inactive" with its job.
+// A restart passes through "inactive".
 bool is_gone(const std::optional<host::Unit>& unit) {
-    return !unit || (unit->active_state == "inactive" && !unit->has_job);
+    return !unit || (unit->active_state == "inactive" && !unit->has_job && !unit->may_restart);
 }
 
 bool has_failed(const host::Unit& unit) { return !unit.result.empty() && unit.result != "success"; }
@@ -206,8 +206,15 @@ UnitOrders FollowedUnits::take_orders() {
 
 void FollowedUnits::refresh(const std::string& name) {
     auto& followed = units_[name];
-    if (is_active(followed.unit)) offer(name, followed);
-    if (is_gone(followed.unit) && !held_.contains(name)) withdraw(followed, {});
+    if (is_active(followed.unit)) {
+        offer(name, followed);
+    } else if (!held_.contains(name)) {
+        // A unit that has failed or restarts keeps the services that are still declared.
+        std::set<std::string> kept;
+        if (!is_gone(followed.unit))
+            for (const auto& service : services_of(name, followed)) kept.insert(service.id);
+        withdraw(followed, kept);
+    }
     refresh_checks(name);
 }
 
@@ -320,7 +327,11 @@ std::string FollowedUnits::offerer_of(const ServiceDefinition& service,
 
 void FollowedUnits::withdraw(Followed& followed, const std::set<std::string>& kept) {
     for (const auto& id : std::exchange(followed.ids, {})) {
-        if (kept.contains(id)) continue;
+        if (kept.contains(id)) {
+            followed.ids.insert(id);
+            continue;
+        }
+        std::erase_if(followed.registered, [&](const auto& one) { return one.id == id; });
         orders_.to_deregister.insert(id);
         owners_.erase(id);
         is_id_free_ = true;

@@ -102,17 +102,37 @@ TEST_F(KnownUnitsTest, only_the_last_state_is_reported) {
     EXPECT_EQ(report(), Reports{"activating"});
 }
 
+TEST_F(KnownUnitsTest, only_an_answer_proves_that_a_unit_does_not_restart) {
+    for (const auto* end : {"inactive", "failed"}) {
+        known.take_answer(unit("web"));
+
+        EXPECT_TRUE(known.take_change(unit("web", end)));
+        EXPECT_FALSE(known.take_change(unit("web", end))) << "one question is enough";
+        EXPECT_TRUE(known.find("web")->may_restart);
+
+        known.take_answer(unit("web", end));
+        EXPECT_FALSE(known.find("web")->may_restart);
+    }
+}
+
 TEST_F(KnownUnitsTest, a_stop_is_remembered_until_the_next_start) {
     list_web();
-    known.take_change(unit("web", "deactivating"));
-    EXPECT_FALSE(known.find("web")->was_stopped) << "without a job, it has crashed";
-    auto stopping = unit("web", "deactivating");
-    stopping.has_job = true;
+    const auto fail_in_job = [this](std::string_view result) {
+        for (const auto* state : {"deactivating", "failed"}) {
+            auto busy = unit("web", state);
+            busy.has_job = true;
+            EXPECT_FALSE(known.take_change(busy));
+        }
+        known.take_job_end("web", result);
+        known.take_change(unit("web", "failed"));
+        known.take_answer(unit("web", "failed"));
+        return known.find("web")->was_stopped;
+    };
 
-    known.take_change(stopping);
-    known.take_answer(unit("web", "failed"));
-
-    EXPECT_TRUE(known.find("web")->was_stopped);
+    EXPECT_FALSE(fail_in_job("failed")) << "a start that timed out";
+    known.take_job_end("web", "done");
+    EXPECT_FALSE(known.find("web")->was_stopped) << "try-restart does nothing";
+    EXPECT_TRUE(fail_in_job("done"));
     known.take_answer(unit("web", "activating"));
     EXPECT_FALSE(known.find("web")->was_stopped);
 }

@@ -116,6 +116,38 @@ TEST_F(FollowedUnits, a_unit_that_stops_is_out_first_and_then_gone) {
     EXPECT_EQ(orders_.to_deregister, std::set<std::string>{"web"});
 }
 
+TEST_F(FollowedUnits, a_unit_that_has_ended_stays_while_it_may_restart) {
+    units_.load(state("active"), declaration(80));
+    auto exited = state("inactive");
+    exited.may_restart = true;
+
+    EXPECT_EQ(change(exited).health, Health::critical);
+    EXPECT_TRUE(orders_.to_deregister.empty());
+}
+
+TEST_F(FollowedUnits, a_failed_unit_loses_a_service_that_is_no_longer_declared) {
+    units_.load(state("active"), declaration(80));
+    change(state("failed"));
+    EXPECT_TRUE(orders_.to_deregister.empty());
+
+    units_.load(state("failed"), {});
+
+    EXPECT_THAT(units_.take_orders().to_deregister, testing::ElementsAre("web"));
+}
+
+TEST_F(FollowedUnits, a_withdrawn_service_comes_back) {
+    units_.load(state("active"), declaration(80));
+    units_.hold(web, true);
+    units_.unload(web);
+    units_.load(state("inactive"), declaration(80));
+    units_.hold(web, false);
+    units_.take_orders();
+
+    change(state("active"));
+
+    EXPECT_EQ(ids(orders_), Ids{"web"});
+}
+
 TEST_F(FollowedUnits, a_unit_that_is_about_to_start_again_stays) {
     units_.load(state("active"), declaration(80));
     auto restarting = ended("inactive", "exit-code", 0);
