@@ -73,7 +73,7 @@ public:
             co_return co_await conclude(std::move(status));
         }
         const auto status = co_await run_.look();
-        has_rebooted_ = !status.boot.empty() && status.boot != turn_.memo[boot_key];
+        has_rebooted_ = is_of_later_boot(status);
         co_await recover();
     }
 
@@ -83,6 +83,12 @@ private:
     void end(TurnState state, std::string why) {
         turn_.state = state;
         turn_.why = std::move(why);
+    }
+
+    // The boot is empty if systemd has not answered.
+    bool is_of_later_boot(const RunStatus& status) {
+        const auto& first = turn_.memo[boot_key];
+        return !first.empty() && !status.boot.empty() && status.boot != first;
     }
 
     void remember(const std::string& boot) {
@@ -119,7 +125,7 @@ private:
 
     coord::Task<void> conclude(RunStatus status) {
         if (duty_->is_abandoned()) co_return;
-        has_rebooted_ = !status.boot.empty() && status.boot != turn_.memo[boot_key];
+        has_rebooted_ = is_of_later_boot(status);
         turn_.exit_code = status.exit_code;
         // The shutdown ends the command that has asked for it, and the root helper.
         const bool goes_down = command_.reboots && !status.exit_code && !turn_.is_cancelled;

@@ -1,5 +1,6 @@
 #include "agent/orders/unit_launcher.hpp"
 
+#include "tests/support/notify_socket.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -23,6 +24,7 @@ protected:
         return coord::run_task(io, launcher.call(std::move(request))).state;
     }
 
+    tests::WithoutSystemBus without_bus;
     coord::TemporaryDirectory folder;
     std::filesystem::path config = folder / "roster.toml";
     boost::asio::io_context io;
