@@ -1,12 +1,14 @@
 #include "http/api/agent.hpp"
 
 #include "agent/model/record_json.hpp"
+#include "http/api/agent_writes.hpp"
 #include "http/api/api.hpp"
 #include "http/api/filter.hpp"
 #include "http/api/json.hpp"
 #include "http/api/selection.hpp"
 #include "http/cross_origin.hpp"
 
+#include <boost/asio/steady_timer.hpp>
 #include <boost/json.hpp>
 
 namespace http {
@@ -78,6 +80,20 @@ json::object local_services(const Api& api) {
         out[id] = encode_local(api, local);
     }
     return out;
+}
+
+// Waits until the core has all services of this host; on the agent thread.
+coord::Task<agent::registry::Verdict> await_registrations(Backend& backend) {
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+    boost::asio::steady_timer pause(backend.agent_io);
+    do {
+        pause.expires_after(std::chrono::milliseconds(5));
+        co_await pause.async_wait(coord::use_tuple);
+        if (backend.registrar.settled()) co_return std::nullopt;
+    } while (std::chrono::steady_clock::now() < end);
+    co_return agent::registry::Rejection{
+        agent::registry::Rejection::Kind::unavailable,
+        "the coordination core has not committed all services yet; the agent keeps trying"};
 }
 
 struct LocalHealth {
@@ -270,10 +286,14 @@ coord::Task<Response> put_reload(Api& api, const Request&) {
     if (!done->failure.empty()) co_return plain(500, done->failure);
     std::string keys;
     for (const auto& key : done->awaiting_restart) keys += (keys.empty() ? "" : ", ") + shown(key);
+    Write write = [&backend = api.backend] { return await_registrations(backend); };
     Response response;
+    const auto written = co_await carry_out(api, std::move(write), response);
+    auto warning = written.body;
     if (!keys.empty())
-        response.header.emplace_back("X-Roster-Warning",
-                                     "restart the agent to apply these changes: " + keys);
+        warning +=
+            (warning.empty() ? "" : "; ") + ("restart the agent to apply these changes: " + keys);
+    if (!warning.empty()) response.header.emplace_back("X-Roster-Warning", warning);
     co_return response;
 }
 

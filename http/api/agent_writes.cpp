@@ -235,21 +235,24 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
 
 coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
     if (request.parameter.empty()) co_return plain(400, "Missing service ID");
-    const auto declaration = std::make_shared<std::string>();  // the file; set before the response
+    const auto declaration = std::make_shared<std::string>();  // a warning; set before the response
     Write write = [&api, id = request.parameter, declaration] {
         const auto& services = api.backend.registrar.services();
         const auto service = services.find(id);
         if (service != services.end() && service->second.source == agent::Source::config)
-            *declaration = api.options.find_declaration(id);
+            *declaration = "the service is declared in " + shown(api.options.find_declaration(id)) +
+                           " and returns at the next reload: remove it there";
+        if (service != services.end() && service->second.source == agent::Source::unit)
+            *declaration =
+                "the service returns when " + shown(service->second.definition.unit) +
+                " next starts: use 'roster deregister --unit', or remove its declaration";
         return api.backend.registrar.deregister_service(id);
     };
     write = if_permitted(api, request, {{}, request.parameter}, std::move(write));
     Response done;
     auto response = co_await carry_out(api, std::move(write), std::move(done));
     if (response.status == 200 && !declaration->empty())
-        response.header.emplace_back("X-Roster-Warning",
-                                     "the service is declared in " + shown(*declaration) +
-                                         " and returns at the next reload: remove it there");
+        response.header.emplace_back("X-Roster-Warning", *declaration);
     co_return response;
 }
 

@@ -39,8 +39,9 @@ void add_deregister_command(CLI::App& app, Choice& choice) {
     command->callback([options, &choice] {
         if (options->id.empty() && options->unit.empty()) throw CLI::RequiredError("ID or --unit");
         choice.command = [options, &console = choice.console] {
-            return options->unit.empty() ? deregister(console, *options)
-                                         : remove_drop_in(console, options->unit);
+            return options->unit.empty()
+                       ? deregister(console, *options)
+                       : remove_drop_in(console, ApiClient(options->http_addr), options->unit);
         };
     });
 }

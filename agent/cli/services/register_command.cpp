@@ -1,5 +1,6 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cli/services/lookup_wait.hpp"
 #include "agent/cli/services/registration.hpp"
 #include "agent/cli/services/service_flags.hpp"
 #include "agent/cli/services/unit_drop_in.hpp"
@@ -31,6 +32,7 @@ struct Registration {
     std::string id;
     std::string title;  // for messages
     std::string body;
+    std::vector<CheckDefinition> checks;  // with their ids
     bool is_check = false;
 };
 
@@ -41,13 +43,19 @@ struct Registrations {
 
 Registration registration_of(const ServiceDefinition& service) {
     const auto id = service.id.empty() ? service.name : service.id;
-    return {id, service.name + " (id " + id + ")", encode_registration(service)};
+    auto completed = service;
+    complete(completed);
+    return {id,
+            service.name + " (id " + id + ")",
+            encode_registration(service),
+            std::move(completed.checks)};
 }
 
 Registration registration_of(const CheckDefinition& check) {
     return {check.id,
             "check " + check.id,
             boost::json::serialize(fields_json(check, &Keys::consul)),
+            {check},
             true};
 }
 
@@ -113,6 +121,10 @@ public:
             print_warning(console_, "register", std::get<net::HttpReply>(result));
             done_.push_back(&one);
         }
+        std::vector<CheckDefinition> checks;
+        for (const auto* one : done_)
+            checks.insert(checks.end(), one->checks.begin(), one->checks.end());
+        await_first_results(console_, api_, std::move(checks));
         for (const auto* one : done_)
             console_.out << "registered " << printable(one->title) << "\n";
         return last;
@@ -162,7 +174,7 @@ int register_unit(const Console& console, const RegisterOptions& options) {
         return complain(console, "register", *failure);
     auto& definition = std::get<ServiceDefinition>(service);
     definition.unit = options.unit;
-    return write_drop_in(console, std::move(definition));
+    return write_drop_in(console, ApiClient(options.http_addr), std::move(definition));
 }
 
 int register_all(const Console& console, const RegisterOptions& options) {

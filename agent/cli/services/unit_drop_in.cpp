@@ -2,12 +2,15 @@
 
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/host_program.hpp"
+#include "agent/cli/services/lookup_wait.hpp"
 #include "agent/config/unit_file.hpp"
 #include "agent/config/unit_syntax.hpp"
 #include "coord/base/file.hpp"
+#include "coord/base/parsed.hpp"
 
 #include <algorithm>
 #include <filesystem>
+#include <sstream>
 #include <stdexcept>
 
 namespace agent::cli {
@@ -52,10 +55,51 @@ std::string find_unwritable(const ServiceDefinition& service, const std::string&
     return {};
 }
 
-int reload_systemd(const Console& console, const char* verb, const std::string& done) {
-    const auto reloaded = run_to_end({"systemctl", "daemon-reload"});
-    if (!reloaded.error.empty()) return complain(console, verb, {exit_failed, reloaded.error});
-    console.out << done << "\n";
+// Returns the services that the files of the unit, or of a template's instances, declare while
+// they are in one of these states.
+coord::Parsed<std::vector<ServiceDefinition>>
+list_declared(const std::string& unit, std::initializer_list<const char*> states) {
+    auto pattern = unit;
+    if (const auto at = unit.find("@."); at != std::string::npos) pattern.insert(at + 1, "*");
+    std::istringstream names(run_to_end({"systemctl", "show", "-P", "Id", "--", pattern}).output);
+    std::vector<ServiceDefinition> services;
+    for (std::string name; names >> name;) {
+        std::string state;
+        std::istringstream(
+            run_to_end({"systemctl", "show", "-P", "ActiveState", "--", name}).output) >>
+            state;
+        if (std::ranges::find(states, state) == states.end()) continue;
+        const auto files = run_to_end({"systemctl", "cat", "--", name}).output;
+        auto read = config::read_unit_files(name, {{"systemctl cat " + name, files}});
+        if (!read.fault.empty()) return {std::nullopt, std::move(read.fault)};
+        if (read.service) services.push_back(std::move(*read.service));
+    }
+    return {std::move(services), {}};
+}
+
+// The file also takes effect for an agent that starts later, so a missing one is no failure.
+int report_unit_wait(const Console& console, const char* verb, const ApiFailure& failure) {
+    if (failure.code == exit_late) return complain(console, verb, failure);
+    complain(console,
+             verb,
+             {exit_ok, "warning: cannot tell whether lookups follow: " + failure.message});
+    return exit_ok;
+}
+
+int await_registered(const Console& console, const ApiClient& api, const std::string& unit) {
+    const auto declared = list_declared(unit, {"active", "reloading"});
+    if (!declared.value) return complain(console, "register", {exit_failed, declared.error});
+    if (declared.value->empty()) {
+        console.out << unit << " is not active; it will be registered while it is\n";
+        return exit_ok;
+    }
+    if (const auto failure = await_unit_services(api, *declared.value, {}))
+        return report_unit_wait(console, "register", *failure);
+    std::vector<CheckDefinition> checks;
+    for (const auto& service : *declared.value)
+        checks.insert(checks.end(), service.checks.begin(), service.checks.end());
+    await_first_results(console, api, std::move(checks));
+    console.out << unit << " is registered while it is active\n";
     return exit_ok;
 }
 
@@ -81,7 +125,7 @@ std::string unit_name(const std::string& unit) {
     return unit.ends_with(".service") ? unit : unit + ".service";
 }
 
-int write_drop_in(const Console& console, ServiceDefinition service) {
+int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinition service) {
     service.unit = unit_name(service.unit);
     const auto section = config::write_section(service);
     if (auto fault = find_unwritable(service, section); !fault.empty())
@@ -96,20 +140,37 @@ int write_drop_in(const Console& console, ServiceDefinition service) {
     } catch (const std::runtime_error& error) {
         return say_refusal(console, "register", error.what());
     }
-    return reload_systemd(console,
-                          "register",
-                          "wrote " + path.string() + "\n" + service.unit +
-                              " is registered while it is active");
+    console.out << "wrote " << path.string() << "\n" << std::flush;
+    const auto reloaded = run_to_end({"systemctl", "daemon-reload"});
+    if (!reloaded.error.empty())
+        return complain(console, "register", {exit_failed, reloaded.error});
+    return await_registered(console, api, service.unit);
 }
 
-int remove_drop_in(const Console& console, const std::string& unit) {
+int remove_drop_in(const Console& console, const ApiClient& api, const std::string& unit) {
+    const auto list = [&unit] {
+        return list_declared(unit_name(unit),
+                             {"active", "reloading", "activating", "deactivating", "failed"})
+            .value.value_or(std::vector<ServiceDefinition>());
+    };
+    auto before = list();
     const auto path = drop_in_path(unit_name(unit));
     std::error_code error;
     if (!fs::remove(path, error) && !error)
         return complain(console, "deregister", {exit_not_found, "there is no " + path.string()});
     if (error) return say_refusal(console, "deregister", path.string() + ": " + error.message());
     fs::remove(path.parent_path(), error);  // If nothing else is in it.
-    return reload_systemd(console, "deregister", "removed " + path.string());
+    console.out << "removed " << path.string() << "\n" << std::flush;
+    const auto reloaded = run_to_end({"systemctl", "daemon-reload"});
+    if (!reloaded.error.empty())
+        return complain(console, "deregister", {exit_failed, reloaded.error});
+    for (const auto& left : list()) {
+        console.err << "roster deregister: warning: " << left.unit
+                    << " stays a service: another of its files has [X-Roster]\n";
+        std::erase_if(before, [&left](const auto& one) { return one.id == left.id; });
+    }
+    const auto failure = await_unit_services(api, {}, before);
+    return failure ? report_unit_wait(console, "deregister", *failure) : exit_ok;
 }
 
 }  // namespace agent::cli
