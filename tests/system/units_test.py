@@ -2,6 +2,8 @@
 """Units of a real systemd as services: they are detected, registered while they are active, and drained before they stop."""
 
 import json
+import os
+import pathlib
 import re
 import subprocess
 import time
@@ -12,6 +14,7 @@ from roster import wait_until
 from systemd_host import SYSTEMD, InstalledAgent
 
 SERVER = "/usr/bin/python3 -m http.server --bind 127.0.0.1"
+ROSTER = "/host/usr/local/bin/roster"
 
 
 class Units(InstalledAgent):
@@ -105,6 +108,85 @@ class Units(InstalledAgent):
         wait_until("it has a finding", lambda: (self.finding("web") or [""])[0] == "process_ended", 30)
         self.assertNotIn("gone", self.changes())
 
+    def test_a_unit_that_exits_cleanly_and_is_restarted_stays_registered(self):
+        self.host.run("mkfifo", "/run/end")
+        self.unit("web.service", "/bin/cat /run/end", roster="Port=8080", Restart="always", RestartSec="20ms", StartLimitInterval="0")
+        self.systemctl("start", "roster", "web")
+        self.expect({"web": 8080})
+
+        for restarts in range(1, 11):
+            self.host.run("sh", "-c", ": >/run/end")
+            wait_until("it restarts", lambda restarts=restarts: self.host.run("systemctl", "show", "-P", "NRestarts", "web").stdout == f"{restarts}\n")
+            self.expect({"web": 8080})
+
+        self.assertNotIn("gone", self.changes())
+        self.host.write("/etc/systemd/system/web.service.d/once.conf", "[Service]\nRestart=no\n")
+        self.systemctl("daemon-reload")
+        self.host.run("sh", "-c", ": >/run/end")
+        self.expect({})
+
+    def test_repair_tells_a_failed_start_from_a_stop(self):
+        section = "Port=8080\nRepair=restart"
+        failing = {"slow": {"Type": "notify", "TimeoutStartSec": "200ms"}, "post": {"ExecStartPost": "/bin/false"},
+                   "cleanup": {"ExecStartPre": "/bin/false", "ExecStopPost": "/bin/true"}}
+        for name, settings in failing.items():
+            self.unit(f"{name}.service", "/bin/sleep inf", roster=section, **settings)
+        self.unit("limited.service", "/bin/sleep inf", roster=section, StartLimitInterval="1h", StartLimitBurst="1")
+        self.unit("web.service", "/bin/sleep inf", roster=section, ExecStop="/bin/false")
+        self.configure("[repair]\nobserve = true\n")
+        self.systemctl("start", "roster", "web", "limited")
+        self.expect({"web": 8080})
+
+        self.systemctl("stop", "web")
+        self.host.run("systemctl", "restart", "limited", *failing, check=False)
+
+        for name in ("limited", *failing):
+            wait_until(f"{name} would be repaired", lambda name=name: f'would repair of="{name}"' in self.log(), 20)
+        self.expect({"web": "failed: exit-code 15"})
+        self.assertNotIn('would repair of="web"', self.log())
+
+    def test_a_misspelled_repair_is_reported_while_the_unit_is_well(self):
+        self.unit("web.service", "/bin/sleep inf", roster="Port=8080\nRepair=restrat clean")
+        self.systemctl("start", "roster", "web")
+        wait_until("the log says so", lambda: re.search(r'web\.service: Repair=.*restrat.*did you mean "restart"', self.log()))
+        self.assertRegex(self.host.run(ROSTER, "reload", check=False).stderr, r'web\.service: Repair=.*"clean"')
+
+        self.unit("web.service", "/bin/sleep inf", roster="Port=8081\nRepair=restart clean")
+        self.systemctl("daemon-reload")
+        self.expect({"web": 8081})
+        self.configure('[[command]]\nname = "clean"\nrun = ["/bin/true"]\n')
+        self.host.run(ROSTER, "reload")
+
+    def add_disk(self, folder):
+        """Mounts a new, small file system. Returns the name of its device."""
+        image = self.share / f"{folder.strip('/')}.image"
+        subprocess.run(["mkfs.ext4", "-q", image, "4M"], check=True, capture_output=True)
+        device = subprocess.run(["losetup", "--find", "--show", image], check=True, capture_output=True, text=True).stdout.strip()
+        self.addCleanup(subprocess.run, ["losetup", "--detach", device])
+        number = os.stat(device).st_rdev
+        self.host.run("mknod", device, "b", str(os.major(number)), str(os.minor(number)))
+        self.host.run("mount", "--mkdir", "-o", "errors=remount-ro", device, folder)
+        return device.removeprefix("/dev/")
+
+    def test_the_sandbox_hides_no_disk_that_is_full_or_has_turned_read_only(self):
+        def disks():
+            node = self.get("/v1/agent/self")["Config"]["NodeName"]
+            hosts = json.loads(self.host.run(ROSTER, "members", "--json", node, check=False).stdout or "{}").get("Hosts")
+            return {disk["Path"]: "read-only" if disk.get("ReadOnly") else "free" if disk.get("FreeBytes") else "full"
+                    for disk in (hosts[0]["Disks"] if hosts else []) if disk["Path"] in devices}
+
+        devices = {folder: self.add_disk(folder) for folder in ("/home", "/a", "/b", "/archive")}
+        self.host.run("mount", "-o", "remount,ro", "/archive")
+        self.systemctl("start", "roster")
+        wait_until("it has seen them", lambda: disks() == {"/home": "free", "/a": "free", "/b": "free"})
+
+        self.host.run("cp", "/dev/zero", "/home/big", check=False)
+        self.host.run("mount", "-o", "remount,ro", "/a")
+        pathlib.Path("/sys/fs/ext4", devices["/b"], "trigger_fs_error").write_text("test")
+
+        self.assertEqual(disks(), {"/home": "full", "/a": "read-only", "/b": "read-only"})
+        wait_until("the status says so", lambda: "the disk of /a can only be read" in self.host.run(ROSTER, "status", check=False).stdout, 20)
+
     def test_restarting_systemd_and_queries_about_units_change_nothing(self):
         self.unit("web.service", roster="Port=8080")
         self.systemctl("start", "roster", "web")
@@ -142,13 +224,19 @@ class Units(InstalledAgent):
         drop_in = "/etc/systemd/system/web.service.d/roster.conf"
 
         self.host.run(roster, "register", "--unit", "web", "--name", "shop", "--tag", "100%")
-        self.expect({"web": 8080}, "shop")
+        self.assertEqual(self.instances("shop"), {"web": 8080})
         self.assertEqual(self.get("/v1/agent/service/web")["Tags"], ["100%"])
         self.host.run(roster, "register", "--unit", "web.service", "--port", "8081")
+        self.assertEqual((self.instances(), self.instances("shop")), ({"web": 8081}, {}))
+        self.assertIn("deregister --unit", self.host.run(roster, "deregister", "web").stderr)
+        self.systemctl("restart", "web")
         self.expect({"web": 8081})
-        self.expect({}, "shop")
+        self.systemctl("kill", "--signal=KILL", "web")
+        self.expect({"web": "failed: signal 9"})
         self.host.run(roster, "deregister", "--unit", "web")
-        self.expect({})
+        self.assertEqual(self.instances(), {})
+        self.assertIn("not active", self.host.run(roster, "register", "--unit", "web").stdout)
+        self.host.run(roster, "deregister", "--unit", "web")
 
         self.assertEqual(self.host.run(roster, "register", "--unit", "nowhere", check=False).returncode, 4)
         self.assertEqual(self.host.run(roster, "deregister", "--unit", "web", check=False).returncode, 4)
@@ -157,6 +245,26 @@ class Units(InstalledAgent):
         denied = self.host.run("setpriv", "--reuid=nobody", roster, "register", "--unit", "web", check=False)
         self.assertIn("root", denied.stderr)
         self.assertNotEqual(self.host.run("ls", drop_in, check=False).returncode, 0)
+
+    def test_the_next_lookup_shows_what_a_command_has_done(self):
+        def ports_after(command):
+            ask = "dig +short @127.0.0.1 -p 8600 web.service.roster.internal SRV"
+            lines = self.host.run("sh", "-ec", f"{ROSTER} {command} >/dev/null; {ask}").stdout.splitlines()
+            return sorted(int(line.split()[2]) for line in lines)
+
+        self.unit("web@.service", f"{SERVER} %i")
+        self.systemctl("start", "roster", "web@8080", "web@8081")
+
+        self.assertEqual(ports_after("register --unit web@"), [8080, 8081])
+        self.assertEqual(ports_after("deregister --unit web@"), [])
+        self.assertEqual(ports_after("register --unit web@8080 --check-tcp 127.0.0.1:8080"), [8080])
+        self.assertEqual(ports_after("register --name web --port 8081 --check-tcp 127.0.0.1:8081"), [8080, 8081])
+        self.assertEqual(ports_after("deregister web"), [8080])
+        self.configure('[[service]]\nname = "web"\nport = 8082\n')
+        self.assertEqual(ports_after("reload"), [8080, 8082])
+        self.assertIn("is critical", self.host.run(ROSTER, "register", "--name", "db", "--check-tcp", "127.0.0.1:1").stderr)
+        self.systemctl("stop", "roster")
+        self.assertIn("warning", self.host.run(ROSTER, "deregister", "--unit", "web@8080").stderr)
 
     def test_clients_leave_before_a_unit_stops(self):
         """The unit's ExecStop= writes down the answer that clients would still get."""
@@ -242,5 +350,5 @@ class Units(InstalledAgent):
 
 
 if __name__ == "__main__":
-    private_host.enter(*SYSTEMD)
+    private_host.enter(*SYSTEMD, "e2fsprogs")
     cases.main()
