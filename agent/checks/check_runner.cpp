@@ -74,6 +74,7 @@ struct Slot {
     std::unique_ptr<Probe> probe;       // null before the first run
     asio::steady_timer timer;           // the next run; for a TTL check, its expiry
     asio::steady_timer critical_timer;  // deregistration, once it has been critical for too long
+    Clock::time_point deregisters_at;   // the first attempt
     Clock::time_point started;          // of the current run
     Clock::time_point passed;           // when the last run began, if it was not critical
     bool is_running = false;
@@ -103,6 +104,11 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
                 next.insert(slots.extract(known));
                 continue;
             }
+            if (definition != check.definition)
+                coord::logger("agent.checks")
+                    .warn("check's times raised check={} why=\"{}\"",
+                          definition.id,
+                          describe_raised_times(check.definition));
             CheckState begun(definition, check.status, Clock::now());
             const auto id = definition.id;
             auto slot = std::make_shared<Slot>(io, std::move(definition), std::move(begun));
@@ -122,7 +128,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             definition.interval = std::max(definition.interval, options.interval_min);
         }
         auto& after = definition.deregister_critical_after;
-        if (after.count() > 0) after = std::max(after, options.deregister_after_min);
+        if (after.count() > 0 && after < options.deregister_after_min) after = deregister_patience;
         return definition;
     }
 
@@ -254,7 +260,10 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         run_after(slot, next_delay(slot->definition.interval, took, chance()));
         const auto before = slot->state.status().health;
         const auto status = slot->state.decide(result.status, now);
-        if (status) report(slot, before, *status);
+        if (status)
+            report(slot, before, *status);
+        else
+            watch_critical(slot);
     }
 
     void start_waiting() {
@@ -318,7 +327,8 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         const bool is_armed = slot->critical_timer.expiry() > Clock::now();
         if (!at || slot->definition.service_id.empty()) {
             slot->critical_timer.expires_at(Clock::time_point::min());
-        } else if (!is_armed) {
+        } else if (!is_armed || *at != slot->deregisters_at) {
+            slot->deregisters_at = *at;
             deregister_at(slot, std::max(*at, Clock::now()));
         }
     }

@@ -9,6 +9,7 @@
 //          check with an unchanged definition keeps its schedule and its counts. A check that is
 //          not allowed to run, or whose run throws, is critical, and its output says why.
 
+#include "agent/checks/check_state.hpp"
 #include "agent/checks/quarantine.hpp"
 #include "agent/host/sandbox.hpp"
 #include "agent/model/service.hpp"
@@ -36,9 +37,9 @@ struct CheckRunnerOptions {
     std::uint64_t seed = 0;             // of the jitter; 0: random
     // Returns how long a new TTL check has until it expires. Empty: its whole TTL.
     std::function<std::chrono::milliseconds(const std::string& check_id)> ttl_left = {};
-    // Consul's minimums: shorter times in a definition are raised to these.
-    std::chrono::milliseconds interval_min{1'000};
-    std::chrono::milliseconds deregister_after_min{60'000};
+    // A shorter interval is raised to this. A shorter time to deregister becomes a minute.
+    std::chrono::milliseconds interval_min = check_time_min;
+    std::chrono::milliseconds deregister_after_min = check_time_min;
     std::chrono::milliseconds deregister_retry{30'000};  // after a failed deregistration
 };
 

@@ -39,6 +39,7 @@ bool CheckState::counts(Health result, Time now) {
 std::optional<CheckStatus> CheckState::decide(CheckStatus result, Time now) {
     const bool enough = counts(result.health, now);
     has_run_ = true;
+    if (result.health == Health::critical && now >= start_over_) confirmed_until_ = now;
     if (!enough && result.health != status_.health) return std::nullopt;
     if (result.health == Health::critical && failures_ < failures_to_critical_ &&
         status_.health != Health::critical) {
@@ -47,11 +48,16 @@ std::optional<CheckStatus> CheckState::decide(CheckStatus result, Time now) {
     const auto output_hash = std::hash<std::string>{}(result.output);
     if (result.health == status_.health && output_hash == output_hash_) return std::nullopt;
     output_hash_ = output_hash;
-    set({result.health, {}}, now);
+    store({result.health, {}}, now);
     return result;
 }
 
 void CheckState::set(CheckStatus status, Time now) {
+    confirmed_until_ = Time::max();  // It holds until the next report.
+    store(std::move(status), now);
+}
+
+void CheckState::store(CheckStatus status, Time now) {
     if (status.health != Health::critical) {
         critical_since_.reset();
     } else if (!critical_since_) {
@@ -62,7 +68,17 @@ void CheckState::set(CheckStatus status, Time now) {
 
 std::optional<CheckState::Time> CheckState::deregister_at() const {
     if (!critical_since_ || deregister_after_.count() == 0) return std::nullopt;
-    return *critical_since_ + deregister_after_;
+    const auto due = *critical_since_ + deregister_after_;
+    return confirmed_until_ >= due ? due : std::max(due, *critical_since_ + deregister_patience);
+}
+
+std::string describe_raised_times(const CheckDefinition& check) {
+    const auto is_short = [](auto time) { return time.count() > 0 && time < check_time_min; };
+    std::string text;
+    if (is_short(check.interval)) text = "an interval below 1s becomes 1s";
+    if (is_short(check.deregister_critical_after))
+        text.append(text.empty() ? "" : "; ").append("a time to deregister below 1s becomes 1m");
+    return text;
 }
 
 CheckStatus expired(const CheckStatus& last) {

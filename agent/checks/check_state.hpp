@@ -16,8 +16,14 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <string>
 
 namespace agent::checks {
+
+// Shorter intervals and times to deregister are mostly numbers that were not meant as nanoseconds.
+inline constexpr std::chrono::milliseconds check_time_min{1'000};
+// A service is deregistered sooner than this only if a result shows that it is still critical.
+inline constexpr std::chrono::milliseconds deregister_patience{60'000};
 
 class CheckState {
 public:
@@ -39,6 +45,7 @@ public:
 
 private:
     bool counts(Health result, Time now);
+    void store(CheckStatus status, Time now);
 
     int successes_needed_;
     int failures_to_warning_;
@@ -51,7 +58,11 @@ private:
     int successes_ = 0;  // In a row.
     int failures_ = 0;
     std::optional<Time> critical_since_;
+    Time confirmed_until_ = Time::min();  // A critical status is certain up to then.
 };
+
+// Says which times of the check are too short to be followed; empty: none.
+std::string describe_raised_times(const CheckDefinition& check);
 
 // The status of a TTL check that was not reported in time.
 CheckStatus expired(const CheckStatus& last);

@@ -1,5 +1,6 @@
 #include "http/api/agent_writes.hpp"
 
+#include "agent/checks/check_state.hpp"
 #include "agent/checks/sandboxed_script.hpp"
 #include "agent/following/following.hpp"
 #include "coord/base/log.hpp"
@@ -21,6 +22,15 @@ std::string find_script_fault(const Api& api, const agent::CheckDefinition& chec
                "'enable_script_checks' to true";
     }
     return agent::checks::find_sandbox_fault(check, api.options.sandbox);
+}
+
+void warn_of_times(const agent::CheckDefinition& check, Response& done) {
+    const auto raised = agent::checks::describe_raised_times(check);
+    if (raised.empty()) return;
+    if (done.header.empty())
+        done.header.emplace_back("X-Roster-Warning", raised);
+    else if (auto& said = done.header.back().second; said.find(raised) == std::string::npos)
+        said += "; " + raised;
 }
 
 // Parses ?enable and ?reason for the two maintenance endpoints. Returns a Response if it refuses.
@@ -214,6 +224,7 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
                        "look it up"
                      : "\" does not fit in DNS, so DNS cannot answer for it"));
     }
+    for (const auto& check : service.checks) warn_of_times(check, done);
     Write write = [&api,
                    who = request.principal,
                    service,
@@ -289,6 +300,7 @@ coord::Task<Response> put_check_register(Api& api, const Request& request) {
     auto fault = find_script_fault(api, check);
     if (!fault.empty()) co_return plain(400, std::move(fault));
     Response done;
+    warn_of_times(check, done);
     Write write = [&api,
                    deed = Deed{request.principal, name_deed(request)},
                    check]() -> coord::Task<agent::registry::Verdict> {

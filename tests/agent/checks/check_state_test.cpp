@@ -148,6 +148,20 @@ TEST(CheckState, it_is_deregistered_after_being_critical_without_a_break) {
     EXPECT_EQ(state.deregister_at(), std::nullopt);
 }
 
+TEST(CheckState, a_short_limit_ends_with_the_first_result_that_confirms_it) {
+    CheckDefinition definition;
+    definition.deregister_critical_after = seconds(5);
+    CheckState state(definition, never_run, at(0));
+
+    state.decide(fails, at(1));
+    EXPECT_EQ(state.deregister_at(), at(60)) << "the next run may pass";
+    state.decide(fails, at(6));
+    EXPECT_EQ(state.deregister_at(), at(5));
+    state.decide(passes, at(7));
+    state.set(fails, at(10));
+    EXPECT_EQ(state.deregister_at(), at(15)) << "a TTL check needs no further result";
+}
+
 TEST(CheckState, without_a_limit_it_may_be_critical_for_ever) {
     EXPECT_EQ(CheckState({}, never_run, at(0)).deregister_at(), std::nullopt);
 }
