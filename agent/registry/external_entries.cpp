@@ -24,9 +24,14 @@ Rejection unavailable(const Error& error) {
             "the coordination core refused the write: " + error.message()};
 }
 
-Verdict to_verdict(const Error& error) {
-    if (!error) return {};
-    return unavailable(error);
+// `is_of_agent`: the change was left undone, because a running agent holds the entry.
+Verdict to_verdict(const Error& error, bool is_of_agent = false) {
+    if (error) return unavailable(error);
+    if (!is_of_agent) return {};
+    return Rejection{Rejection::Kind::invalid,
+                     "This belongs to a running agent, so the catalog cannot change it. On its "
+                     "host, use 'roster register' and 'roster deregister', or the routes below "
+                     "/v1/agent/"};
 }
 
 template <class Record>
@@ -59,31 +64,38 @@ void remove_check(std::vector<Check>& checks, const std::string& id) {
 template <class Record>
 using Change = std::function<std::optional<Record>(const Record* before)>;
 
-// Leaves the entries of a live agent alone.
+// Refuses to change the entries of a live agent.
 template <class Record>
-coord::Task<Error> update(coord::Client& client, std::string path, Change<Record> change) {
+coord::Task<Verdict> update(coord::Client& client, std::string path, Change<Record> change) {
+    bool is_of_agent = false;
     const auto edit = [&](std::optional<std::string>& content, const coord::Stat& stat) {
-        if (content && !is_persistent(stat)) return;
         const auto before = content ? decode<Record>(*content) : Parsed<Record>{};
-        if (const auto after = change(before.value ? &*before.value : nullptr))
-            content = encode(*after);
+        const auto after = change(before.value ? &*before.value : nullptr);
+        is_of_agent = after && content && !is_persistent(stat);
+        if (after && !is_of_agent) content = encode(*after);
     };
     const auto parent = parent_mode(path);
-    co_return co_await coord::update_znode(client, std::move(path), edit, parent);
+    const auto error = co_await coord::update_znode(client, std::move(path), edit, parent);
+    co_return to_verdict(error, is_of_agent);
 }
 
-// Removes an entry without an agent if `belongs` returns true.
+// Removes an entry if `belongs` returns true. Refuses if a live agent holds it.
 template <class Record>
-coord::Task<Error> remove(coord::Client& client,
-                          std::string path,
-                          std::function<bool(const Parsed<Record>& record)> belongs) {
-    co_return co_await coord::update_znode(
-        client, std::move(path), [&](std::optional<std::string>& content, const coord::Stat& stat) {
-            if (!content) return;
-            const auto record = decode<Record>(*content);
-            const bool is_external = record.value && record.value->external;
-            if ((is_persistent(stat) || is_external) && belongs(record)) content.reset();
-        });
+coord::Task<Verdict> remove(coord::Client& client,
+                            std::string path,
+                            std::function<bool(const Parsed<Record>& record)> belongs) {
+    bool is_of_agent = false;
+    const auto edit = [&](std::optional<std::string>& content, const coord::Stat& stat) {
+        is_of_agent = false;
+        if (!content) return;
+        const auto record = decode<Record>(*content);
+        if (!belongs(record)) return;
+        const bool is_removable = is_persistent(stat) || (record.value && record.value->external);
+        is_of_agent = !is_removable && record.value;
+        if (is_removable) content.reset();
+    };
+    const auto error = co_await coord::update_znode(client, std::move(path), edit);
+    co_return to_verdict(error, is_of_agent);
 }
 
 // Returns the paths below /services whose znode name `matches`. Reads the ensemble, not the
@@ -111,7 +123,7 @@ find_instances(coord::Client& client, std::function<bool(std::string_view name)>
     co_return found;
 }
 
-coord::Task<Error> put_node(coord::Client& client, NodeRecord node, std::vector<Check> checks) {
+coord::Task<Verdict> put_node(coord::Client& client, NodeRecord node, std::vector<Check> checks) {
     const Change<NodeRecord> change = [&](const NodeRecord* before) {
         auto after = node;
         after.external = true;
@@ -122,7 +134,7 @@ coord::Task<Error> put_node(coord::Client& client, NodeRecord node, std::vector<
     co_return co_await update(client, node_path(node.name), change);
 }
 
-coord::Task<Error>
+coord::Task<Verdict>
 put_instance(coord::Client& client, InstanceRecord instance, std::vector<Check> checks) {
     const Change<InstanceRecord> change = [&](const InstanceRecord* before) {
         auto after = instance;
@@ -141,13 +153,13 @@ put_instance(coord::Client& client, InstanceRecord instance, std::vector<Check> 
 
 // Changes the checks of an existing entry.
 template <class Record>
-coord::Task<Error> edit_checks(coord::Client& client,
-                               std::string path,
-                               std::function<void(std::vector<Check>&)> edit) {
+coord::Task<Verdict> edit_checks(coord::Client& client,
+                                 std::string path,
+                                 std::function<void(std::vector<Check>&)> edit) {
     const Change<Record> change = [&](const Record* before) {
         auto after = before == nullptr ? std::nullopt : std::optional(*before);
         if (after) edit(after->checks);
-        return after;
+        return after && after->checks != before->checks ? after : std::nullopt;
     };
     co_return co_await update(client, std::move(path), change);
 }
@@ -164,22 +176,22 @@ coord::Task<Verdict> put_checks_of_instance(coord::Client& client,
         co_return Rejection{Rejection::Kind::not_found,
                             "Missing service '" + service_id + "' registration"};
     for (const auto& path : *paths) {
-        const auto error =
+        auto refused =
             co_await edit_checks<InstanceRecord>(client, path, [&](std::vector<Check>& held) {
                 for (const auto& check : checks) put_check(held, check);
             });
-        if (error) co_return unavailable(error);
+        if (refused) co_return refused;
     }
     co_return Verdict{};
 }
 
-coord::Task<Error> put_node_and_checks(coord::Client& client,
-                                       std::optional<NodeRecord> node,
-                                       std::vector<Check> checks) {
-    if (!node) co_return Error{};
+coord::Task<Verdict> put_node_and_checks(coord::Client& client,
+                                         std::optional<NodeRecord> node,
+                                         std::vector<Check> checks) {
+    if (!node) co_return Verdict{};
     if (!node->address.empty())
         co_return co_await put_node(client, std::move(*node), std::move(checks));
-    if (checks.empty()) co_return Error{};
+    if (checks.empty()) co_return Verdict{};
     co_return co_await edit_checks<NodeRecord>(
         client, node_path(node->name), [&](std::vector<Check>& held) {
             for (const auto& check : checks) put_check(held, check);
@@ -200,34 +212,34 @@ find_instances_of(coord::Client& client, const std::string& node, std::string_vi
     });
 }
 
-coord::Task<Error>
+coord::Task<Verdict>
 remove_check_everywhere(coord::Client& client, std::string node, std::string id) {
     const auto edit = [&](std::vector<Check>& checks) { remove_check(checks, id); };
-    if (const auto error = co_await edit_checks<NodeRecord>(client, node_path(node), edit))
-        co_return error;
+    if (auto refused = co_await edit_checks<NodeRecord>(client, node_path(node), edit))
+        co_return refused;
     const auto paths = co_await find_instances_of(client, node, "");
-    if (!paths) co_return paths.error();
+    if (!paths) co_return unavailable(paths.error());
     for (const auto& path : *paths) {
         if (!path.ends_with(instance_name("", node))) continue;
-        if (const auto error = co_await edit_checks<InstanceRecord>(client, path, edit))
-            co_return error;
+        if (auto refused = co_await edit_checks<InstanceRecord>(client, path, edit))
+            co_return refused;
     }
-    co_return Error{};
+    co_return Verdict{};
 }
 
-coord::Task<Error>
+coord::Task<Verdict>
 remove_instances(coord::Client& client, std::string node, std::string service_id) {
     const auto paths = co_await find_instances_of(client, node, service_id);
-    if (!paths) co_return paths.error();
+    if (!paths) co_return unavailable(paths.error());
     const auto is_on_node = [&](const Parsed<InstanceRecord>& record) {
         return !record.value || record.value->node == node;
     };
     for (const auto& path : *paths) {
-        if (const auto error = co_await remove<InstanceRecord>(client, path, is_on_node))
-            co_return error;
+        if (auto refused = co_await remove<InstanceRecord>(client, path, is_on_node))
+            co_return refused;
         co_await coord::remove_if_unused(client, std::string(coord::parent_path(path)));
     }
-    co_return Error{};
+    co_return Verdict{};
 }
 
 }  // namespace
@@ -244,13 +256,16 @@ coord::Task<Verdict> put_external(coord::Client& client,
     auto of_node = std::exchange(by_service[""], {});
     by_service.erase("");
     if (!of_node.empty() && !node) node.emplace().name = name;
-    if (const auto error = co_await put_node_and_checks(client, node, std::move(of_node)))
-        co_return unavailable(error);
+    // An agent's node keeps its own address and checks, but it can have external services.
+    auto of_entry = co_await put_node_and_checks(client, node, std::move(of_node));
+    if (of_entry &&
+        (of_entry->kind != Rejection::Kind::invalid || (!instance && by_service.empty())))
+        co_return of_entry;
     if (instance) {
         auto own = std::exchange(by_service[instance->service.id], {});
         by_service.erase(instance->service.id);
-        if (const auto error = co_await put_instance(client, std::move(*instance), std::move(own)))
-            co_return unavailable(error);
+        if (auto refused = co_await put_instance(client, std::move(*instance), std::move(own)))
+            co_return refused;
     }
     for (auto& [service_id, of_service] : by_service) {
         auto refused =
@@ -264,14 +279,12 @@ coord::Task<Verdict> remove_external(coord::Client& client,
                                      std::string node,
                                      std::string service_id,
                                      std::string check_id) {
-    if (!check_id.empty())
-        co_return to_verdict(co_await remove_check_everywhere(client, node, check_id));
-    if (!service_id.empty())
-        co_return to_verdict(co_await remove_instances(client, node, service_id));
-    if (const auto error = co_await remove_instances(client, node, ""))
-        co_return unavailable(error);
-    co_return to_verdict(co_await remove<NodeRecord>(
-        client, node_path(node), [](const Parsed<NodeRecord>&) { return true; }));
+    if (!service_id.empty()) co_return co_await remove_instances(client, node, service_id);
+    if (!check_id.empty()) co_return co_await remove_check_everywhere(client, node, check_id);
+    // The node comes first: if it has an agent, nothing is removed.
+    const std::function<bool(const Parsed<NodeRecord>&)> any = [](const auto&) { return true; };
+    if (auto refused = co_await remove<NodeRecord>(client, node_path(node), any)) co_return refused;
+    co_return co_await remove_instances(client, node, "");
 }
 
 }  // namespace agent::registry

@@ -5,7 +5,8 @@
 // Thread:  agent, as the Client's.
 // Holds:   entries of an agent (ephemeral znodes) are never touched. Every write checks the znode's
 //          version, so concurrent writers of one entry never lose a change.
-// Fails:   Rejection::Kind::unavailable if the ensemble refuses the write.
+// Fails:   Rejection::Kind::unavailable if the ensemble refuses the write; invalid for an agent's
+//          entry.
 
 #include "agent/registry/local_services.hpp"
 #include "coord/base/async.hpp"
@@ -25,9 +26,9 @@ coord::Task<Verdict> put_external(coord::Client& client,
                                   std::optional<InstanceRecord> instance,
                                   std::vector<Check> checks);
 
-// Removes the check from the node or from any instance on it. Without a check id, removes the
-// instance. Without a service id, removes the node with all its instances. Succeeds if there is
-// nothing to remove.
+// Removes the instance. Without a service id, removes the check from the node or from any instance
+// on it. Without either id, removes the node with all its instances. Succeeds if there is nothing to
+// remove.
 coord::Task<Verdict> remove_external(coord::Client& client,
                                      std::string node,
                                      std::string service_id,

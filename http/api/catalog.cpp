@@ -334,6 +334,7 @@ coord::Task<Response> put_catalog_deregister(Api& api, const Request& request) {
     if (!entry.datacenter.empty() && entry.datacenter != api.options.datacenter) {
         co_return plain(500, "No path to datacenter");
     }
+    if (const auto known = api.catalog.find_node(entry.node)) entry.node = known->record.name;
     const auto refused = api.gate.refuse(*request.principal,
                                          agent::rights::Resource::node,
                                          entry.node,

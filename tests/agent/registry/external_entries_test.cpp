@@ -175,11 +175,11 @@ TEST_F(ExternalEntriesTest, never_replace_or_remove_what_an_agent_holds) {
     theirs.service.port = 1;
     theirs.node = "host1";
 
-    EXPECT_FALSE(put(test_node("host1"), theirs));
+    EXPECT_TRUE(put(test_node("host1"), theirs));
     EXPECT_EQ(agent_.read_instance("web", "web-1", "host1")->service.port, 8080);
     EXPECT_FALSE(node("host1")->external);
 
-    EXPECT_FALSE(remove("host1"));
+    EXPECT_TRUE(remove("host1"));
     EXPECT_TRUE(agent_.read_instance("web", "web-1", "host1"));
     EXPECT_TRUE(node("host1"));
 }

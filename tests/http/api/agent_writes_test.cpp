@@ -307,5 +307,43 @@ TEST(CatalogWrites, leave_the_node_as_it_is_if_the_client_wants_so) {
     EXPECT_FALSE(here.find("x-roster-warning").empty()) << "its agent keeps its checks";
 }
 
+TEST(CatalogWrites, refuse_to_change_what_an_agent_holds) {
+    const AgentFace face;
+    face.put("/v1/agent/service/register", R"({"Name":"web","Check":{"CheckID":"c","TTL":"1h"}})");
+
+    for (const std::string rest : {R"(,"ServiceID":"web")", R"(,"CheckID":"c")", ""})
+        EXPECT_EQ(face.put("/v1/catalog/deregister", R"({"Node":"HOST1")" + rest + "}").status, 400)
+            << rest;
+    for (const std::string rest :
+         {R"(,"Service":{"Service":"web"})", R"(,"Check":{"Name":"x","ServiceID":"web"})", ""})
+        EXPECT_EQ(
+            face.put("/v1/catalog/register", R"({"Node":"host1","Address":"10.0.0.9")" + rest + "}")
+                .status,
+            400)
+            << rest;
+    EXPECT_EQ(face.json("/v1/health/checks/web").as_array().size(), 1U);
+
+    face.put("/v1/catalog/register",
+             R"({"Node":"host1","Address":"10.0.0.9","Service":{"Service":"db"}})");
+    EXPECT_EQ(face.json("/v1/catalog/service/db").as_array().size(), 1U);
+    EXPECT_EQ(
+        face.put("/v1/catalog/deregister", R"({"Node":"host1","ServiceID":"db","CheckID":"x"})")
+            .body,
+        "true");
+    EXPECT_EQ(face.get("/v1/catalog/service/db").body, "[]");
+}
+
+TEST(CheckTimes, that_are_raised_are_named) {
+    const AgentFace face;
+    const auto warning = [&](const std::string& after) {
+        const auto check =
+            R"({"Name":"c","TTL":"1h","DeregisterCriticalServiceAfter":)" + after + "}";
+        return std::string(face.put("/v1/agent/check/register", check).find("x-roster-warning"));
+    };
+
+    EXPECT_EQ(warning("30"), "a time to deregister below 1s becomes 1m");
+    EXPECT_EQ(warning(R"("5s")"), "");
+}
+
 }  // namespace
 }  // namespace http
