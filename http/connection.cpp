@@ -232,6 +232,7 @@ coord::Task<bool> Connection::write(const Exchange& exchange, Response response)
     }
     for (const auto& [name, value] : options_.response_headers) message.set(name, value);
     for (const auto& [name, value] : response.header) message.set(name, value);
+    if (response.pieces) message.set("X-Accel-Buffering", "no");  // nginx would hold pieces back.
     if (is_chunked)
         message.chunked(true);
     else if (!response.pieces)

@@ -52,6 +52,9 @@ bool CrossOrigin::is_foreign_write(const Request& request) const {
     if (!site.empty()) return true;
     const auto scheme = origin.find("://");
     if (scheme != std::string_view::npos) origin.remove_prefix(scheme + 3);
+    // A reverse proxy replaces Host. A browser sends the page's header to another origin only after
+    // a preflight request, which this agent does not grant.
+    if (!request.find_header("X-Roster-Page").empty() && is_own_name(host_of(origin))) return false;
     return !equal_ignoring_case(origin, request.find_header("Host"));
 }
 
@@ -74,7 +77,8 @@ std::optional<Response> CrossOrigin::refuse(const Request& request) {
         foreign_origins_.add();
         return plain(403,
                      "Forbidden: web pages from other origins cannot write; to allow one, set "
-                     "Access-Control-Allow-Origin in http.response_headers");
+                     "Access-Control-Allow-Origin in http.response_headers. For Roster's own page "
+                     "behind a proxy, add the proxy's name to http.names");
     }
     return std::nullopt;
 }

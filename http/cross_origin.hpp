@@ -5,7 +5,8 @@
 // Thread:  http. The counters may be read from any thread.
 // Holds:   no DNS rebinding: if Host is a name, it must be one of this agent's. No cross-site
 //          writes: Origin and Sec-Fetch-Site, if present, must name this agent, or an origin that
-//          the configured Access-Control-Allow-Origin allows.
+//          the configured Access-Control-Allow-Origin allows. Roster's own page may also write
+//          through a proxy that has one of this agent's names.
 // Fails:   400 for a missing or repeated Host; 403 with a sentence that says what to configure.
 // Source:  RFC 9112 §3.2; the Fetch standard's Origin, and Fetch Metadata's Sec-Fetch-Site.
 

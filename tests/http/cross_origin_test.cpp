@@ -51,6 +51,17 @@ TEST(CrossOrigin, refuses_names_that_a_web_page_may_have_rebound) {
     }
 }
 
+TEST(CrossOrigin, lets_the_own_page_write_through_a_proxy_with_a_known_name) {
+    const auto from = [](const std::string& origin, const std::string& header) {
+        return status(
+            request("PUT", {{"Host", "127.0.0.1:8500"}, {"Origin", origin}, {header, "1"}}));
+    };
+
+    EXPECT_EQ(from("http://ui.corp.example", "X-Roster-Page"), 200);
+    EXPECT_EQ(from("http://ui.corp.example", "X-Other"), 403);
+    EXPECT_EQ(from("http://other.example", "X-Roster-Page"), 403);
+}
+
 TEST(CrossOrigin, wants_one_host_but_of_http_1_0) {
     auto old = request("GET", {});
     old.version = 10;

@@ -61,7 +61,7 @@ coord::Task<std::optional<ApiFailure>> KeyEnvironment::read() {
 
 coord::Task<std::optional<ApiFailure>> KeyEnvironment::fetch(Followed& one) {
     const auto patience = one.index == "0" ? first_read_patience : key_query_patience;
-    const auto path = path_of_key(one.key) + "?wait=5m&index=" + one.index;
+    const auto path = path_of_key(one.key) + "?wait=50s&index=" + one.index;
     const auto result = co_await api_.get(io_, path, patience);
     const auto the_key = "the key \"" + one.key + "\" for " + one.name;
     if (const auto* failure = std::get_if<ApiFailure>(&result)) {

@@ -19,7 +19,7 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr std::chrono::seconds wait_time{300};
+constexpr std::chrono::seconds wait_time{50};  // Proxies end a request after 60 s of silence.
 // The agent may wait up to a sixteenth longer than requested.
 constexpr std::chrono::seconds reply_time = wait_time + wait_time / 16 + std::chrono::seconds(15);
 

@@ -37,7 +37,7 @@ TEST(ApiWatch, an_agent_that_goes_away_is_asked_again) {
     EXPECT_EQ(code, 128 + SIGINT);
     EXPECT_EQ(out.str(), "news\n");
     EXPECT_NE(err.str().find("500"), std::string::npos) << err.str();
-    EXPECT_EQ(fake.requests().at(2), "GET /x?wait=300s&index=0");
+    EXPECT_EQ(fake.requests().at(2), "GET /x?wait=50s&index=0");
 }
 
 TEST(ApiWatch, ends_when_its_output_cannot_be_written) {

@@ -64,8 +64,8 @@ TEST(WatchCommand, each_change_is_printed_as_it_comes) {
               "+ b@n 10.0.0.1:80 passing\n"
               "~ a@n 10.0.0.1:80 warning (passing -> warning)\n"
               "- b@n 10.0.0.1:80 passing\n");
-    EXPECT_EQ(fake.requests().at(0), "GET /v1/health/service/web?wait=300s&index=0");
-    EXPECT_EQ(fake.requests().at(2), "GET /v1/health/service/web?wait=300s&index=6");
+    EXPECT_EQ(fake.requests().at(0), "GET /v1/health/service/web?wait=50s&index=0");
+    EXPECT_EQ(fake.requests().at(2), "GET /v1/health/service/web?wait=50s&index=6");
 }
 
 TEST(WatchCommand, an_index_that_goes_back_starts_over) {
@@ -75,7 +75,7 @@ TEST(WatchCommand, an_index_that_goes_back_starts_over) {
 
     const auto ran = run_command({"watch", "web", "--http-addr", fake.address()});
 
-    EXPECT_EQ(fake.requests().at(2), "GET /v1/health/service/web?wait=300s&index=0&passing=1");
+    EXPECT_EQ(fake.requests().at(2), "GET /v1/health/service/web?wait=50s&index=0&passing=1");
     EXPECT_EQ(without_times(ran.out),
               "+ a@n 10.0.0.1:80 passing\n"
               "- a@n 10.0.0.1:80 passing\n"
@@ -96,7 +96,7 @@ TEST(WatchCommand, a_tag_chooses_the_instances) {
     run_command({"watch", "db", "--tag", "leader", "--http-addr", fake.address()});
 
     EXPECT_EQ(fake.requests().at(0),
-              "GET /v1/health/service/db?wait=300s&index=0&passing=1&tag=leader");
+              "GET /v1/health/service/db?wait=50s&index=0&passing=1&tag=leader");
 }
 
 FakeReply key_at(int index, const std::string& base64) {
@@ -117,7 +117,7 @@ TEST(WatchCommand, each_change_of_a_key_is_printed) {
               "+ app/color blue\n"
               "~ app/color red…\n"
               "- app/color\n");
-    EXPECT_EQ(fake.requests().at(1), "GET /v1/kv/app/color?wait=300s&index=5");
+    EXPECT_EQ(fake.requests().at(1), "GET /v1/kv/app/color?wait=50s&index=5");
 }
 
 TEST(WatchCommand, a_prefix_ends_with_a_slash) {
@@ -126,7 +126,7 @@ TEST(WatchCommand, a_prefix_ends_with_a_slash) {
     const auto ran = run_command({"watch", "--key", "app/", "--http-addr", fake.address()});
 
     EXPECT_EQ(std::count(ran.out.begin(), ran.out.end(), '\n'), 1) << ran.out;
-    EXPECT_EQ(fake.requests().at(0), "GET /v1/kv/app/?wait=300s&index=0&recurse");
+    EXPECT_EQ(fake.requests().at(0), "GET /v1/kv/app/?wait=50s&index=0&recurse");
 }
 
 TEST(WatchCommand, it_needs_a_service_or_a_key) {
