@@ -32,7 +32,12 @@ bool has_filtered_lists(const Principal& who, Resource resource) {
     return !who.token.empty() || (who.granted && who.rules->has(resource, Access::read));
 }
 
-// Consul's clients look for its first three words.
+bool is_key_list(const Request& request, const Need& need) {
+    return need.resource == Resource::key && need.which == Need::Which::named &&
+           (request.has("recurse") || request.has("keys"));
+}
+
+// The Router moves the explanation into a header.
 constexpr std::string_view unknown_token =
     "ACL not found: no token of this cluster has the secret in this request. It may be mistyped, "
     "deleted or expired. Without a token, you have the rights of your user or host";
@@ -176,9 +181,9 @@ bool Gate::is_open_to(const Principal& who, const Request& request, const Need& 
     if (need.which == Which::found) return who.rules->has(need.resource, need.access);
     const bool is_filtered = has_filtered_lists(who, need.resource);
     if (need.which == Which::listed && is_filtered) return true;
+    if (need.which == Which::some && is_filtered) return who.rules->has(need.resource, need.access);
     const auto name = name_in(request, need);
-    const bool is_list = need.resource == Resource::key && need.which == Which::named &&
-                         (request.has("recurse") || request.has("keys"));
+    const bool is_list = is_key_list(request, need);
     if (is_list && need.access == Access::read && is_filtered) return true;
     const bool is_one = need.which == Which::here || (need.which == Which::named && !is_list);
     return is_one ? who.rules->find(need.resource, name) >= need.access
@@ -189,6 +194,21 @@ bool Gate::is_allowed(const Request& request, const Need& need) const {
     const auto& who = *request.principal;
     return !depends_on_place(need) && who.from == permissions_ && !is_by_token(request) &&
            is_open_to(who, request, need);
+}
+
+std::string Gate::find_hidden(const Request& request, const Need& need) const {
+    const auto& who = *request.principal;
+    std::string kinds;
+    if ((who.token.empty() && !who.granted) || !is_enforcing()) return kinds;
+    const auto add = [&](Resource resource, std::string_view prefix) {
+        if (!who.rules->covers(resource, prefix, Access::read))
+            kinds.append(kinds.empty() ? "" : ", ").append(agent::rights::format(resource));
+    };
+    if (need.which == Need::Which::listed || need.which == Need::Which::some ||
+        is_key_list(request, need))
+        add(need.resource, name_in(request, need));
+    for (const auto resource : need.also) add(resource, "");
+    return kinds;
 }
 
 coord::Task<Who> Gate::complete(Who who) {

@@ -25,6 +25,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -55,9 +56,12 @@ using Who = std::shared_ptr<const Principal>;
 struct Need {
     agent::rights::Resource resource{};
     agent::rights::Access access{};
-    // all: every item. listed: the handler filters its list. named: the item in the request's
-    // parameter. here: this agent's node. found: the handler finds the item and checks the right.
-    enum class Which { all, listed, named, here, found } which = Which::all;
+    // all: every item. listed: the handler filters its list. some: the same, but a caller who may
+    // read no item is refused. named: the item in the request's parameter. here: this agent's node.
+    // found: the handler finds the item and checks the right.
+    enum class Which { all, listed, some, named, here, found } which = Which::all;
+    // The reply also omits the items of these kinds that the caller may not read.
+    std::span<const agent::rights::Resource> also = {};
 
     // Whether the request changes shared state. Handlers themselves check who owns a service, key
     // or session.
@@ -102,6 +106,8 @@ public:
     // Whether the request is allowed right away. Otherwise call check(), which may have to wait.
     [[nodiscard]] bool is_allowed(const Request& request, const Need& need) const;
     coord::Task<std::optional<Response>> check(Request& request, Need need);
+    // Returns the kinds of items that the reply to a read may omit: "service, node"; empty: none.
+    [[nodiscard]] std::string find_hidden(const Request& request, const Need& need) const;
     // Adds where the caller's process runs, and updates its rights.
     coord::Task<Who> complete(Who who);
 

@@ -3,6 +3,8 @@
 #include "http/api/api.hpp"
 #include "http/api/decoded.hpp"
 #include "http/api/excerpt.hpp"
+#include "http/api/read.hpp"
+#include "http/cross_origin.hpp"
 #include "http/proxy.hpp"
 
 #include <algorithm>
@@ -60,6 +62,34 @@ Response unknown_path(std::string_view path) {
                                          : "if attempting to use the HTTP API, ensure the path "
                                            "starts with '/v1/'";
     return plain(404, std::move(sentence));
+}
+
+// Refuses a request of which the handler would ignore a part.
+std::optional<Response>
+refuse_input(const Api& api, const Route& route, const Method& method, Request& request) {
+    const auto pattern = route.pattern;
+    // As in Consul, the agent's own routes ignore the datacenter.
+    if (pattern.starts_with("/v1/") && !pattern.starts_with("/v1/agent/") &&
+        pattern != "/v1/catalog/datacenters") {
+        if (auto refusal = refuse_scope(request, api.options.datacenter)) return refusal;
+    }
+    if (!method.inputs && !pattern.starts_with("/v1/roster/")) return std::nullopt;
+    // An empty variable in "drain/$ID?node=a" must not drain the whole host.
+    if (pattern.ends_with('/') && request.parameter.empty() && method.handler != route.get.handler)
+        return plain(400, "Missing name after " + std::string(pattern));
+    auto fault = apply_inputs(method.inputs.value_or(Inputs()), request);
+    return fault.empty() ? std::nullopt : std::optional(plain(400, std::move(fault)));
+}
+
+// Clients compare these texts of Consul. So what a handler adds to them moves into a header.
+void move_explanation(Response& response) {
+    if (response.status < 400) return;
+    for (const std::string_view text : {"ACL not found: ", "No cluster leader: "}) {
+        if (!response.body.starts_with(text)) continue;
+        response.header.emplace_back("X-Roster-Explanation",
+                                     shown(std::string_view(response.body).substr(text.size())));
+        response.body.resize(text.find(':'));
+    }
 }
 
 // For an agent that follows only a part of the catalog. Returns nothing once the handler has what it
@@ -121,13 +151,14 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
         co_return response;
     }
     request.parameter = request.target.path.substr(route.pattern.size());
-    // Free the body: a read may wait for minutes.
-    if (method.handler == route.get.handler) std::string().swap(request.body);
     if (auto refusal = receive_passed(api_, request)) co_return std::move(*refusal);
     if (!api_.gate.is_allowed(request, method.need)) {
         if (auto refusal = co_await api_.gate.check(request, method.need))
             co_return std::move(*refusal);
     }
+    if (auto refusal = refuse_input(api_, route, method, request)) co_return std::move(*refusal);
+    // Free the body: a read may wait for minutes.
+    if (method.handler == route.get.handler) std::string().swap(request.body);
     if (api_.proxy != nullptr && method.sight != Sight::own) {
         if (auto answer = co_await look_beyond(api_, method.sight, request))
             co_return std::move(*answer);
@@ -152,6 +183,11 @@ coord::Task<Response> Router::answer(Request& request) {
         response = co_await dispatch(table_[route], request);
         if (is_odd && response.status == 404) response = refuse_unprintable();
         add_ignored(request, response);
+        move_explanation(response);
+        if (request.method == "GET" && (response.status == 200 || response.status == 404)) {
+            auto hidden = api_.gate.find_hidden(request, table_[route].get.need);
+            if (!hidden.empty()) response.header.emplace_back("X-Roster-Hidden", std::move(hidden));
+        }
         const bool is_denied = api_.gate.has_tokens() && api_.gate.tokens()->is_in_use();
         response.header.emplace_back("X-Consul-Default-ACL-Policy", is_denied ? "deny" : "allow");
     }

@@ -6,15 +6,18 @@
 // Thread:  http. The counters may be read from any thread.
 // Holds:   an exact pattern takes precedence over a prefix, a longer prefix over a shorter one.
 // Fails:   404 for an unknown path, 405 with Allow for a wrong method, 400 for a path with control
-//          characters, 403 without the right; all in plain text, as Consul does.
+//          characters, 403 without the right, 400 for input that one of Roster's own routes does
+//          not take; all in plain text, as Consul does.
 
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 #include "http/gate.hpp"
+#include "http/inputs.hpp"
 #include "http/message.hpp"
 
 #include <array>
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,10 +43,13 @@ struct Method {
     constexpr Method() = default;
     constexpr Method(Need what, Handler how, Sight reads = Sight::own)
         : need(what), handler(how), sight(reads) {}
+    constexpr Method(Need what, Handler how, Inputs takes, Sight reads = Sight::own)
+        : need(what), handler(how), sight(reads), inputs(takes) {}
 
     Need need;
     Handler handler = nullptr;
     Sight sight = Sight::own;
+    std::optional<Inputs> inputs;  // empty: none below /v1/roster/, and any elsewhere
 };
 
 // If the pattern ends in '/', the rest of the path becomes the request's parameter.

@@ -45,29 +45,48 @@ using agent::rights::Access;
 using agent::rights::Resource;
 using Which = Need::Which;
 
+// What else a list shows: see Need::also.
+constexpr Resource with_hosts[] = {Resource::node};
+constexpr Resource with_services[] = {Resource::service};
+constexpr Resource with_keys[] = {Resource::key};
+constexpr Resource in_jobs[] = {Resource::files, Resource::session, Resource::node};
+constexpr Resource in_journal[] = {Resource::node,
+                                   Resource::key,
+                                   Resource::session,
+                                   Resource::command,
+                                   Resource::files,
+                                   Resource::operations};
+
 // The rights that callers need. `list_…`: the handler omits or refuses items that the request's
-// token cannot read. `change_service`: the handler looks up the service's owner. To cancel a job,
-// the handler asks for the right that placed it.
+// token cannot read. `show_…`: a token that can read none is refused, where Consul's routes would
+// answer with an empty list.
+// `change_service`: the handler looks up the service's owner. To cancel a job, the handler
+// asks for the right that placed it.
 constexpr Need anybody{Resource::agent, Access::deny};
 constexpr Need read_agent{Resource::agent, Access::read, Which::here};
 constexpr Need change_agent{Resource::agent, Access::write, Which::here};
 constexpr Need read_core{Resource::operations, Access::read};
 constexpr Need list_nodes{Resource::node, Access::read, Which::listed};
 constexpr Need read_hosts{Resource::node, Access::read};
-constexpr Need read_node{Resource::node, Access::read, Which::named};
+constexpr Need read_node{Resource::node, Access::read, Which::named, with_services};
+constexpr Need read_host{Resource::node, Access::read, Which::named};
+constexpr Need show_nodes{Resource::node, Access::read, Which::some};
 constexpr Need change_host{Resource::node, Access::write, Which::here};
 constexpr Need change_nodes{Resource::node, Access::write, Which::found};
-constexpr Need list_services{Resource::service, Access::read, Which::listed};
+constexpr Need list_services{Resource::service, Access::read, Which::listed, with_hosts};
+constexpr Need show_services{Resource::service, Access::read, Which::some, with_hosts};
+constexpr Need list_changes{Resource::service, Access::read, Which::listed, in_journal};
 constexpr Need read_services{Resource::service, Access::read};
-constexpr Need read_service{Resource::service, Access::read, Which::named};
+constexpr Need read_service{Resource::service, Access::read, Which::named, with_hosts};
 constexpr Need change_service{Resource::service, Access::own, Which::found};
-constexpr Need list_keys{Resource::key, Access::read, Which::listed};
+constexpr Need show_keys{Resource::key, Access::read, Which::some};
 constexpr Need read_key{Resource::key, Access::read, Which::named};
 constexpr Need write_key{Resource::key, Access::write, Which::named};
 constexpr Need read_acl{Resource::acl, Access::read};
 constexpr Need write_acl{Resource::acl, Access::write};
 constexpr Need find_keys{Resource::key, Access::read, Which::found};
 constexpr Need read_sessions{Resource::session, Access::read};
+constexpr Need read_locks{Resource::session, Access::read, Which::all, with_keys};
 constexpr Need list_sessions{Resource::session, Access::read, Which::listed};
 constexpr Need change_sessions{Resource::session, Access::own, Which::found};
 constexpr Need list_events{Resource::event, Access::read, Which::listed};
@@ -75,13 +94,35 @@ constexpr Need fire_event{Resource::event, Access::write, Which::named};
 constexpr Need list_queries{Resource::query, Access::read, Which::listed};
 constexpr Need change_queries{Resource::query, Access::write, Which::found};
 constexpr Need use_sessions{Resource::session, Access::own};
-constexpr Need list_sets{Resource::files, Access::read, Which::listed};
-constexpr Need read_set{Resource::files, Access::read, Which::named};
+constexpr Need show_sets{Resource::files, Access::read, Which::some};
+constexpr Need read_set{Resource::files, Access::read, Which::named, with_hosts};
 constexpr Need push_set{Resource::files, Access::write, Which::named};
-constexpr Need list_commands{Resource::command, Access::read, Which::listed};
+constexpr Need list_jobs{Resource::command, Access::read, Which::listed, in_jobs};
+constexpr Need show_commands{Resource::command, Access::read, Which::some, with_hosts};
 constexpr Need run_command{Resource::command, Access::write, Which::named};
 constexpr Need read_all{Resource::acl, Access::write};  // includes secrets
 constexpr Need operate{Resource::operations, Access::write};
+
+// What Roster's own routes take.
+constexpr Inputs a_body{.has_body = true};
+constexpr Inputs waiting{.values = "index wait"};
+constexpr Inputs a_server{.values = "id address"};
+constexpr Inputs a_host{.values = "node"};
+constexpr Inputs a_drain{.values = "node reason until", .flags = "now"};
+constexpr Inputs a_replacement{.flags = "replace"};
+constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
+constexpr Inputs a_join{.flags = "discard", .has_body = true};
+constexpr Inputs a_subject{.values = "of"};
+constexpr Inputs a_version{.values = "version"};
+constexpr Inputs a_count{.values = "count"};
+constexpr Inputs some_services{.lists = "service"};
+constexpr Inputs some_counts{.lists = "with"};
+constexpr Inputs job_query{.values = "index wait", .flags = "changes"};
+constexpr Inputs journal_query{.values = "name service limit since from to index wait"};
+constexpr Inputs overview_query{.values = "index wait max_stale", .flags = "consistent cached"};
+constexpr Inputs page_query{.values = "q trouble offset from host id key prefix",
+                            .lists = "service"};
+constexpr Inputs changes_query{.values = "name service since"};
 
 // An endpoint that Consul has and this agent does not. With 404, clients would conclude that the
 // session, query or event does not exist.
@@ -178,11 +219,11 @@ constexpr Route table[] = {
      .remove = {write_key, delete_kv}},
 
     {.pattern = "/v1/operator/raft/configuration", .get = {read_core, get_raft_configuration}},
-    {.pattern = "/v1/operator/raft/demote", .put = {operate, put_raft_demote}},
+    {.pattern = "/v1/operator/raft/demote", .put = {operate, put_raft_demote, a_server}},
     {.pattern = "/v1/operator/raft/peer",
      .put = {operate, put_raft_peer},
      .remove = {operate, delete_raft_peer}},
-    {.pattern = "/v1/operator/raft/promote", .put = {operate, put_raft_promote}},
+    {.pattern = "/v1/operator/raft/promote", .put = {operate, put_raft_promote, a_server}},
 
     {.pattern = "/v1/query",
      .get = {list_queries, get_queries},
@@ -192,95 +233,98 @@ constexpr Route table[] = {
      .put = {change_queries, put_query},
      .remove = {change_queries, delete_query}},
 
-    {.pattern = "/v1/roster/answers/", .put = {read_hosts, put_answer}},
+    {.pattern = "/v1/roster/answers/", .put = {read_hosts, put_answer, a_body}},
     {.pattern = "/v1/roster/cluster", .get = {read_agent, get_cluster}},
-    {.pattern = "/v1/roster/cluster/authority", .put = {operate, put_cluster_authority}},
+    {.pattern = "/v1/roster/cluster/authority",
+     .put = {operate, put_cluster_authority, a_replacement}},
     {.pattern = "/v1/roster/cluster/host/", .remove = {operate, delete_cluster_host}},
     {.pattern = "/v1/roster/cluster/invitations", .get = {operate, get_cluster_invitations}},
     {.pattern = "/v1/roster/cluster/invitations/", .remove = {operate, delete_cluster_invitation}},
-    {.pattern = "/v1/roster/cluster/invite", .put = {operate, put_cluster_invite}},
-    {.pattern = "/v1/roster/cluster/join", .put = {operate, put_cluster_join}},
-    {.pattern = "/v1/roster/commands", .get = {list_commands, get_commands}},
-    {.pattern = "/v1/roster/commands/", .put = {run_command, put_command}},
+    {.pattern = "/v1/roster/cluster/invite", .put = {operate, put_cluster_invite, an_invitation}},
+    {.pattern = "/v1/roster/cluster/join", .put = {operate, put_cluster_join, a_join}},
+    {.pattern = "/v1/roster/commands", .get = {show_commands, get_commands, waiting}},
+    {.pattern = "/v1/roster/commands/", .put = {run_command, put_command, a_body}},
     {.pattern = "/v1/roster/core", .get = {read_agent, get_core}},
     {.pattern = "/v1/roster/core/relay", .get = {use_sessions, get_core_relay}},
 
     {.pattern = "/v1/roster/drain",
-     .get = {read_services, get_drain},
-     .put = {change_service, put_drain},
-     .remove = {change_service, delete_drain}},
+     .get = {read_services, get_drain, a_host},
+     .put = {change_service, put_drain, a_drain},
+     .remove = {change_service, delete_drain, a_host}},
     {.pattern = "/v1/roster/drain/",
-     .get = {read_services, get_drain},
-     .put = {change_service, put_drain},
-     .remove = {change_service, delete_drain}},
+     .get = {read_services, get_drain, a_host},
+     .put = {change_service, put_drain, a_drain},
+     .remove = {change_service, delete_drain, a_host}},
 
     {.pattern = "/v1/roster/events", .get = {list_services, get_event_stream, Sight::everything}},
-    {.pattern = "/v1/roster/excerpt", .get = {read_services, get_excerpt}},
+    {.pattern = "/v1/roster/excerpt", .get = {read_services, get_excerpt, a_subject}},
 
-    {.pattern = "/v1/roster/files", .get = {list_sets, get_file_sets}},
+    {.pattern = "/v1/roster/files", .get = {show_sets, get_file_sets}},
     {.pattern = "/v1/roster/files/",
-     .get = {read_set, get_file_set},
-     .put = {push_set, put_file_set}},
+     .get = {read_set, get_file_set, a_version},
+     .put = {push_set, put_file_set, a_body}},
 
-    {.pattern = "/v1/roster/hosts", .get = {list_nodes, get_hosts, Sight::everything}},
-    {.pattern = "/v1/roster/hosts/", .get = {read_node, get_hosts, Sight::host}},
+    {.pattern = "/v1/roster/hosts", .get = {show_nodes, get_hosts, Sight::everything}},
+    {.pattern = "/v1/roster/hosts/", .get = {read_host, get_hosts, Sight::host}},
 
-    {.pattern = "/v1/roster/ids/", .put = {use_sessions, put_ids}},
+    {.pattern = "/v1/roster/ids/", .put = {use_sessions, put_ids, a_count}},
 
-    {.pattern = "/v1/roster/jobs", .get = {list_commands, get_jobs}},
+    {.pattern = "/v1/roster/jobs", .get = {list_jobs, get_jobs, waiting}},
     {.pattern = "/v1/roster/jobs/",
-     .get = {list_commands, get_job},
-     .remove = {list_commands, delete_job}},
+     .get = {list_jobs, get_job, job_query},
+     .remove = {list_jobs, delete_job}},
 
-    {.pattern = "/v1/roster/journal", .get = {list_services, get_journal, Sight::everything}},
+    {.pattern = "/v1/roster/journal",
+     .get = {list_changes, get_journal, journal_query, Sight::everything}},
 
-    {.pattern = "/v1/roster/locks", .get = {read_sessions, get_locks}},
+    {.pattern = "/v1/roster/locks", .get = {read_locks, get_locks}},
     {.pattern = "/v1/roster/locks/",
      .get = {read_sessions, get_lock},
      .remove = {operate, break_lock}},
 
     {.pattern = "/v1/roster/master", .get = {read_agent, get_master}},
 
-    {.pattern = "/v1/roster/overview", .get = {list_services, get_overview, Sight::overview}},
+    {.pattern = "/v1/roster/overview",
+     .get = {list_services, get_overview, overview_query, Sight::overview}},
 
-    {.pattern = "/v1/roster/page/balancers", .get = {list_nodes, page::get_balancers}},
+    {.pattern = "/v1/roster/page/balancers", .get = {show_nodes, page::get_balancers, page_query}},
     {.pattern = "/v1/roster/page/causes",
-     .get = {list_services, page::get_causes, Sight::everything}},
+     .get = {list_services, page::get_causes, page_query, Sight::everything}},
     {.pattern = "/v1/roster/page/changes",
-     .get = {list_services, page::get_changes, Sight::everything}},
-    {.pattern = "/v1/roster/page/hosts", .get = {list_nodes, page::get_hosts, Sight::everything}},
+     .get = {list_changes, page::get_changes, changes_query, Sight::everything}},
+    {.pattern = "/v1/roster/page/hosts", .get = {show_nodes, page::get_hosts, page_query}},
     {.pattern = "/v1/roster/page/instances",
-     .get = {list_services, page::get_instances, Sight::everything}},
-    {.pattern = "/v1/roster/page/keys", .get = {list_keys, page::get_keys}},
+     .get = {show_services, page::get_instances, page_query}},
+    {.pattern = "/v1/roster/page/keys", .get = {show_keys, page::get_keys, page_query}},
     {.pattern = "/v1/roster/page/pulse", .get = {list_services, page::get_pulse}},
     {.pattern = "/v1/roster/page/services",
-     .get = {list_services, page::get_services, Sight::everything}},
-    {.pattern = "/v1/roster/progress/", .put = {use_sessions, put_progress}},
-    {.pattern = "/v1/roster/progress/job/", .put = {anybody, put_job_progress}},
+     .get = {show_services, page::get_services, page_query, Sight::everything}},
+    {.pattern = "/v1/roster/progress/", .put = {use_sessions, put_progress, a_body}},
+    {.pattern = "/v1/roster/progress/job/", .put = {anybody, put_job_progress, a_body}},
 
     {.pattern = "/v1/roster/prometheus",
-     .get = {list_services, get_prometheus_targets, Sight::everything}},
+     .get = {show_services, get_prometheus_targets, some_services, Sight::everything}},
 
     {.pattern = "/v1/roster/quarantine", .get = {read_agent, get_quarantine}},
     {.pattern = "/v1/roster/quarantine/restore/", .put = {operate, put_quarantine_restore}},
 
-    {.pattern = "/v1/roster/questions", .put = {read_hosts, put_question}},
+    {.pattern = "/v1/roster/questions", .put = {read_hosts, put_question, a_body}},
     {.pattern = "/v1/roster/queue/",
      .get = {read_sessions, get_queue},
-     .put = {use_sessions, put_queue},
+     .put = {use_sessions, put_queue, a_body},
      .remove = {use_sessions, take_from_queue}},
 
     {.pattern = "/v1/roster/servers/finish-upgrade", .put = {operate, put_finish_upgrade}},
-    {.pattern = "/v1/roster/services", .get = {list_services, get_service_sums, Sight::everything}},
+    {.pattern = "/v1/roster/services", .get = {show_services, get_service_sums, Sight::everything}},
 
     {.pattern = "/v1/roster/shares", .get = {read_sessions, get_shares}},
     {.pattern = "/v1/roster/shares/",
      .get = {read_sessions, get_share},
-     .put = {use_sessions, put_share},
+     .put = {use_sessions, put_share, a_body},
      .remove = {operate, delete_share}},
 
     {.pattern = "/v1/roster/sinks", .get = {read_agent, get_sinks}},
-    {.pattern = "/v1/roster/sinks/render/", .get = {operate, get_sink_rendering}},
+    {.pattern = "/v1/roster/sinks/render/", .get = {operate, get_sink_rendering, some_counts}},
 
     {.pattern = "/v1/session/create", .put = {change_sessions, put_session_create}},
     {.pattern = "/v1/session/destroy/", .put = {change_sessions, put_session_destroy}},

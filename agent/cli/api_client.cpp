@@ -51,6 +51,12 @@ bool is_from_another_program(const net::HttpReply& reply) {
     return is_page && reply.find("X-Consul-Default-ACL-Policy").empty();
 }
 
+std::string describe_hidden(const net::HttpReply& reply) {
+    const std::string kinds(reply.find("X-Roster-Hidden"));
+    if (kinds.empty()) return {};
+    return "this shows only what you may read; you lack the right to read all of: " + kinds;
+}
+
 }  // namespace
 
 int complain(const Console& console, std::string_view command, const ApiFailure& failure) {
@@ -72,7 +78,15 @@ void print_warning(const Console& console, std::string_view command, const net::
                     << "\n";
 }
 
+void warn_if_partial(const Console& console, std::string_view command, const ApiResult& result) {
+    const auto* reply = std::get_if<net::HttpReply>(&result);
+    const auto hidden = reply != nullptr ? describe_hidden(*reply) : std::string();
+    if (!hidden.empty())
+        console.err << "roster " << command << ": warning: " << printable(hidden) << "\n";
+}
+
 bool warn_if_old(const Console& console, std::string_view command, const ApiResult& result) {
+    warn_if_partial(console, command, result);
     const auto* reply = std::get_if<net::HttpReply>(&result);
     if (reply == nullptr || reply->find("X-Consul-KnownLeader") != "false") return false;
     std::int64_t silence_ms = 0;
@@ -128,10 +142,15 @@ ApiResult ApiClient::judge(std::variant<net::HttpReply, net::HttpFailure> answer
         said = "the agent answered " + std::to_string(reply.status) + " " + reply.reason;
     if (const auto token = find_token(); said == "ACL not found" && !token.text.empty())
         said = "unknown token: correct it in " + token.variable + ", or unset that";
+    if (const auto more = reply.find("X-Roster-Explanation"); !more.empty())
+        said.append(said == reply.body ? ": " : "\nThe agent says: ").append(more);
+    const auto hidden = describe_hidden(reply);
+    if (!hidden.empty()) said += " (" + hidden + ")";
     return ApiFailure{reply.status == 404 ? exit_not_found : exit_failed,
                       std::move(said),
                       reply.status,
-                      reply.status == 404 ? std::string(reply.find("X-Consul-Index")) : ""};
+                      reply.status == 404 ? std::string(reply.find("X-Consul-Index")) : "",
+                      hidden};
 }
 
 ApiResult ApiClient::call(const net::HttpRequest& request) const {

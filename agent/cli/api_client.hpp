@@ -22,8 +22,9 @@ namespace agent::cli {
 struct ApiFailure {
     ExitCode code = exit_failed;
     std::string message;
-    int status = 0;          // of the agent's reply; 0: there was none
-    std::string index = {};  // the reply's X-Consul-Index, which a missing key has as well
+    int status = 0;           // of the agent's reply; 0: there was none
+    std::string index = {};   // the reply's X-Consul-Index, which a missing key has as well
+    std::string hidden = {};  // says that the caller may not read everything; empty: it may
 };
 
 // Prints it as "roster COMMAND: …", and returns the exit code.
@@ -33,7 +34,10 @@ using ApiResult = std::variant<net::HttpReply, ApiFailure>;
 
 // Prints the agent's warnings about a request that succeeded, if there are any.
 void print_warning(const Console& console, std::string_view command, const net::HttpReply& reply);
-// Warns, and returns true, if the agent has lost the core, so that its answer may be out of date.
+// Warns if the reply may omit items that the caller may not read.
+void warn_if_partial(const Console& console, std::string_view command, const ApiResult& result);
+// The same. Also warns, and returns true, if the agent has lost the core, so that its answer may be
+// out of date.
 bool warn_if_old(const Console& console, std::string_view command, const ApiResult& result);
 
 // "http://127.0.0.1:8500", "127.0.0.1:8500" or "unix:/run/roster/http.sock".

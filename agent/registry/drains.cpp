@@ -297,8 +297,17 @@ coord::Task<Verdict> Drains::State::set_elsewhere(DrainTarget target, std::optio
     const auto list = drained_path(target.node);
     if (const auto synced = co_await client.sync(list); !synced)
         co_return refuse_drain(synced.error().message());
-    const auto edit = [&](Drained& drained) { drained.set(target.service_id, drain); };
-    co_return co_await change_drains(client, list, known_elsewhere, edit);
+    bool was_drained = false;
+    const auto edit = [&](Drained& drained) {
+        const auto& id = target.service_id;
+        was_drained = was_drained || id.empty() || drained.services.contains(id);
+        drained.set(id, drain);
+    };
+    auto refused = co_await change_drains(client, list, known_elsewhere, edit);
+    if (refused || was_drained || !target.must_be_drained) co_return refused;
+    co_return Rejection{Rejection::Kind::not_found,
+                        "Host \"" + target.node + "\" has no service ID \"" + target.service_id +
+                            "\""};
 }
 
 // Returns false if the change belongs into the list.

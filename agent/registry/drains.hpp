@@ -28,6 +28,7 @@ namespace agent::registry {
 struct DrainTarget {
     std::string node;
     std::string service_id;
+    bool must_be_drained = false;  // On another host: it is not found unless it has a drain.
 };
 
 class Drains {

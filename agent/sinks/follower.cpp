@@ -248,7 +248,10 @@ coord::Task<Parsed<std::string>> Follower::render(std::map<std::string, std::siz
         const auto count = counts.find(service->name);
         if (count == counts.end()) continue;
         service = std::make_shared<const DesiredService>(resize(*service, count->second));
+        counts.erase(count);
     }
+    if (!counts.empty())
+        co_return Parsed<std::string>{{}, "No such service in this sink: " + counts.begin()->first};
     co_return co_await sink_->render(std::move(set));
 }
 

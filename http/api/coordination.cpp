@@ -79,12 +79,18 @@ void add_locked_keys(const Api& api, const Request& request, json::array& out) {
     }
 }
 
-json::object read_locked(const Api& api, const Request& request, const std::string& key) {
-    const auto& name = request.parameter;
-    const bool is_hidden = request.principal->is_hidden(agent::rights::Resource::key, key);
-    const auto entry = is_hidden ? nullptr : api.kv.find(key);
+Response read_locked(Api& api, const Request& request, const std::string& key) {
+    const auto& who = *request.principal;
+    if (who.is_hidden(agent::rights::Resource::key, key)) {
+        if (const auto refused = api.gate.refuse(
+                who, agent::rights::Resource::key, key, agent::rights::Access::read))
+            return reject(*refused);
+    }
+    const auto entry = api.kv.find(key);
     const auto session = entry ? owner_of(api, *entry) : nullptr;
-    return session ? encode_locked(api, *entry, *session) : encode_lock({name, {}, {}});
+    return reply(request,
+                 session ? encode_locked(api, *entry, *session)
+                         : encode_lock({request.parameter, {}, {}}));
 }
 
 Response refuse_free(const std::string& name) {
@@ -148,8 +154,7 @@ coord::Task<Response> get_locks(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_lock(Api& api, const Request& request) {
-    if (const auto key = locked_key(request.parameter))
-        co_return reply(request, read_locked(api, request, *key));
+    if (const auto key = locked_key(request.parameter)) co_return read_locked(api, request, *key);
     const auto encode = [](const Request& asked, const agent::coordination::HeldLock& lock) {
         return reply(asked, encode_lock(lock));
     };

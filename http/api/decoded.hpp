@@ -4,7 +4,7 @@
 // Fed by:  bodies, acl_bodies and body_reader.
 // Read by: the handlers; the Router, which completes each reply.
 // Thread:  http.
-// Holds:   every reader of a JSON body passes its result through told().
+// Holds:   every reader of a JSON body passes its result through told(), or refuses unknown fields.
 
 #include "http/message.hpp"
 

@@ -7,7 +7,6 @@
 #include "http/api/api.hpp"
 #include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
-#include "http/api/selection.hpp"
 
 #include <boost/json.hpp>
 
@@ -76,9 +75,20 @@ std::variant<DrainTarget, Response> find_target(const Api& api, const Request& r
     return target;
 }
 
+coord::Task<bool> is_registered_here(Api& api, std::string id) {
+    std::function<coord::Task<bool>()> work = [&registrar = api.backend.registrar,
+                                               id]() -> coord::Task<bool> {
+        co_return registrar.services().contains(id);
+    };
+    const auto is_here = co_await api.agent.run<bool>(std::move(work), agent_patience);
+    co_return is_here.value_or(false);
+}
+
 // Finds a service of this host without searching the whole catalog.
 coord::Task<std::variant<DrainTarget, Response>> search_target(Api& api, const Request& request) {
     const auto& id = request.parameter;
+    if (request.has("node") && request.query("node").empty())
+        co_return plain(400, "Missing value for node");
     if (id.empty() || !request.query("node").empty()) {
         const auto node = named_target(api, request).node;
         if (node != api.options.node) {
@@ -87,12 +97,8 @@ coord::Task<std::variant<DrainTarget, Response>> search_target(Api& api, const R
         }
         co_return find_target(api, request);
     }
-    std::function<coord::Task<bool>()> work = [&registrar = api.backend.registrar,
-                                               id]() -> coord::Task<bool> {
-        co_return registrar.services().contains(id);
-    };
-    const auto is_here = co_await api.agent.run<bool>(std::move(work), agent_patience);
-    if (is_here && *is_here) co_return DrainTarget{api.options.node, id};
+    const bool is_here = co_await is_registered_here(api, id);
+    if (is_here) co_return DrainTarget{api.options.node, id};
     if (auto refusal = co_await learn(api, SubjectKind::instance, id))
         co_return std::move(*refusal);
     co_return find_target(api, request);
@@ -138,9 +144,7 @@ std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& 
                          "within the next ten years");
         drain.until_ms = *until_ms;
     }
-    const auto now = request.has("now") ? parse_flag(request.query("now")) : false;
-    if (!now) return plain(400, "Invalid value for now");
-    drain.now = *now;
+    drain.now = request.has("now");
     return drain;
 }
 
@@ -209,10 +213,16 @@ coord::Task<Response> get_drain(Api& api, const Request& request) {
     if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
     auto found = co_await search_target(api, request);
     const auto* refusal = std::get_if<Response>(&found);
-    if (refusal != nullptr && refusal->status != 404) co_return *refusal;
-    // A missing target is not an error here: it gets no new clients.
+    // `roster drain` of every release asks only about a target that it has found before. If that has
+    // ended meanwhile, it gets no new clients.
+    const bool may_have_ended = request.find_header("User-Agent") == "roster";
+    if (refusal != nullptr && (refusal->status != 404 || !may_have_ended)) co_return *refusal;
     const auto target =
         refusal == nullptr ? std::get<DrainTarget>(found) : named_target(api, request);
+    if (!may_have_ended && !target.service_id.empty() && hosts_of(api, target).empty()) {
+        const bool is_here = co_await is_registered_here(api, target.service_id);
+        if (!is_here) co_return plain(404, "Unknown service ID \"" + target.service_id + "\"");
+    }
     auto out = encode(target);
     auto waits = find_waits(api, target);
     if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
@@ -247,6 +257,7 @@ coord::Task<Response> delete_drain(Api& api, const Request& request) {
     if (const auto* refusal = std::get_if<Response>(&found)) {
         if (refusal->status != 404) co_return *refusal;
         unknown = refusal->body;
+        target.must_be_drained = true;
     } else {
         target = std::get<DrainTarget>(found);
         if (auto denial = refuse_first_release(api, target, false)) co_return std::move(*denial);

@@ -180,10 +180,18 @@ Response reply_placed(const Request& request, const orders::Placed& placed) {
 }
 
 coord::Task<Response> get_jobs(Api& api, const Request& request) {
+    using agent::rights::Resource;
+    constexpr auto access = agent::rights::Access::read;
+    const auto& who = *request.principal;
+    const auto sees = [&who](Resource resource) { return who.rules->has(resource, access); };
+    if (!sees(Resource::command) && !sees(Resource::files) && !sees(Resource::session)) {
+        if (const auto refused = api.gate.refuse(who, Resource::command, "", access))
+            co_return reject(*refused);
+    }
     BoardRead read{stamp_of_all, [request](const orders::Ledger& ledger, std::uint64_t) {
                        return reply(request, encode_jobs(ledger, *request.principal));
                    }};
-    return read_board(api, request, std::move(read));
+    co_return co_await read_board(api, request, std::move(read));
 }
 
 coord::Task<Response> get_job(Api& api, const Request& request) {

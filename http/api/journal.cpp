@@ -47,6 +47,8 @@ JournalRequest parse_journal_request(const Api& api, const Request& request) {
         if (!limit || *limit < 0) return {.error = "Invalid limit"};
         question.limit = static_cast<std::size_t>(std::min(*limit, limit_max));
     }
+    if (request.has("since") && request.has("from"))
+        return {.error = "Conflicting parameters: give since or from"};
     for (const std::string_view key : {"from", "to", "since"}) {
         if (!read_time(api, request, key, key == "to" ? question.to_ms : question.from_ms))
             return {.error = "Invalid value for " + std::string(key) +

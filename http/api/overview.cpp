@@ -118,6 +118,9 @@ overview::Overview look(Api& api, const Who& who) {
     if (api.backend.following != nullptr)
         reader = within(api.backend.following->coverage(), std::move(reader));
     auto known = api.picture.look(reader);
+    constexpr std::string_view none = "No service is registered.";
+    if (known.text.starts_with(none) && who->is_hidden(agent::rights::Resource::service, ""))
+        known.text.replace(0, none.size(), "There is no service that you may read.");
     if (!api.catalog.synced()) known.text = "This agent has not read the catalog yet.";
     if (api.catalog.directory() != nullptr) admit_partial_sight(api, known);
     // Says how old the picture is.

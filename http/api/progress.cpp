@@ -1,11 +1,14 @@
 #include "http/api/progress.hpp"
 
+#include "agent/config/spelling.hpp"
 #include "agent/model/field_reader.hpp"
 #include "agent/orders/orders.hpp"
 #include "agent/orders/own_progress.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
+#include "http/cross_origin.hpp"
 
+#include <algorithm>
 #include <limits>
 
 namespace http {
@@ -30,8 +33,23 @@ ProgressBody read_progress_body(const agent::JsonReader& in) {
     body.is_only_result = !in.has("Percent");
     if (body.is_only_result && state == ProgressState::running)
         in.wrong("Percent", "a number from 0 to 100");
+    if (body.is_only_result && (!text.empty() || in.has("TTL")))
+        in.wrong("Percent", "given together with Text or TTL");
     if (percent == whole && state == ProgressState::running) state = ProgressState::done;
     return body;
+}
+
+// `body` is a JSON object.
+std::string find_unknown_field(const std::string& body) {
+    const std::vector<std::string_view> known{"Percent", "Text", "State", "TTL", "PID"};
+    const auto value = json::parse(body);
+    for (const auto& member : value.as_object()) {
+        const std::string_view key = member.key();
+        if (std::find(known.begin(), known.end(), key) == known.end())
+            return "unknown field \"" + shown(key) + "\"" +
+                   agent::config::suggestion(shown(key), known);
+    }
+    return {};
 }
 
 // `job`: the order whose progress it is; 0: none.
@@ -42,7 +60,8 @@ keep_progress(Api& api, const Request& request, std::string name, agent::orders:
                         "Progress needs a name of 1 to " +
                             std::to_string(agent::orders::progress_name_bytes_max) + " bytes");
     auto read = agent::decode_json<ProgressBody>(request.body, read_progress_body);
-    if (!read.value) co_return plain(400, "Invalid progress: " + read.error);
+    if (read.value) read.error = find_unknown_field(request.body);
+    if (!read.error.empty()) co_return plain(400, "Invalid progress: " + read.error);
     auto* const engine = api.backend.orders;
     if (engine == nullptr) co_return plain(501, "This agent keeps no progress");
     // In a container or on another host, the number means another process.

@@ -1,5 +1,6 @@
 #include "http/api/prometheus.hpp"
 
+#include "agent/catalog/any_case.hpp"
 #include "agent/net/endpoint.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
@@ -8,6 +9,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <set>
 
 namespace http {
 namespace {
@@ -42,11 +44,11 @@ json::object encode_target(const agent::catalog::InstanceView& instance) {
 
 coord::Task<Response> get_prometheus_targets(Api& api, const Request& request) {
     if (!api.catalog.synced()) co_return plain(503, "This agent has not read the catalog yet");
-    const auto wanted = request.all("service");
+    const auto names = request.all("service");
+    const std::set<std::string, agent::catalog::AnyCaseOrder> wanted(names.begin(), names.end());
     json::array targets;
     for (const auto& [name, service] : api.catalog.services()) {
-        if (!wanted.empty() && std::find(wanted.begin(), wanted.end(), name) == wanted.end())
-            continue;
+        if (!wanted.empty() && !wanted.contains(agent::catalog::AnyCase{name})) continue;
         for (const auto& instance : service.view->instances) {
             const auto& record = instance.record;
             if (record.port() != 0 && !request.principal->is_hidden(name, record.node()))

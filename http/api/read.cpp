@@ -98,9 +98,7 @@ Response share(const std::shared_ptr<const Answer>& answer) {
 
 }  // namespace
 
-std::variant<ReadOptions, Response> parse_read_options(const Request& request,
-                                                       std::string_view datacenter) {
-    ReadOptions options;
+std::optional<Response> refuse_scope(const Request& request, std::string_view datacenter) {
     const auto dc = request.query("dc");
     if (!dc.empty() && dc != datacenter) return plain(500, "No path to datacenter");
     if (const auto scope = foreign_scope(request); !scope.empty()) {
@@ -108,6 +106,13 @@ std::variant<ReadOptions, Response> parse_read_options(const Request& request,
                      "Invalid query parameter: \"" + std::string(scope) +
                          "\" is not supported by this agent");
     }
+    return std::nullopt;
+}
+
+std::variant<ReadOptions, Response> parse_read_options(const Request& request,
+                                                       std::string_view datacenter) {
+    ReadOptions options;
+    if (auto refusal = refuse_scope(request, datacenter)) return std::move(*refusal);
     const auto index = request.query("index");
     if (!index.empty() && !parse_number(index, options.index)) return plain(400, "Invalid index");
     if (const auto wait = request.query("wait"); !wait.empty()) {

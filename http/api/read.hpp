@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,9 @@ struct ReadOptions {
     std::string near;
     std::vector<std::pair<std::string, std::string>> node_meta;
 };
+
+// Refuses a request for another datacenter, namespace, partition or peer.
+std::optional<Response> refuse_scope(const Request& request, std::string_view datacenter);
 
 // Returns a Response if it refuses the request. `datacenter` is this agent's.
 std::variant<ReadOptions, Response> parse_read_options(const Request& request,

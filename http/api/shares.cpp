@@ -5,6 +5,7 @@
 #include "http/api/api.hpp"
 #include "http/api/body_reader.hpp"
 #include "http/api/json.hpp"
+#include "http/cross_origin.hpp"
 
 #include <boost/json.hpp>
 
@@ -164,8 +165,10 @@ coord::Task<Response> delete_share(Api& api, const Request& request) {
 
 coord::Task<Response> put_share(Api& api, const Request& request) {
     if (!shares::is_share_name(request.parameter)) co_return refuse_share_name();
-    const auto sent = told(request, body::decode<WorkerBody>(request.body));
+    const auto sent = body::decode<WorkerBody>(request.body);
     if (!sent.value) co_return plain(400, sent.error);
+    if (!sent.ignored.empty())
+        co_return plain(400, "Unknown field \"" + shown(sent.ignored.front()) + "\"");
     if (auto fault = find_worker_fault(*sent.value)) co_return plain(400, std::move(*fault));
     if (api.options.core_access.connect.empty())
         co_return plain(500, "rpc error: there is no core");

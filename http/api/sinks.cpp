@@ -84,8 +84,9 @@ coord::Task<Response> get_sink_rendering(Api& api, const Request& request) {
         const auto sink = sinks == nullptr ? nullptr : sinks->find(name);
         if (!sink) co_return plain(404, "No sink \"" + name + "\" is configured");
         auto rendered = co_await sink->render(counts);
-        co_return rendered.value ? plain(200, std::move(*rendered.value))
-                                 : plain(500, std::move(rendered.error));
+        if (rendered.value) co_return plain(200, std::move(*rendered.value));
+        const int status = rendered.error.starts_with("No such service") ? 404 : 500;
+        co_return plain(status, std::move(rendered.error));
     };
     co_return co_await on_agent(api, std::move(work));
 }

@@ -65,7 +65,7 @@ json::object encode_absent(const AbsentHost& host, const Counts& counts, const P
             {"Counts", encode_counts(counts)}};
 }
 
-json::object encode_row(const HostRow& row, const Request& request, const Principal& who) {
+json::object encode_row(const HostRow& row, const Principal& who) {
     if (row.absent != nullptr) return encode_absent(*row.absent, row.counts, who);
     const auto& host = row.node->record;
     const auto problem = problem_of(host);
@@ -81,8 +81,7 @@ json::object encode_row(const HostRow& row, const Request& request, const Princi
                      {"SinceMs", row.node->modified_ms},
                      {"Server", !host.raft_id.empty()},
                      {"External", host.external},
-                     {"Counts", encode_counts(row.counts)},
-                     {"MayDrain", may_drain_host(request, who, host.name)}};
+                     {"Counts", encode_counts(row.counts)}};
     if (host.drain)
         out["Drain"] = {{"Reason", short_text(host.drain->reason)},
                         {"UntilMs", host.drain->until_ms}};
@@ -103,6 +102,7 @@ json::object encode_row(const BalancerRow& row, const Principal& who) {
 }  // namespace
 
 coord::Task<Response> get_hosts(Api& api, const Request& request) {
+    if (api.proxy != nullptr) co_return co_await pass_with_drains(api, request);
     auto parsed = parse_listing(api, request);
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     const auto& listing = std::get<Listing>(parsed);
@@ -132,8 +132,8 @@ coord::Task<Response> get_hosts(Api& api, const Request& request) {
     }
     for (const auto& [name, node] : api.catalog.nodes())
         add(HostRow{.node = node.get()}, name, node->record.address, node->record.zone);
-    co_return reply(request,
-                    rows.encode([&](const auto& row) { return encode_row(row, request, *who); }));
+    auto out = rows.encode([&](const auto& row) { return encode_row(row, *who); });
+    co_return co_await reply_with_drains(api, request, std::move(out));
 }
 
 coord::Task<Response> get_balancers(Api& api, const Request& request) {

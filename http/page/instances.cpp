@@ -4,7 +4,6 @@
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
 #include "http/page/listing.hpp"
-#include "http/proxy.hpp"
 
 #include <boost/json.hpp>
 
@@ -60,26 +59,7 @@ catalog::Rule rule_of(const catalog::InstanceView& instance) {
     return Rule::chosen;
 }
 
-// A caller who may change only its own services gets the button, too. The drain decides.
-bool may_drain(const Api& api,
-               const Request& request,
-               const Principal& who,
-               const catalog::InstanceView& instance) {
-    const auto& record = instance.record;
-    if (may_try_everything(request, who)) return true;
-    if (!who.rules->has(agent::rights::Resource::service, agent::rights::Access::own)) return false;
-    if (record.node() != api.options.node) {
-        if (may_drain_host(request, who, record.node())) return true;
-        if (!is_passed(request)) return false;  // Otherwise it may be on the caller's own host.
-    }
-    return who.rules->find(agent::rights::Resource::service, record.service()) >=
-           agent::rights::Access::own;
-}
-
-json::object encode_row(const Api& api,
-                        const Request& request,
-                        const Principal& who,
-                        const catalog::InstanceView& instance) {
+json::object encode_row(const catalog::InstanceView& instance) {
     const auto& record = instance.record;
     const catalog::Choice choice{.instance = &instance, .rule = rule_of(instance)};
     json::array tags;
@@ -96,8 +76,7 @@ json::object encode_row(const Api& api,
             {"Why", short_text(catalog::explain(choice))},
             {"SinceMs", instance.since_ms},
             {"UntilMs", catalog::end_of(choice)},
-            {"Drained", record.drain().has_value()},  // itself, not with its host
-            {"MayDrain", may_drain(api, request, who, instance)}};
+            {"Drained", record.drain().has_value()}};  // itself, not with its host
 }
 
 json::array encode_checks(const catalog::InstanceView& instance) {
@@ -143,6 +122,7 @@ Views services_in(const Api& api, const Principal& who, const Scope& scope) {
 }  // namespace
 
 coord::Task<Response> get_instances(Api& api, const Request& request) {
+    if (api.proxy != nullptr) co_return co_await pass_with_drains(api, request);
     auto parsed = parse_listing(api, request);
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     const auto& listing = std::get<Listing>(parsed);
@@ -164,12 +144,12 @@ coord::Task<Response> get_instances(Api& api, const Request& request) {
     };
     co_await walk(services, *who, add);
     auto out = rows.encode([&](const catalog::InstanceView* instance) {
-        auto row = encode_row(api, request, *who, *instance);
+        auto row = encode_row(*instance);
         if (!scope.id.empty()) add_details(api, *services.front(), *instance, row);
         return row;
     });
     if (has_census) out["Census"] = encode_census(census, Census::Compared::everything);
-    co_return reply(request, out);
+    co_return co_await reply_with_drains(api, request, std::move(out));
 }
 
 }  // namespace http::page

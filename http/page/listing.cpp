@@ -1,6 +1,7 @@
 #include "http/page/listing.hpp"
 
 #include "agent/model/field_json.hpp"
+#include "agent/model/field_reader.hpp"
 #include "agent/net/decimal.hpp"
 #include "http/api/api.hpp"
 #include "http/api/json.hpp"
@@ -10,16 +11,38 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/json.hpp>
 
+#include <set>
+
 namespace http::page {
 namespace {
 
 constexpr std::size_t instances_at_once = 5'000;
+constexpr std::chrono::milliseconds own_patience{500};
 
 // Returns 0 for a missing parameter, and nothing for a malformed one.
 std::optional<std::int64_t> read_count(const Request& request, std::string_view key) {
     if (!request.has(key)) return 0;
     const auto number = agent::net::parse_decimal(request.query(key));
     return number && *number >= 0 ? number : std::nullopt;
+}
+
+// Decides as the routes for drains do. `own`: the caller's services on this host, if they are known.
+bool may_drain(const Api& api,
+               const Principal& who,
+               const json::value& row,
+               const std::optional<std::set<std::string>>& own) {
+    using agent::rights::Access;
+    using agent::rights::Resource;
+    if (!who.rules->has(Resource::service, Access::own)) return false;
+    std::string error;
+    const agent::JsonReader in(row, error);
+    const bool is_instance = in.has("ID");
+    const auto host = in.text(is_instance ? "Host" : "Name");
+    if (!is_instance || host != api.options.node)
+        return who.rules->find(Resource::node, host) >= Access::write;
+    const bool is_own = !own || own->contains(in.text("ID"));
+    return who.rules->find(Resource::service, in.text("Service")) >=
+           (is_own ? Access::own : Access::write);
 }
 
 }  // namespace
@@ -65,14 +88,37 @@ coord::Task<void> walk(const Views& services, const Principal& who, const Visit&
     }
 }
 
-bool may_try_everything(const Request& request, const Principal& who) {
-    return who.from->access_control() != agent::config::AccessControl::on ||
-           is_passed_as_host(request);
+coord::Task<Response> reply_with_drains(Api& api, const Request& request, json::object list) {
+    const auto who = co_await api.gate.complete(request.principal);
+    // Only the caller's own agent knows what it allows. It decides anew, unless it is of an earlier
+    // release.
+    const bool may_all = !api.gate.is_enforcing() || is_passed_as_host(request);
+    std::function<coord::Task<std::set<std::string>>()> work =
+        [&registrar = api.backend.registrar, who]() -> coord::Task<std::set<std::string>> {
+        std::set<std::string> ids;
+        for (const auto& [id, service] : registrar.services())
+            if (service.belongs_to(who->owner())) ids.insert(id);
+        co_return ids;
+    };
+    std::optional<std::set<std::string>> own;
+    if (!may_all)
+        own = co_await api.agent.run<std::set<std::string>>(std::move(work), own_patience);
+    if (auto* rows = list["Rows"].if_array()) {
+        for (auto& row : *rows) {
+            if (auto* fields = row.if_object())
+                (*fields)["MayDrain"] = may_all || may_drain(api, *who, row, own);
+        }
+    }
+    co_return reply(request, list);
 }
 
-bool may_drain_host(const Request& request, const Principal& who, std::string_view host) {
-    return may_try_everything(request, who) ||
-           who.rules->find(agent::rights::Resource::node, host) >= agent::rights::Access::write;
+coord::Task<Response> pass_with_drains(Api& api, const Request& request) {
+    auto response = co_await api.proxy->pass(request);
+    if (response.status != 200) co_return response;
+    boost::system::error_code malformed;
+    auto list = json::parse(response.body, malformed);
+    if (!list.is_object()) co_return plain(502, "The reply of the server's agent is malformed");
+    co_return co_await reply_with_drains(api, request, std::move(list.get_object()));
 }
 
 json::string short_text(std::string_view from) {

@@ -83,10 +83,10 @@ Views visible_services(const Api& api, const Principal& who);
 using Visit = std::function<void(const agent::catalog::InstanceView&)>;
 coord::Task<void> walk(const Views& services, const Principal& who, const Visit& visit);
 
-// Whether the caller may drain this host, and any instance on it.
-bool may_drain_host(const Request& request, const Principal& who, std::string_view host);
-// Access control refuses nothing, or this agent cannot know: then the drain itself decides.
-bool may_try_everything(const Request& request, const Principal& who);
+// Adds "MayDrain" to each row of a list of hosts or instances.
+coord::Task<Response> reply_with_drains(Api& api, const Request& request, boost::json::object list);
+// The same for an agent that follows only a part: a server builds the list.
+coord::Task<Response> pass_with_drains(Api& api, const Request& request);
 
 boost::json::string short_text(std::string_view from);  // cut at text_bytes_max
 boost::json::object encode_counts(const Counts& counts);

@@ -64,6 +64,42 @@ TEST(RouteTable, knows_what_the_clients_of_consul_ask_for) {
     }
 }
 
+TEST(RouteTable, every_own_route_refuses_unknown_parameters_and_bodies) {
+    const AgentFace face;
+    const auto expect_refused = [&](const Route& route, const char* verb, const Method& method) {
+        if (method.handler == nullptr) return;
+        const auto path = std::string(route.pattern) + (route.pattern.ends_with('/') ? "x" : "");
+        EXPECT_TRUE(
+            face.client().exchange(verb, path + "?typo=1").body.starts_with("Unknown parameter"))
+            << verb << path;
+        if (method.inputs && method.inputs->has_body) return;
+        EXPECT_TRUE(
+            face.client().exchange(verb, path, "[1]").body.starts_with("This route takes no body"))
+            << verb << path;
+    };
+    for (const auto& route : routes()) {
+        if (!route.pattern.starts_with("/v1/roster/")) continue;
+        expect_refused(route, "GET", route.get);
+        expect_refused(route, "PUT", route.put);
+        expect_refused(route, "DELETE", route.remove);
+    }
+    EXPECT_EQ(face.put("/v1/roster/shares/a", R"({"Parts":2,"AtOnse":1})").body,
+              "Unknown field \"AtOnse\"");
+    EXPECT_EQ(face.put("/v1/roster/progress/a", R"({"Percent":2,"Txet":"a"})").status, 400);
+    EXPECT_EQ(face.put("/v1/roster/progress/a", R"({"State":"failed","Text":"a"})").status, 400);
+    EXPECT_EQ(face.get("/v1/roster/journal?since=1m&from=1").status, 400);
+    EXPECT_EQ(face.get("/v1/catalog/services?typo=1").status, 200);
+}
+
+TEST(RouteTable, writes_nothing_that_is_meant_for_another_datacenter) {
+    const AgentFace face;
+
+    for (const std::string path :
+         {"txn", "event/fire/a", "catalog/register", "query", "roster/ids/a"})
+        EXPECT_EQ(face.put("/v1/" + path + "?dc=dc2").body, "No path to datacenter") << path;
+    EXPECT_EQ(face.put("/v1/roster/ids/a?dc=dc1").status, 200);
+}
+
 // ---- the journal
 
 // Handlers record in the journal who changed someone else's service, key or session. Each of these

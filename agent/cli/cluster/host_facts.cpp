@@ -105,6 +105,7 @@ int print_host_facts(const Console& console,
     auto read = read_object(reply, read_facts);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "members", *failure);
+    warn_if_partial(console, "members", reply);
     auto& [rows, conditions, why] = std::get<FactsReply>(read);
     if (as_json) {
         print_json(console, reply);

@@ -126,6 +126,7 @@ int list_allowed_commands(const Console& console, const JobsOptions& options) {
     const auto read = read_objects(reply, read_allowed_command);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "jobs commands", *failure);
+    warn_if_partial(console, "jobs commands", reply);
     if (options.flags.json) return print_json(console, reply);
     console.out << format_commands(std::get<std::vector<ShownCommand>>(read));
     return exit_ok;

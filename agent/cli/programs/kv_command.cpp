@@ -148,7 +148,11 @@ int delete_key(const Console& console, const KvOptions& options) {
 int list_keys(const Console& console, const KvOptions& options) {
     const auto reply = ApiClient(options.http_addr).get(path_of_key(options.key) + "?keys");
     const auto* failure = std::get_if<ApiFailure>(&reply);
-    if (failure != nullptr && failure->code == exit_not_found) return exit_ok;
+    if (failure != nullptr && failure->code == exit_not_found) {
+        if (failure->hidden.empty()) return exit_ok;
+        return complain(console, "kv", {exit_not_found, "no keys: " + failure->hidden});
+    }
+    warn_if_partial(console, "kv", reply);
     const auto keys = read_names(reply);
     if (const auto* wrong = std::get_if<ApiFailure>(&keys)) return complain(console, "kv", *wrong);
     if (options.json) return print_json(console, reply);

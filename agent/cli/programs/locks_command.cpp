@@ -108,6 +108,7 @@ int list_locks(const Console& console, const LocksOptions& options) {
     const auto locks = read_objects(reply, read_held_lock);
     if (const auto* failure = std::get_if<ApiFailure>(&locks))
         return complain(console, "locks", *failure);
+    warn_if_partial(console, "locks", reply);
     if (options.json) return print_json(console, reply);
     const auto& held = std::get<std::vector<HeldLock>>(locks);
     console.out << (held.empty()

@@ -58,18 +58,23 @@ async function textOf(response) {
 
 // `path` is below /v1/roster/. Returns the response once its header has arrived.
 export async function open(path, signal, method = 'GET') {
-  const headers = token.get() ? {'X-Consul-Token': token.get()} : {};
+  const headers = {'X-Roster-Page': '1', ...token.get() && {'X-Consul-Token': token.get()}};
   const response = await fetch(`../v1/roster/${path}`, {method, headers, signal, cache: 'no-store', redirect: 'error'});
   if (response.ok) return response;
-  const text = (await textOf(response)).trim().slice(0, 1000);
+  const body = (await textOf(response)).trim().slice(0, 1000);
+  if (response.headers.get('Content-Type')?.startsWith('text/html')) { // The agent's errors are plain text.
+    throw new Failure(`A proxy answered with status ${response.status} instead of the agent`, response.status < 500 ? response.status : 0);
+  }
+  const text = [body, response.headers.get('X-Roster-Explanation')].filter(Boolean).join(': ');
   throw new Failure(text || `The agent answered with status ${response.status}`, response.status);
 }
 
-// Returns the parsed body, or throws a Failure.
-export async function request(path, {signal, method, patience = PATIENCE_MS} = {}) {
+// Returns the parsed body, or throws a Failure. Calls `onPartial` if the caller may not read everything.
+export async function request(path, {signal, method, patience = PATIENCE_MS, onPartial} = {}) {
   try {
     const signals = [AbortSignal.timeout(patience), signal].filter(Boolean);
     const response = await open(path, AbortSignal.any(signals), method);
+    if (response.headers.has('X-Roster-Hidden')) onPartial?.();
     return JSON.parse(await textOf(response));
   } catch (error) {
     throw explain(error);

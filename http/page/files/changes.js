@@ -4,7 +4,7 @@ import {addressOf, here} from './address.js';
 import {spanChoices} from './axis.js';
 import {h} from './dom.js';
 import {readJournal, spanMinutes} from './journal.js';
-import {empty, filter, link, mark, note, onePage, quiet, reason, section, title} from './parts.js';
+import {empty, filter, link, mark, none, note, onePage, quiet, reason, section, title} from './parts.js';
 import {clock, count} from './words.js';
 
 const RECENT_MAX = 10;
@@ -79,11 +79,11 @@ function item({entry, instances}) {
 
 const list = groups => h('ol.card.changes', groups.map(item));
 const problem = journal => journal.error && note('warning', 'The journal cannot be read. ', journal.error.message);
-const nothing = journal => (journal.isRead ? 'Nothing has changed in this time.' : 'Reading…');
+const nothing = journal => (journal.isRead ? none('Nothing has changed in this time.') : !journal.error && empty('Reading…'));
 
 export function recentChanges(journal, name = '') {
   const more = addressOf('changes', name, {minutes: spanMinutes()});
-  return section('Latest changes', problem(journal), journal.entries.length ? list(group(journal.entries, RECENT_MAX)) : empty(nothing(journal)),
+  return section('Latest changes', problem(journal), journal.entries.length ? list(group(journal.entries, RECENT_MAX)) : nothing(journal),
     h('p.more', h('a', {href: more}, 'All changes')));
 }
 
@@ -98,6 +98,6 @@ export function changesView(name) {
       isCut && h('p', `This list begins at ${clock(journal.knownFromMs)}. `, h('code', 'roster journal'), ' has all that this agent knows.')),
     filter('Filter changes', spanChoices()),
     problem(journal),
-    found.length ? onePage(group(found), list) : empty(wanted ? 'Nothing matches the filter.' : nothing(journal)),
+    found.length ? onePage(group(found), list) : wanted ? empty('Nothing matches the filter.') : nothing(journal),
   ];
 }

@@ -15,7 +15,7 @@ import {isCurrent, live, reconnect} from './live.js';
 import {locksView, sharesView} from './locks.js';
 import {overviewView, verdict} from './overview.js';
 import {empty, mark, note, quiet, title} from './parts.js';
-import {forgetReads, isReading, settleReads} from './reads.js';
+import {forgetReads, isReading, settleReads, showsPart} from './reads.js';
 import {searchView} from './search.js';
 import {servicesView} from './services.js';
 import {filesView} from './sets.js';
@@ -89,7 +89,7 @@ function content({view, name}) {
   }
   if (!VIEWS.has(view)) return [title(null, 'There is no such view'), empty('Choose one from the menu.')];
   try {
-    return VIEWS.get(view).paint(name);
+    return [VIEWS.get(view).paint(name), view !== 'overview' && showsPart() && h('p.partial.quiet', 'This shows only what you may read.')];
   } catch (error) {
     console.error(error);
     return [title('unknown', 'This view cannot be shown'), note('warning', `The agent's response is not as expected: ${error.message}`)];

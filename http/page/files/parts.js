@@ -3,6 +3,7 @@
 import {addressOf, here, replaceAddress, varied} from './address.js';
 import {h} from './dom.js';
 import {live} from './live.js';
+import {showsPart} from './reads.js';
 import {clock, count, duration, now, number} from './words.js';
 
 export const PAGE_ROWS = 200; // as the agent's lists have
@@ -35,6 +36,8 @@ export const quiet = (...content) => h('span.quiet', content);
 export const tags = all => all.map(tag => [h('span.tag', tag), ' ']);
 export const command = text => h('code.command', text);
 export const empty = (...content) => h('p.empty', content);
+// For `text` that says that there is nothing: the page cannot know that without the right to read everything.
+export const none = text => empty(showsPart() ? 'There is nothing here that you may read.' : text);
 export const note = (tone, ...content) => h(`p.note.${tone}`, mark(tone), h('span', content));
 export const joined = (items, separator = ', ') => items.flatMap((item, place) => (place ? [separator, item] : [item]));
 
@@ -111,14 +114,14 @@ export const onePage = (items, content) => [content(items.slice(offset(), offset
 export function paged(items, textOf, nothing, content) {
   const wanted = (here().options.q ?? '').trim().toLowerCase();
   const found = wanted ? items.filter(item => textOf(item).toLowerCase().includes(wanted)) : items;
-  if (!found.length) return empty(items.length ? 'Nothing matches the filter.' : nothing);
+  if (!found.length) return items.length ? empty('Nothing matches the filter.') : none(nothing);
   return onePage(found, content);
 }
 
 // The same for a list that the agent filters and pages.
 export function listed({Total, Rows}, nothing, content) {
   const {q, trouble} = here().options;
-  return [Total ? content(Rows) : empty(q || trouble ? 'Nothing matches the filter.' : nothing), pager(Total)];
+  return [Total ? content(Rows) : none(q || trouble ? 'Nothing matches the filter.' : nothing), pager(Total)];
 }
 
 // The options of the address that the agent's lists take.

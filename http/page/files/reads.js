@@ -34,6 +34,8 @@ export function read(slotName, path, {when, everyMs = Infinity} = {}) {
 }
 
 export const isReading = () => [...slots.values()].some(slot => !slot.value && !slot.error);
+// Whether the current view omits items that the caller may not read.
+export const showsPart = () => [...slots.values()].some(slot => slot.isPartial || slot.error?.status === 403);
 
 function cancel(slot) {
   slot.running?.abort();
@@ -46,7 +48,9 @@ async function load(slot) {
   const began = performance.now();
   const isBusy = began < slot.notBefore + slot.gap;
   slot.isOutdated = false;
-  const result = await request(slot.path, {signal: running.signal}).then(value => ({value}), error => ({error}));
+  let isPartial = false;
+  const result = await request(slot.path, {signal: running.signal, onPartial: () => (isPartial = true)})
+    .then(value => ({value, isPartial}), error => ({error}));
   if (running.signal.aborted) return;
   Object.assign(slot, {error: null, running: null, readAt: performance.now()}, result);
   if (result.error?.status === 403 || result.error?.status === 404) slot.value = null;

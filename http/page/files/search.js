@@ -5,7 +5,7 @@ import {h} from './dom.js';
 import {hostTable} from './hosts.js';
 import {instanceTable} from './instances.js';
 import {keyTable} from './keys.js';
-import {empty, loaded, section, title} from './parts.js';
+import {empty, loaded, none, section, title} from './parts.js';
 import {catalogChanges, read} from './reads.js';
 import {serviceTable} from './services.js';
 import {number} from './words.js';
@@ -32,5 +32,5 @@ export function searchView() {
   if (!q) return [title(null, 'Search'), empty('Type a name, a tag or an address, or paste a line of a log.')];
   const sections = KINDS.map(([heading, list, tableOf]) =>
     results(heading, list, tableOf, read(list, `page/${list}${query({q})}`, {when: list === 'keys' ? null : catalogChanges}), q));
-  return [title(null, 'Search'), sections.some(Boolean) ? sections : empty('No service, host, instance or key matches.')];
+  return [title(null, 'Search'), sections.some(Boolean) ? sections : none('No service, host, instance or key matches.')];
 }

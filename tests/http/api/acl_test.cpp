@@ -82,7 +82,8 @@ TEST_F(Acl, an_unknown_token_is_refused_and_a_deleted_one_unknown) {
     const auto token = created("/v1/acl/token", "{}");
     const auto unknown = get_with("x", "/v1/catalog/services");
     EXPECT_EQ(unknown.status, 403);
-    EXPECT_TRUE(unknown.body.starts_with("ACL not found: ")) << "Consul's clients look for it";
+    EXPECT_EQ(unknown.body, "ACL not found") << "Consul's clients compare it";
+    EXPECT_NE(unknown.find("x-roster-explanation").find("mistyped"), std::string::npos);
 
     EXPECT_EQ(face_.remove("/v1/acl/token/" + text(token, "AccessorID")).status, 200);
 

@@ -85,7 +85,6 @@ TEST(DrainApi, names_what_may_still_send_clients) {
     ASSERT_EQ(waits.size(), 1U);
     EXPECT_GE(drained.at("CachedMs").as_int64(), 7'000);
     EXPECT_TRUE(waits[0].as_string().starts_with("DNS caches, for ")) << waits[0];
-    EXPECT_EQ(face.json("/v1/roster/drain/web-1?node=gone").at("Waits").as_array().size(), 0U);
 }
 
 TEST(DrainApi, refuses_what_is_not_there_or_not_clear) {
@@ -103,6 +102,30 @@ TEST(DrainApi, refuses_what_is_not_there_or_not_clear) {
     EXPECT_EQ(face.put("/v1/roster/drain/web-1?until=9999-01-01").status, 400);
     EXPECT_EQ(face.put("/v1/roster/drain/web-1?now=perhaps").status, 400);
     EXPECT_EQ(face.put("/v1/roster/drain/web-1?reason=" + std::string(1025, 'x')).status, 400);
+    EXPECT_EQ(face.json("/v1/health/service/web?passing").as_array().size(), 1U);
+}
+
+TEST(DrainApi, does_not_find_a_misspelt_target) {
+    const AgentFace face;
+    add_service(face);
+    face.put("/v1/catalog/register",
+             R"({"Node":"router","Address":"10.0.0.9","Service":{"ID":"db-1","Service":"db"}})");
+    ASSERT_EQ(face.put("/v1/roster/drain/db-1").status, 200);
+
+    for (const std::string rest :
+         {"/typo", "/typo?node=host1", "/web-1?node=gone", "?node=gone", "/typo?node=router"}) {
+        EXPECT_EQ(face.get("/v1/roster/drain" + rest).status, 404) << rest;
+        EXPECT_EQ(face.remove("/v1/roster/drain" + rest).status, 404) << rest;
+    }
+}
+
+TEST(DrainApi, drains_nothing_if_it_would_ignore_a_part_of_the_request) {
+    const AgentFace face;
+    add_service(face);
+
+    EXPECT_EQ(face.put("/v1/roster/drain/web-1", R"({"Until":"2s"})").status, 400);
+    for (const std::string rest : {"web-1?untill=2s", "web-1?node=", "?node=host1"})
+        EXPECT_EQ(face.put("/v1/roster/drain/" + rest).status, 400) << rest;
     EXPECT_EQ(face.json("/v1/health/service/web?passing").as_array().size(), 1U);
 }
 

@@ -88,7 +88,8 @@ TEST(SessionApi, lets_nobody_end_a_session_before_the_sessions_are_known) {
     const auto reply = face.put("/v1/session/destroy/adf4238a-882b-9ddc-4a9d-5b6758e4159e");
 
     EXPECT_EQ(reply.status, 500);
-    EXPECT_EQ(reply.body, "No cluster leader: this agent has not read the sessions yet");
+    EXPECT_EQ(reply.body, "No cluster leader");
+    EXPECT_EQ(reply.find("x-roster-explanation"), "this agent has not read the sessions yet");
 }
 
 TEST(SessionApi, locks_a_key_until_the_session_is_destroyed) {
