@@ -65,6 +65,7 @@ struct ConsulStore::State {
     coord::TreeCache cache;
     coord::Owner owner;
     std::vector<ConsulSubscriber> subscribers;
+    KeyEnded key_ended = [](const auto&, const auto&) {};
     bool is_published = false;
 };
 
@@ -144,6 +145,8 @@ ConsulStore::~ConsulStore() { stop(); }
 void ConsulStore::subscribe(ConsulSubscriber subscriber) {
     state_->subscribers.push_back(std::move(subscriber));
 }
+void ConsulStore::on_key_ended(KeyEnded callback) { state_->key_ended = std::move(callback); }
+
 void ConsulStore::start() { state_->cache.start(); }
 void ConsulStore::stop() { state_->cache.stop(); }
 
@@ -196,12 +199,13 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
         const auto& sessions = state->records.sessions();
         const auto session = sessions.find(id);
         if (session == sessions.end()) co_return Ending::gone;
-        auto end = plan_end(*session->second,
-                            last ? std::optional(last->version) : std::nullopt,
-                            state->kv.locked_by(id),
-                            state->records);
+        const auto ending = session->second;
+        const auto keys = state->kv.locked_by(id);
+        auto end = plan_end(
+            *ending, last ? std::optional(last->version) : std::nullopt, keys, state->records);
         catalog::expect_generations(*generations, end.ops);
         const auto done = co_await state->commit(std::move(end.ops));
+        for (std::size_t i = 0; done && i < end.keys; ++i) state->key_ended(*ending, *keys[i]);
         if (done && end.is_complete) co_return Ending::gone;
         if (done) continue;
         error = done.error();

@@ -30,6 +30,9 @@ namespace agent::consul {
 
 using ConsulSubscriber = std::function<void(const std::shared_ptr<const ConsulPublication>&)>;
 
+// Called for each key that this agent has removed or released, because its session ended.
+using KeyEnded = std::function<void(const Session&, const catalog::KvEntry&)>;
+
 enum class Ending { gone, renewed };
 
 struct QueryVerdict {
@@ -45,6 +48,7 @@ public:
     ConsulStore& operator=(const ConsulStore&) = delete;
 
     void subscribe(ConsulSubscriber subscriber);  // before start()
+    void on_key_ended(KeyEnded callback);
     void start();
     void stop();
 

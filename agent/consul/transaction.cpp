@@ -323,6 +323,7 @@ SessionEnd plan_end(const Session& session,
         bytes += wire_bytes(ops);
         if (bytes > multi_bytes_max) return end;
         end.ops.insert(end.ops.end(), ops.begin(), ops.end());
+        ++end.keys;
     }
     for (const auto& [id, query] : records.queries()) {
         if (query->session == session.id) end.ops.emplace_back(coord::RemoveOp{query_path(id)});

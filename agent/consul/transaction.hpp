@@ -92,6 +92,7 @@ inline constexpr std::size_t multi_bytes_max = 1'000'000;
 // its lock-delay.
 struct SessionEnd {
     std::vector<coord::Op> ops;
+    std::size_t keys = 0;      // how many of the keys, from the first on
     bool is_complete = false;  // false: more keys are left, for another multi
 };
 // `renewal`: the version of its znode below renewals_root; empty: that is gone, so the session

@@ -2,6 +2,7 @@
 
 #include "agent/catalog/any_case.hpp"
 #include "agent/model/field_json.hpp"
+#include "coord/base/encoding.hpp"
 
 #include <fmt/format.h>
 
@@ -24,6 +25,23 @@ bool is_out_of_service(std::string_view state) {
     return state == "maintenance" || state == "draining";
 }
 
+bool has_name(const Entry& entry, std::string_view name) {
+    if (catalog::is_same_name(entry.service, name) || catalog::is_same_name(entry.host, name) ||
+        entry.instance == name || entry.key == name)
+        return true;
+    if (entry.kind == Subject::key && name.ends_with('/') && entry.key.starts_with(name))
+        return true;
+    if (entry.what == removed_by_prefix && !entry.key.empty() && name.starts_with(entry.key))
+        return true;
+    if (entry.instance.empty()) return name == name_of(entry);
+    const auto at = name.rfind('@');
+    if (at == std::string_view::npos || !catalog::is_same_name(entry.host, name.substr(at + 1)))
+        return false;
+    const auto id = name.substr(0, at);
+    return id == entry.instance || catalog::is_same_name(entry.service, id) ||
+           id == entry.service + " " + entry.instance;
+}
+
 }  // namespace
 
 void cut_texts(Entry& entry) {
@@ -44,9 +62,24 @@ std::string id_of(const Entry& entry) {
     return fmt::format("{:012x}", (hash ^ (hash >> 48U)) & id_bits);
 }
 
+std::string name_of(const Entry& entry) {
+    if (!entry.instance.empty()) {
+        const auto name = entry.instance + "@" + entry.host;
+        const bool is_named = entry.service.empty() || entry.instance.starts_with(entry.service);
+        return is_named ? name : entry.service + " " + name;
+    }
+    for (const auto* text : {&entry.service, &entry.key, &entry.host})
+        if (!text->empty()) return *text;
+    return entry.what == removed_by_prefix ? "all keys" : "cluster";
+}
+
 bool is_about(const Entry& entry, std::string_view name) {
-    return name.empty() || catalog::is_same_name(entry.service, name) ||
-           catalog::is_same_name(entry.host, name) || entry.instance == name || entry.key == name;
+    if (name.empty() || has_name(entry, name)) return true;
+    if (name.find('\\') == std::string_view::npos) return false;
+    auto printed = entry;
+    for (auto* text : {&printed.service, &printed.instance, &printed.host, &printed.key})
+        *text = coord::printable(*text);
+    return has_name(printed, coord::printable(name));
 }
 
 std::string describe(const Entry& entry) {

@@ -41,6 +41,8 @@ inline constexpr std::string_view gone = "gone";
 inline constexpr std::string_view new_state =
     "state";  // of an instance or a host, from one to another
 inline constexpr std::string_view changed = "changed";
+// One entry for many keys: `key` is their prefix.
+inline constexpr std::string_view removed_by_prefix = "removed by prefix";
 
 struct Entry {
     std::int64_t time_ms = 0;  // since 1970
@@ -90,7 +92,11 @@ void cut_texts(Entry& entry);
 // Equal on all agents for the same change: "8c0f6d1e42ab".
 std::string id_of(const Entry& entry);
 
-// Whether the entry is about the service, instance, host, key or lock of this name.
+// The name that `roster journal` prints: "web@host2", "db main@host2", "app/flag", "cluster".
+std::string name_of(const Entry& entry);
+
+// Whether the entry is about the service, instance, host, key or lock of this name. The name may also
+// be as printed, or end with '/' for all keys below it.
 bool is_about(const Entry& entry, std::string_view name);
 
 // The change in the words of earlier releases: "passing -> critical", "draining on", "gone".

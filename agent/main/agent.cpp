@@ -6,6 +6,7 @@
 #include "agent/dns_updates/lease_reaper.hpp"
 #include "agent/host/core_session.hpp"
 #include "agent/host/process.hpp"
+#include "agent/model/process_label.hpp"
 #include "agent/net/server_link.hpp"
 #include "agent/orders/allowed_command.hpp"
 #include "agent/orders/child_launcher.hpp"
@@ -67,6 +68,13 @@ void warn_of_open_doors(const config::Config& config) {
             "other hosts may use the core without TLS listen={}: 'roster invite' lets them join "
             "with certificates",
             fmt::join(config.coord.listen, ","));
+}
+
+journal::Entry name_key_end(const consul::Session& session, const catalog::KvEntry& entry) {
+    return {.kind = journal::Subject::key,
+            .key = entry.key,
+            .what = session.deletes_keys() ? "removed" : "released",
+            .why = session.name == expiry_session ? "its --ttl has run out" : "its session ended"};
 }
 
 }  // namespace
@@ -142,6 +150,9 @@ void Agent::list_parts() {
     parts_.add(kv_);
     parts_.add(acl_);
     parts_.add(consul_);
+    consul_.on_key_ended([this](const auto& session, const auto& entry) {
+        notes_.write(name_key_end(session, entry));
+    });
     parts_.add(bulletins_);
     if (stands_for_master()) parts_.add(hosts_);
     parts_.add(dynamic_names_);

@@ -1,6 +1,7 @@
 #include "agent/rights/core_gate.hpp"
 
 #include "agent/model/service.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
@@ -30,7 +31,8 @@ std::string area_of(std::string_view path) {
     constexpr std::size_t shown_max = 100;
     constexpr std::string_view own = "/roster/";
     const auto end = path.find('/', path.starts_with(own) ? own.size() : 1);
-    return std::string(path.substr(0, std::min(end, shown_max)));
+    return coord::percent_encode(path.substr(0, std::min(end, shown_max)),
+                                 [](char c) { return c != '"'; });  // It would end the log's field.
 }
 
 // The user's agent has checked the right to use locks.

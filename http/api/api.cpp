@@ -57,6 +57,11 @@ coord::Task<void> tell_journal(Api& api, const Request& request, std::string_vie
     if (!what.empty()) deed.request.append(": ").append(shown(what));
     if (deed.kind == agent::journal::Subject::host && deed.host.empty())
         deed.host = api.options.node;
+    return tell_deed(api, request, std::move(deed));
+}
+
+coord::Task<void> tell_deed(Api& api, const Request& request, agent::journal::Entry deed) {
+    request.is_noted = true;
     const auto who = co_await api.gate.complete(request.principal);
     boost::asio::post(api.backend.agent_io,
                       [&backend = api.backend, deed = std::move(deed), who]() mutable {
@@ -66,6 +71,11 @@ coord::Task<void> tell_journal(Api& api, const Request& request, std::string_vie
 
 coord::Note PreparedNote::make() const {
     return notes == nullptr ? coord::Note() : notes->make(deed);
+}
+
+void PreparedNote::write(std::vector<agent::journal::Entry> changes) const {
+    if (notes == nullptr) return;
+    for (auto& change : changes) notes->write(std::move(change));
 }
 
 coord::Task<PreparedNote>

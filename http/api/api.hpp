@@ -60,6 +60,8 @@ void record(Backend& backend, agent::journal::Entry deed, const Principal& who);
 // Records in the journal who changed shared state, or someone else's. `what` adds details that the
 // path lacks.
 coord::Task<void> tell_journal(Api& api, const Request& request, std::string_view what = {});
+// The same, for a handler that has completed name_deed().
+coord::Task<void> tell_deed(Api& api, const Request& request, agent::journal::Entry deed);
 
 // For a change that is one write: the note that joins it.
 struct PreparedNote {
@@ -67,6 +69,8 @@ struct PreparedNote {
     agent::journal::Entry deed = {};
 
     [[nodiscard]] coord::Note make() const;  // on the agent thread
+    // For a change of several keys, once it is done. On the agent thread.
+    void write(std::vector<agent::journal::Entry> changes) const;
 };
 coord::Task<PreparedNote>
 prepare_note(Api& api, const Request& request, agent::journal::Entry deed);

@@ -4,6 +4,7 @@
 #include "agent/model/check_rules.hpp"
 #include "http/api/agent_writes.hpp"
 #include "http/api/bodies.hpp"
+#include "http/api/deed.hpp"
 #include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/selection.hpp"
@@ -227,6 +228,15 @@ std::optional<agent::InstanceRecord> instance_of(const Api& api, CatalogRegistra
     return instance;
 }
 
+// Only the body says what the request is about.
+coord::Task<void>
+tell_of_entry(Api& api, const Request& request, const std::string& node, const std::string& id) {
+    auto deed = name_deed(request);
+    deed.host = node;
+    deed.instance = id;
+    return tell_deed(api, request, std::move(deed));
+}
+
 }  // namespace
 
 coord::Task<Response> get_datacenters(Api& api, const Request& request) {
@@ -323,7 +333,10 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
     Write write = [&registrar, node, instance, checks = registration.checks] {
         return registrar.register_external(node, instance, checks);
     };
-    co_return co_await carry_out(api, std::move(write), std::move(done));
+    auto response = co_await carry_out(api, std::move(write), std::move(done));
+    const auto id = instance ? instance->service.id : std::string();
+    if (response.status == 200) co_await tell_of_entry(api, request, name, id);
+    co_return response;
 }
 
 coord::Task<Response> put_catalog_deregister(Api& api, const Request& request) {
@@ -343,7 +356,9 @@ coord::Task<Response> put_catalog_deregister(Api& api, const Request& request) {
     Write write = [&registrar = api.backend.registrar, entry] {
         return registrar.deregister_external(entry.node, entry.service_id, entry.check_id);
     };
-    co_return co_await carry_out(api, std::move(write), reply(request, json::value(true)));
+    auto response = co_await carry_out(api, std::move(write), reply(request, json::value(true)));
+    if (response.status == 200) co_await tell_of_entry(api, request, entry.node, entry.service_id);
+    co_return response;
 }
 
 }  // namespace http

@@ -131,36 +131,49 @@ coord::Task<Response> change_lock(Api& api, const Request& request, const WriteO
     std::vector<agent::consul::KvOperation> operations;
     operations.push_back(
         {*options.lock, request.parameter, request.body, options.flags, 0, options.session});
+    auto deed = name_deed(request);
+    auto note = co_await prepare_note(api, request, std::move(deed));
     std::function<coord::Task<Response>()> work =
-        [&consul = api.backend.consul,
+        [&backend = api.backend,
+         note = std::move(note),
          pretty = request.has("pretty"),
          operations = std::move(operations)]() -> coord::Task<Response> {
-        const auto done = co_await consul.run(operations);
+        auto changes = name_key_changes(note.deed, operations, backend.kv.entries());
+        const auto done = co_await backend.consul.run(operations);
         if (!done) co_return plain(500, "rpc error: " + done.error().message());
         const auto& failures = done->failures;
         if (!failures.empty() && !failures.front().is_conflict)
             co_return plain(500, failures.front().what);
+        if (failures.empty()) note.write(std::move(changes));
         co_return verdict(failures.empty(), pretty);
     };
     std::string taken;
     if (options.lock == agent::consul::KvVerb::unlock)
         taken = co_await find_foreign_lock(api, request, request.parameter, false);
     auto response = co_await on_agent(api, std::move(work));
-    if (!taken.empty() && response.body.starts_with("true")) co_await tell_journal(api, request);
+    if (response.body.starts_with("true")) co_await tell_taken(api, request, taken);
     co_return response;
 }
 
-// Values may be secret, so the journal has only their size.
-std::string size_of(std::string_view value) {
-    return std::to_string(value.size()) + (value.size() == 1 ? " byte" : " bytes");
+// These are several writes, so the notes come after them.
+coord::Task<coord::Result<bool>>
+remove_keys_below(agent::catalog::KvStore& kv, std::string prefix, PreparedNote note) {
+    const auto synced = co_await kv.sync();
+    if (!synced) co_return coord::Result<bool>(boost::system::in_place_error, synced.error());
+    std::vector<agent::consul::KvOperation> operations;
+    operations.push_back({agent::consul::KvVerb::remove_tree, prefix});
+    auto changes = name_key_changes(note.deed, operations, kv.entries());
+    const auto done = co_await kv.remove_prefix(prefix);
+    if (done) note.write(std::move(changes));
+    co_return done;
 }
 
 coord::Task<Response> carry_out(Api& api, const Request& request, Change change) {
     const bool pretty = request.has("pretty");
     auto deed = name_deed(request);
     const auto before = api.kv.find(request.parameter);
-    if (before) deed.from = size_of(before->value);
-    if (request.method != "DELETE") deed.to = size_of(request.body);
+    if (before) deed.from = name_size(before->value);
+    if (request.method != "DELETE") deed.to = name_size(request.body);
     auto note = co_await prepare_note(api, request, std::move(deed));
     std::function<coord::Task<Response>()> work =
         [&kv = api.backend.kv,
@@ -226,13 +239,12 @@ coord::Task<Response> delete_kv(Api& api, const Request& request) {
     // As in Consul, a delete with cas=0 does nothing: no key has that index.
     if (cas == std::uint64_t{0}) co_return reply(request, json::value(false));
     Change change = [key = request.parameter, cas, tree](auto& kv, const auto& note) {
-        return tree ? kv.remove_prefix(key) : kv.remove(key, cas, note.make());
+        return tree ? remove_keys_below(kv, key, note) : kv.remove(key, cas, note.make());
     };
     std::string taken;
     if (tree) taken = co_await find_foreign_lock(api, request, request.parameter, tree);
     auto response = co_await carry_out(api, request, std::move(change));
-    // These are several writes, so the note comes after them.
-    if (tree && response.body.starts_with("true")) co_await tell_journal(api, request, taken);
+    if (response.body.starts_with("true")) co_await tell_taken(api, request, taken);
     co_return response;
 }
 

@@ -4,6 +4,7 @@
 #include "agent/overview/core_state.hpp"
 #include "agent/overview/majority.hpp"
 #include "http/api/api.hpp"
+#include "http/api/deed.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
 
@@ -132,6 +133,20 @@ coord::Task<Response> carry_out(Api& api, const Request& request, coord::Members
     co_return reply(request, encode_configuration(api.catalog, *answer));
 }
 
+// Returns the host of the order's server; if that is unknown, its address or ID.
+std::string name_server(const Api& api, const coord::MembershipOrder& order) {
+    if (order.member != 0) {
+        const auto& nodes = api.catalog.server_nodes();
+        const auto found = nodes.find(id_of(order.member));
+        return found == nodes.end() ? id_of(order.member) : found->second;
+    }
+    for (const auto& [name, node] : api.catalog.nodes())
+        if (node->record.raft_address == order.address) return name;
+    for (const auto& server : api.picture.bulletins().core.servers)
+        if (server.address == order.address && !server.node.empty()) return server.node;
+    return order.address;
+}
+
 coord::Task<Response> carry_out_of(Api& api, const Request& request, Kind kind) {
     const auto address = request.query("address");
     const bool has_port = address.find(':') != std::string_view::npos;
@@ -151,7 +166,11 @@ coord::Task<Response> carry_out_of(Api& api, const Request& request, Kind kind) 
                         "Must specify either ?id with the server's ID or ?address with its "
                         "IP:port");
     }
-    co_return co_await carry_out(api, request, std::move(order));
+    auto deed = name_deed(request);
+    deed.host = name_server(api, order);  // A removed server is soon forgotten.
+    auto response = co_await carry_out(api, request, std::move(order));
+    if (response.status == 200) co_await tell_deed(api, request, std::move(deed));
+    co_return response;
 }
 
 // Includes everything committed before the request, unless `stale` is enough.

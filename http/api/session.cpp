@@ -3,9 +3,11 @@
 #include "agent/consul/session_checks.hpp"
 #include "http/api/api.hpp"
 #include "http/api/body_reader.hpp"
+#include "http/api/deed.hpp"
 #include "http/api/excerpt.hpp"
 #include "http/api/json.hpp"
 #include "http/api/read.hpp"
+#include "http/cross_origin.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json.hpp>
@@ -242,6 +244,16 @@ find_foreign_lock(Api& api, const Request& request, const std::string& key, bool
     // rarely has to be looked up.
     if (find(Principal()).empty()) co_return std::string();
     co_return find(*co_await api.gate.complete(request.principal));
+}
+
+coord::Task<void> tell_taken(Api& api, const Request& request, std::string key) {
+    if (key.empty()) co_return;
+    auto deed = name_deed(request);
+    if (key != request.parameter) deed.request += ": " + shown(key);
+    deed.kind = agent::journal::Subject::key;
+    deed.key = std::move(key);
+    deed.what = "taken from another's session";
+    co_await tell_deed(api, request, std::move(deed));
 }
 
 coord::Task<Response> get_master(Api& api, const Request& request) {

@@ -28,5 +28,7 @@ coord::Task<Response> get_master(Api& api, const Request& request);
 // all keys that begin with `key`.
 coord::Task<std::string>
 find_foreign_lock(Api& api, const Request& request, const std::string& key, bool of_tree);
+// Records in the journal and the log that the request has taken this key, unless it is empty.
+coord::Task<void> tell_taken(Api& api, const Request& request, std::string key);
 
 }  // namespace http

@@ -3,6 +3,7 @@
 #include "coord/base/encoding.hpp"
 #include "http/api/api.hpp"
 #include "http/api/body_reader.hpp"
+#include "http/api/deed.hpp"
 #include "http/api/json.hpp"
 #include "http/api/kv.hpp"
 #include "http/api/read.hpp"
@@ -86,12 +87,16 @@ refuse_operations(const Api& api, const std::vector<agent::consul::KvOperation>&
     return std::nullopt;
 }
 
+bool only_reads(const agent::consul::KvOperation& operation) {
+    using Verb = agent::consul::KvVerb;
+    return operation.verb >= Verb::get && operation.verb <= Verb::check_not_exists;
+}
+
 agent::registry::Verdict refuse_access(Api& api,
                                        const Request& request,
                                        const std::vector<agent::consul::KvOperation>& operations) {
-    using Verb = agent::consul::KvVerb;
     for (const auto& operation : operations) {
-        const bool reads = operation.verb >= Verb::get && operation.verb <= Verb::check_not_exists;
+        const bool reads = only_reads(operation);
         const auto access = reads ? agent::rights::Access::read : agent::rights::Access::write;
         const auto& who = *request.principal;
         const auto& key = operation.key;
@@ -155,11 +160,19 @@ coord::Task<Response> put_txn(Api& api, const Request& request) {
     }
     if (!malformed.failures.empty()) co_return encode_outcome(request, malformed);
     const auto taken = co_await find_taken(api, request, operations);
+    PreparedNote note;
+    if (!std::all_of(operations.begin(), operations.end(), only_reads)) {
+        auto deed = name_deed(request);
+        note = co_await prepare_note(api, request, std::move(deed));
+    }
     std::function<coord::Task<Response>()> work =
-        [&consul = api.backend.consul,
+        [&backend = api.backend,
+         note = std::move(note),
          request,
          operations = std::move(operations)]() -> coord::Task<Response> {
-        const auto done = co_await consul.run(operations);
+        auto changes = name_key_changes(note.deed, operations, backend.kv.entries());
+        const auto done = co_await backend.consul.run(operations);
+        if (done && done->failures.empty()) note.write(std::move(changes));
         if (done) co_return encode_outcome(request, *done);
         if (done.error() == coord::Errc::quota_exceeded)
             co_return plain(413,
@@ -168,7 +181,7 @@ coord::Task<Response> put_txn(Api& api, const Request& request) {
         co_return plain(500, "rpc error: " + done.error().message());
     };
     auto response = co_await on_agent(api, std::move(work));
-    if (!taken.empty() && response.status == 200) co_await tell_journal(api, request, taken);
+    if (response.status == 200) co_await tell_taken(api, request, taken);
     add_read_headers(api, "leader", api.kv.index(), response);
     co_return response;
 }

@@ -2,6 +2,7 @@
 
 #include "agent/cli/moment.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/journal/entry.hpp"
 #include "agent/net/endpoint.hpp"
 
 #include <algorithm>
@@ -24,15 +25,14 @@ std::string paint_state(const Console& console, const std::string& state) {
     return is_state ? paint_health(console, state) : state;
 }
 
-std::string subject_of(const ChangeEntry& entry) {
-    if (!entry.instance.empty()) {
-        const auto name = entry.instance + "@" + entry.host;
-        const bool is_named = entry.service.empty() || entry.instance.starts_with(entry.service);
-        return is_named ? name : entry.service + " " + name;
-    }
-    for (const auto* text : {&entry.service, &entry.key, &entry.host})
-        if (!text->empty()) return *text;
-    return "cluster";
+// Only the fields that name the entry.
+journal::Entry names_in(const ChangeEntry& entry) {
+    return {.kind = entry.kind == "key" ? journal::Subject::key : journal::Subject::cluster,
+            .service = entry.service,
+            .instance = entry.instance,
+            .host = entry.host,
+            .key = entry.key,
+            .what = entry.change};
 }
 
 std::string change_of(const Console& console, const ChangeEntry& entry) {
@@ -102,11 +102,15 @@ ChangeEntry read_change(const JsonReader& in) {
     return entry;
 }
 
+bool is_about(const ChangeEntry& entry, std::string_view name) {
+    return journal::is_about(names_in(entry), name);
+}
+
 Row row_of(const Console& console, const ChangeEntry& entry) {
     auto why = entry.why;
     if (!entry.by.empty()) why += (why.empty() ? "by " : ", by ") + entry.by;
     return {format_moment(entry.time_ms, console.clock_ms()),
-            subject_of(entry),
+            journal::name_of(names_in(entry)),
             change_of(console, entry),
             why};
 }

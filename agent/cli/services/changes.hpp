@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace agent::cli {
@@ -32,6 +33,9 @@ struct ChangeEntry {
     std::string what;     // in the words of earlier releases
 };
 ChangeEntry read_change(const JsonReader& in);
+
+// As the agent decides it for ?name.
+bool is_about(const ChangeEntry& entry, std::string_view name);
 
 // Time, what, how it changed, and why and by whom.
 Row row_of(const Console& console, const ChangeEntry& entry);

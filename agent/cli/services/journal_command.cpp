@@ -3,7 +3,6 @@
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/api_watch.hpp"
 #include "agent/cli/services/changes.hpp"
-#include "agent/model/service.hpp"
 #include "agent/net/decimal.hpp"
 #include "agent/net/moment.hpp"
 #include "coord/base/encoding.hpp"
@@ -26,6 +25,7 @@ constexpr std::int64_t overlap_ms = 60'000;
 struct JournalOptions {
     std::string http_addr;
     std::string name;
+    std::string instance;  // the second word of a printed name
     std::string since;
     bool follow = false;
     bool json = false;
@@ -81,7 +81,7 @@ public:
         if (event.name != "journal") return "";
         const auto entry = decode_json<ChangeEntry>(event.data, read_change);
         if (!entry.value) return unexpected_reply(entry.error);
-        return is_asked_for(*entry.value) ? format_if_new(*entry.value) : "";
+        return is_about(*entry.value, options_.name) ? format_if_new(*entry.value) : "";
     }
 
 private:
@@ -101,13 +101,6 @@ private:
         std::string text;
         for (const auto& entry : entries) text += format_if_new(entry);
         return text;
-    }
-
-    [[nodiscard]] bool is_asked_for(const ChangeEntry& entry) const {
-        const auto& name = options_.name;
-        return name.empty() || entry.instance == name || entry.key == name ||
-               fold_case(entry.service) == fold_case(name) ||
-               fold_case(entry.host) == fold_case(name);
     }
 
     std::string format_if_new(const ChangeEntry& entry) {
@@ -166,6 +159,12 @@ void add_journal_command(CLI::App& app, Choice& choice) {
     command->add_option("name", options->name, "Only changes of this service, host, key or lock")
         ->type_name("NAME");
     command
+        ->add_option("instance", options->instance, "Only changes of this instance of the service")
+        ->type_name("ID@HOST")
+        ->check([](const std::string& text) {
+            return std::string(text.find('@') == std::string::npos ? "must be ID@HOST" : "");
+        });
+    command
         ->add_option("--since",
                      options->since,
                      "Changes since then: 10m (ago), 14:05 or \"2026-12-24 14:05\"; otherwise the "
@@ -175,6 +174,7 @@ void add_journal_command(CLI::App& app, Choice& choice) {
     command->add_flag("--json", options->json, "Print the API's JSON")->excludes(follow);
     add_http_addr(*command, options->http_addr);
     command->callback([options, &choice] {
+        if (!options->instance.empty()) options->name += " " + options->instance;
         choice.command = [options, &console = choice.console] {
             return run_journal(console, *options);
         };

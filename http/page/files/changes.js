@@ -43,7 +43,7 @@ function subjectOf({Kind, Service, ServiceID, Node, Key}) {
   if (Kind === 'key') return ['key ', link('key', Key)];
   if (Kind === 'files') return ['files ', link('files', Key)];
   if (Kind === 'job') return ['job ', h('a', {href: addressOf('jobs', '', {q: Key})}, Key)];
-  return [Kind, Key && [' ', h('bdi', Key)]];
+  return [Kind, (Key || Node) && [' ', h('bdi', Key || Node)]];
 }
 
 export const inWords = entry => [subjectOf(entry), ' ', verbOf(entry)[1]];

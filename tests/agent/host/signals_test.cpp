@@ -15,4 +15,12 @@ TEST(Signals, what_we_were_told_to_ignore_stays_ignored) {
     EXPECT_EQ(heeded, std::vector<int>{SIGTERM});
 }
 
+TEST(Signals, only_a_signal_that_we_got_ends_the_process) {
+    agent::host::end_by_noted_signal(128 + SIGHUP);
+
+    EXPECT_EXIT(agent::host::end_by_noted_signal(agent::host::note_signal(SIGTERM)),
+                testing::KilledBySignal(SIGTERM),
+                "");
+}
+
 }  // namespace

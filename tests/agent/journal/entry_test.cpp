@@ -47,6 +47,27 @@ TEST(Entry, is_about_a_service_an_instance_a_host_or_a_key) {
         EXPECT_FALSE(is_about(entry, name)) << name;
 }
 
+TEST(Entry, is_found_by_the_name_that_it_is_printed_with) {
+    const Entry odd{.kind = Subject::instance, .service = "db", .instance = "a@b\r", .host = "h1"};
+
+    EXPECT_EQ(name_of(odd), "db a@b\r@h1");
+    for (const auto* name : {"db a@b\r@h1", "db a@b\\r@h1", "a@b\\r@H1", "a@b\\r", "DB@h1"})
+        EXPECT_TRUE(is_about(odd, name)) << name;
+    for (const auto* name : {"db@h2", "a@b@h1", "@h1", "db@", "cluster"})
+        EXPECT_FALSE(is_about(odd, name)) << name;
+    EXPECT_TRUE(is_about({}, "cluster"));
+}
+
+TEST(Entry, is_found_by_a_prefix_of_its_key_and_by_a_key_of_its_prefix) {
+    const Entry one{.kind = Subject::key, .key = "app/flag"};
+    const Entry many{.kind = Subject::key, .key = "app/", .what = std::string(removed_by_prefix)};
+
+    EXPECT_TRUE(is_about(one, "app/"));
+    EXPECT_FALSE(is_about(one, "app"));
+    EXPECT_TRUE(is_about(many, "app/flag"));
+    EXPECT_FALSE(is_about(many, "apple"));
+}
+
 TEST(Entry, is_described_as_by_earlier_releases) {
     auto drained = change();
     drained.to = "draining";

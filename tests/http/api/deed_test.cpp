@@ -45,5 +45,33 @@ TEST(Deed, is_about_the_cluster_if_it_has_no_word) {
     EXPECT_EQ(deed.request, "PUT /v1/something/new");
 }
 
+TEST(Deed, names_the_last_change_of_each_key_and_a_large_prefix_once) {
+    using Verb = agent::consul::KvVerb;
+    agent::catalog::KvEntries before;
+    const auto add = [&](const std::string& key) {
+        before[key] = std::make_shared<agent::catalog::KvEntry>(
+            agent::catalog::KvEntry{.key = key, .value = "old", .session = "s"});
+    };
+    for (const auto* key : {"few/a", "held", "ttl"}) add(key);
+    for (std::size_t i = 0; i <= keys_named_max; ++i) add("many/" + std::to_string(i));
+    const std::vector<agent::consul::KvOperation> operations{{Verb::get, "held"},
+                                                             {Verb::lock, "held", "old", 0, 0, "s"},
+                                                             {Verb::remove, "missing"},
+                                                             {Verb::unlock, "ttl", "", 0, 0, "s"},
+                                                             {Verb::lock, "ttl", "x", 0, 0, "t"},
+                                                             {Verb::set, "few/new"},
+                                                             {Verb::remove_tree, "few/"},
+                                                             {Verb::remove_tree, "many/"}};
+
+    std::string lines;
+    for (const auto& one : name_key_changes({}, operations, before))
+        lines += one.key + "|" + one.what + "|" + one.from + "|" + one.to + "|" + one.why + "\n";
+
+    EXPECT_EQ(lines,
+              "many/|removed by prefix|||101 keys\n"
+              "few/a|removed|3 bytes||with the prefix few/\n"
+              "ttl|set|3 bytes|1 byte|held by a session\n");
+}
+
 }  // namespace
 }  // namespace http
