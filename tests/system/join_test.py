@@ -161,6 +161,7 @@ class Joining(BareHosts):
         self.assertEqual(list(first.servers().values()), ["voter"] * 3)
 
         first.roster("servers", "remove", third.name)
+        wait_until("the journal names it", lambda: f"{third.name} server removed" in " ".join(first.roster("journal", third.name).stdout.split()))
         first.roster("members", "revoke", third.name)  # This restarts the agent, but only after its response.
         third.roster("join", "--discard", token)
         wait_until("it has moved", lambda: fourth.members() == [third.name, fourth.name], 30)

@@ -4,6 +4,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -115,6 +116,46 @@ class Journal(unittest.TestCase):
         self.assertIn("knows only what has happened since", self.roster("journal", "--since", "2d"))
         self.assertIn("app/flag", self.roster("journal", "--since", "2020-01-30T10:15:02.113+01:00"))
         self.assertEqual(self.roster("journal", "nothing-of-this-name"), "")
+
+    def test_each_changed_key_has_an_entry(self):
+        def txn(*operations):
+            return self.near.request("PUT", "/v1/txn", [{"KV": {"Verb": verb, "Key": key}} for verb, key in operations]).status
+
+        session = self.near.put("/v1/session/create", {"Behavior": "delete"}).json()["ID"]
+        self.roster("kv", "put", "--ttl", "1h", "k/ttl", "on")
+        self.assertEqual(txn(("set", "k/a"), ("set", "k/tree/b"), ("get", "k/ttl")), 200)
+        self.assertEqual(txn(("set", "k/never"), ("get", "k/missing")), 409)
+        self.assertEqual(txn(("delete", "k/a")), 200)
+        self.roster("kv", "rm", "--recurse", "k/tree/")
+        for verb in ("acquire", "acquire", "release", "acquire"):
+            self.near.put(f"/v1/kv/k/lock?{verb}={session}", "me")
+        self.near.put(f"/v1/session/destroy/{session}")
+
+        entries = wait_until("the other agent knows the end", lambda: (
+            lambda found: found if "its session ended" in str(found) else None)(self.entries(self.far, "k/")))
+        self.assertEqual([(entry["Key"], entry["Change"], entry["Reason"]) for entry in entries], [
+            ("k/ttl", "set", "held by a session"), ("k/a", "set", ""), ("k/tree/b", "set", ""), ("k/a", "removed", ""),
+            ("k/tree/b", "removed", "with the prefix k/tree/"), ("k/lock", "set", "held by a session"),
+            ("k/lock", "set", "released from its session"), ("k/lock", "set", "held by a session"),
+            ("k/lock", "removed", "its session ended")])
+        self.assertRegex(entries[0]["By"], r"^user \w+.* on near$")
+
+    def test_every_printed_name_finds_its_entries(self):
+        lines = self.follow("journal", "--follow", "db", "main\\r@near")
+        self.roster("register", "--name", "web", "--port", "80", agent=self.far)
+        self.roster("register", "--name", "db", "--id", "main\r", "--port", "81")
+        self.near.put("/v1/catalog/register", {"Node": "nas", "Address": "127.0.0.9", "Service": {"Service": "nfs"}})
+        self.roster("kv", "put", "a b", "1")
+
+        def names(*words):
+            return {re.split("  +", line)[1] for line in self.roster("journal", *words).splitlines()[1:]}
+
+        wait_until("all is there", lambda: {"web@far", "db main\\r@near", "nfs@nas", "a b"} <= names())
+        for name in names():
+            self.assertIn(name, names(name))
+        self.assertEqual(names("web@near"), set())
+        self.roster("journal", "web", "db", code=2)
+        wait_until("it is followed", lambda: lines)
 
     def follow(self, *arguments, agent=None):
         """Runs a command until the test ends. Returns the list of its lines, which grows."""

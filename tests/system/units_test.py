@@ -78,6 +78,17 @@ class Units(InstalledAgent):
             self.systemctl("start", "roster")
             self.expect({})
 
+    def test_a_stopped_unit_of_a_command_has_not_failed(self):
+        commands = {"share": "share work --parts 1", "lock": "lock door", "elect": "elect --name boss --port 81",
+                    "run": "run --name app --port 82", "watch": "watch app"}
+        self.systemctl("start", "roster")
+        for name, command in commands.items():
+            self.unit(f"{name}.service", f"/usr/bin/env roster {command} -- sh -c 'touch /run/{name}.runs; exec sleep 600'")
+            self.systemctl("start", name)
+            wait_until(f"{name} runs", lambda name=name: self.host.run("test", "-e", f"/run/{name}.runs", check=False).returncode == 0)
+            self.systemctl("stop", name)
+            self.assertEqual(self.host.run("systemctl", "is-active", name, check=False).stdout, "inactive\n", name)
+
     def finding(self, service):
         status = json.loads(self.host.run("/host/usr/local/bin/roster", "status", "--json", check=False).stdout)
         return next(((line["Finding"], line["Why"]) for line in status["Wrong"] if line["Name"] == service), None)
