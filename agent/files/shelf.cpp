@@ -152,6 +152,15 @@ void inherit(const fs::path& staged, fs::path real, const fs::path& top, ::mode_
         fail_to("keep the owner of", named);
 }
 
+// Without root, a read-only folder must be opened first.
+void remove_tree(const fs::path& path) {
+    if (::geteuid() != 0 && fs::is_directory(fs::symlink_status(path))) {
+        ::chmod(path.c_str(), S_IRWXU);
+        for (const auto& entry : fs::directory_iterator(path)) remove_tree(entry.path());
+    }
+    fs::remove_all(path);
+}
+
 // Ignores the umask: programs must reach their files through it.
 void make_open_folder(const fs::path& path) {
     if (is_there(path)) return;
@@ -374,8 +383,8 @@ std::string Shelf::link_targets() {
         const bool is_known = known != manifest.into.end() && known->second == target;
         const auto spare = spare_of(target);
         before_change_();
-        fs::remove_all(shown);
-        fs::remove_all(spare);
+        remove_tree(shown);
+        remove_tree(spare);
         if (!is_there(target)) {
             make_link(link_text(name, target), target);
         } else if (is_known && compare(manifest, target, name).empty()) {
@@ -383,7 +392,7 @@ std::string Shelf::link_targets() {
             make_link(link_text(name, target), spare);
             exchange(target, spare);
             before_change_();
-            fs::remove_all(spare);
+            remove_tree(spare);
         } else if (const auto aside = set_aside(name, target); is_known) {
             kept += (kept.empty() ? "" : ", ") + aside.string();
         }
@@ -426,7 +435,7 @@ void Shelf::unlink_target(const std::string& name, const Path& target) {
     before_change_();
     if (real.empty() && is_there(shown)) {
         real = spare_of(target);
-        fs::remove_all(real);
+        remove_tree(real);
         copy_tree(shown, real);
     }
     // A link to nothing would match patterns such as *.conf, and stop the program.
@@ -495,7 +504,7 @@ std::string Shelf::restore() {
 std::string Shelf::approve() {
     return attempt([this] {
         before_change_();
-        for (const auto& [name, target] : into_) fs::remove_all(spare_of(target));  // of a crash
+        for (const auto& [name, target] : into_) remove_tree(spare_of(target));  // of a crash
         if (fs::remove(folder_ / previous_link)) coord::sync_directory(folder_);
         for (const auto& [name, target] : into_) {
             if (!name.ends_with('/') && !is_linked(name, target)) cover_former_files(name, target);

@@ -99,6 +99,18 @@ TEST_F(FilesShelf, what_would_stop_the_switch_is_found_when_staging) {
     EXPECT_TRUE(show("old"));
 }
 
+TEST_F(FilesShelf, a_folder_may_be_read_only) {
+    fs::permissions(etc / "site/deep", fs::perms(0555));
+
+    EXPECT_EQ(take(1, files_with("one")), "");
+    EXPECT_EQ(take(2, files_with("two")), "");
+
+    EXPECT_TRUE(show("two"));
+    EXPECT_EQ(status("site/deep").st_mode & 07777U, 0555U);
+    for (const auto& entry : fs::recursive_directory_iterator(etc))
+        ::chmod(entry.path().c_str(), 0700);
+}
+
 TEST_F(FilesShelf, a_folder_may_be_empty) {
     EXPECT_EQ(take(1, {{"main.conf", {"new"}}, {"site/", {}}}), "");
 
