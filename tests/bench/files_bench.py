@@ -58,7 +58,7 @@ def cpu_seconds(processes: list[subprocess.Popen]) -> float:
 
 def measure(title: str, servers: list[subprocess.Popen], change: Callable[[], tuple[float, list[float]]]) -> None:
     """`change` returns when it began, and when each host had it."""
-    change()  # The first one also makes the links.
+    change()  # The first one also sets the former files aside.
     cpu = cpu_seconds(servers)
     runs = [change() for _ in range(arguments.pushes)]
     cpu = cpu_seconds(servers) - cpu
