@@ -334,7 +334,7 @@ std::variant<config::AgentArguments, int> run_command_line(const std::vector<std
         return exit_usage;
     }
     if (const auto option = find_empty_option(arguments); !option.empty()) {
-        console.err << "roster " << first << ": " << option << " has no value\n";
+        console.err << "roster " << first << ": " << printable(option) << " has no value\n";
         return exit_usage;
     }
     return parse(app, arguments, choice);

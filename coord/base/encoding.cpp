@@ -19,10 +19,10 @@ bool is_unprintable(char32_t point) {
         return point >= first && point <= last;
     };
     return point < 0x20 || is_in(0x7F, 0x9F) ||  // C0, DEL, C1
-           point == 0x061C || is_in(0x200E, 0x200F) || is_in(0x202A, 0x202E) ||
-           is_in(0x2066, 0x2069) ||             // Unicode's Bidi_Control
-           is_in(0x2028, 0x2029) ||             // line and paragraph separator
-           point == 0x200B || point == 0xFEFF;  // spaces without width
+           is_in(0x2028, 0x2029) ||              // line and paragraph separator
+           point == 0x061C || is_in(0x200E, 0x200F) ||
+           is_in(0x202A, 0x202E) ||                                      // change the direction
+           point == 0x200B || is_in(0x2060, 0x2069) || point == 0xFEFF;  // invisible
 }
 
 std::string escape_of(char32_t point) {

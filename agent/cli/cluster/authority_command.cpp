@@ -178,7 +178,7 @@ add(CLI::App& group, Choice& choice, CLI::App* command, Work work) {
             try {
                 return work(console, *options);
             } catch (const std::exception& failure) {
-                console.err << name << ": " << failure.what() << "\n";
+                console.err << name << ": " << printable(failure.what()) << "\n";
                 return static_cast<int>(exit_failed);
             }
         };

@@ -145,7 +145,7 @@ int revoke(const Console& console, const std::string& http_addr, const std::stri
         "DELETE", "/v1/roster/cluster/host/" + coord::percent_encode(node));
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "members revoke", *failure);
-    console.out << node << ": can no longer connect to the cluster\n";
+    console.out << printable(node) << ": can no longer connect to the cluster\n";
     constexpr int accepted = 202;
     if (std::get<net::HttpReply>(result).status == accepted) {
         console.out
@@ -161,7 +161,7 @@ int forget(const Console& console, const std::string& http_addr, const std::stri
         "/v1/agent/force-leave/" + coord::percent_encode(node), std::string());
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "members forget", *failure);
-    console.out << node << ": no longer on the list\n";
+    console.out << printable(node) << ": no longer on the list\n";
     return exit_ok;
 }
 

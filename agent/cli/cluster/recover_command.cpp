@@ -29,7 +29,7 @@ int recover(const Console& console, const RecoverOptions& options) {
     std::string fault;
     const auto core = find_core(options.where, fault);
     if (!core) {
-        console.err << "roster recover: " << fault << "\n";
+        console.err << "roster recover: " << printable(fault) << "\n";
         return exit_failed;
     }
     become_owner(*core);
@@ -62,7 +62,7 @@ void add_recover_command(CLI::App& app, Choice& choice) {
             try {
                 return recover(console, *options);
             } catch (const std::exception& failure) {
-                console.err << "roster recover: " << failure.what() << "\n";
+                console.err << "roster recover: " << printable(failure.what()) << "\n";
                 return static_cast<int>(exit_failed);
             }
         };

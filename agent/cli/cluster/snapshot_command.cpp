@@ -39,7 +39,7 @@ int reported(const Console& console, const char* name, Work work) {
     try {
         return work();
     } catch (const std::exception& failure) {
-        console.err << "roster snapshot " << name << ": " << failure.what() << "\n";
+        console.err << "roster snapshot " << name << ": " << printable(failure.what()) << "\n";
         return exit_failed;
     }
 }
@@ -170,7 +170,7 @@ int restore(const Console& console, const SnapshotOptions& options) {
     std::string fault;
     const auto core = find_core(options.where, fault);
     if (!core) {
-        console.err << "roster snapshot restore: " << fault << "\n";
+        console.err << "roster snapshot restore: " << printable(fault) << "\n";
         return exit_failed;
     }
     if (!options.force && fs::exists(core->path / "raft")) {

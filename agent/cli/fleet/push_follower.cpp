@@ -92,7 +92,7 @@ int follow_push(const Console& console,
     const auto& push = std::get<PlacedPush>(read);
     if (!flags.json) announce_push(console, push, flags.targets.is_dry_run);
     if (!push.ignored.empty())
-        console.err << "roster " << command << ": no chosen host takes " << push.ignored
+        console.err << "roster " << command << ": no chosen host takes " << printable(push.ignored)
                     << ": see \"into\" of [[files]]\n";
     if (flags.targets.is_dry_run || net::parse_duration(flags.wait) == std::chrono::milliseconds(0))
         return flags.json ? print_json(console, placed) : exit_ok;

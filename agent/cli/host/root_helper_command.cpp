@@ -28,7 +28,7 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
     }
     const auto* const user = ::getpwnam(arguments.user.c_str());
     if (user == nullptr) {
-        console.err << "roster root-helper: unknown user " << arguments.user << "\n";
+        console.err << "roster root-helper: unknown user " << printable(arguments.user) << "\n";
         return exit_failed;
     }
     asio::io_context io;

@@ -17,7 +17,7 @@ bool print(const Console& console,
            const config::Configured<T>& configured) {
     const auto* errors = std::get_if<std::vector<config::ConfigError>>(&configured);
     if (errors == nullptr) {
-        console.out << file << ": ok\n";
+        console.out << printable(file) << ": ok\n";
         return true;
     }
     for (const auto& error : *errors) console.err << printable(format(error)) << "\n";
@@ -47,8 +47,8 @@ void print_warnings(const Console& console,
         if (files == nullptr || files->certificate.empty()) continue;
         const auto warning = ::coord::find_warning(*files);
         if (warning.empty()) continue;
-        console.err << file << ": warning: " << files->certificate.string() << ": " << warning
-                    << "\n";
+        console.err << printable(file) << ": warning: " << files->certificate.string() << ": "
+                    << warning << "\n";
     }
 }
 
@@ -58,7 +58,7 @@ bool validate_services(const Console& console, const std::string& file) {
     std::vector<config::ConfigError> warnings;
     const auto declared = config::load_services_file(file, config::Scripts::allowed, &warnings);
     for (const auto& warning : warnings)
-        console.err << warning.file << ":" << warning.line
+        console.err << printable(warning.file) << ":" << warning.line
                     << ": warning: " << printable(warning.message) << "\n";
     return print(console, file, declared);
 }
@@ -88,11 +88,11 @@ bool validate_folder(const Choice& choice, const fs::path& folder) {
         if (config::is_services_file(entry->path())) files.push_back(entry->path());
     }
     if (error) {
-        console.err << folder.string() << ": " << error.message() << "\n";
+        console.err << printable(folder.string()) << ": " << error.message() << "\n";
         return false;
     }
     if (files.empty()) {
-        console.err << folder.string() << ": contains no *.toml, *.json or *.hcl file\n";
+        console.err << printable(folder.string()) << ": contains no *.toml, *.json or *.hcl file\n";
         return false;
     }
     std::sort(files.begin(), files.end());
@@ -118,7 +118,7 @@ int validate_all(const Choice& choice, const std::vector<std::string>& files) {
     for (const auto& given : files) {
         std::error_code unknown;
         if (!fs::exists(given, unknown)) {
-            choice.console.err << given << ": no such file or directory\n";
+            choice.console.err << printable(given) << ": no such file or directory\n";
             all = false;
             continue;
         }

@@ -88,7 +88,7 @@ std::string refusal(int rcode) {
 
 int resolve(const Console& console, const ResolveOptions& options) {
     const auto fail = [&](ExitCode code, const std::string& message) {
-        console.err << "roster resolve: " << message << "\n";
+        console.err << "roster resolve: " << printable(message) << "\n";
         return code;
     };
     const auto name = full_name(options);

@@ -34,7 +34,7 @@ std::optional<config::Config> read_config(const Console& console, const Resolver
     const auto configured = config::configure(arguments);
     if (const auto* config = std::get_if<config::Config>(&configured)) return *config;
     for (const auto& error : std::get<std::vector<config::ConfigError>>(configured)) {
-        console.err << config::format(error) << "\n";
+        console.err << printable(config::format(error)) << "\n";
     }
     return std::nullopt;
 }

@@ -163,7 +163,7 @@ private:
                 co_return printer_.end(complain(console_, "watch", {exit_failed, why}));
             const auto ended = co_await process.wait();
             if (ended.exit_code != 0 || ended.signal != 0) {
-                console_.err << "roster watch: " << options_.program.front()
+                console_.err << "roster watch: " << printable(options_.program.front())
                              << (ended.signal != 0 ? " was ended by signal " : " ended with ")
                              << (ended.signal != 0 ? ended.signal : ended.exit_code) << std::endl;
             }

@@ -77,7 +77,7 @@ std::variant<Registrations, ApiFailure> from_file(const std::string& file) {
     if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&declared)) {
         std::string text;
         for (const auto& error : *errors)
-            text += (text.empty() ? "" : "\n") + config::format(error);
+            text += (text.empty() ? "" : "\n") + printable(config::format(error));
         return ApiFailure{exit_failed, text};
     }
     const auto& [services, node_checks, repairs] = std::get<config::ServicesFile>(declared);
@@ -179,14 +179,13 @@ int register_unit(const Console& console, const RegisterOptions& options) {
 
 int register_all(const Console& console, const RegisterOptions& options) {
     const auto fail = [&](const ApiFailure& failure) {
-        console.err << "roster register: " << failure.message << "\n";
-        return failure.code;
+        return complain(console, "register", failure);
     };
     const auto registrations = read(options);
     if (const auto* failure = std::get_if<ApiFailure>(&registrations)) return fail(*failure);
     const auto& [all, warnings] = std::get<Registrations>(registrations);
     for (const auto& warning : warnings)
-        console.err << "roster register: warning: " << config::format(warning) << "\n";
+        console.err << "roster register: warning: " << printable(config::format(warning)) << "\n";
     const ApiClient api(options.http_addr);
     const auto failure = Registering(console, api, options.replace_checks).run(all);
     return failure ? fail(*failure) : exit_ok;
