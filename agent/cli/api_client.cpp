@@ -80,14 +80,15 @@ void print_warning(const Console& console, std::string_view command, const net::
 
 void warn_if_partial(const Console& console, std::string_view command, const ApiResult& result) {
     const auto* reply = std::get_if<net::HttpReply>(&result);
-    const auto hidden = reply != nullptr ? describe_hidden(*reply) : std::string();
+    const auto hidden =
+        reply != nullptr ? describe_hidden(*reply) : std::get<ApiFailure>(result).hidden;
     if (!hidden.empty())
         console.err << "roster " << command << ": warning: " << printable(hidden) << "\n";
 }
 
 bool warn_if_old(const Console& console, std::string_view command, const ApiResult& result) {
-    warn_if_partial(console, command, result);
     const auto* reply = std::get_if<net::HttpReply>(&result);
+    if (reply != nullptr) warn_if_partial(console, command, result);
     if (reply == nullptr || reply->find("X-Consul-KnownLeader") != "false") return false;
     std::int64_t silence_ms = 0;
     const auto text = reply->find("X-Consul-LastContact");

@@ -39,7 +39,7 @@ std::variant<std::optional<agent::Drain>, Response> parse_maintenance(const Requ
     const auto enable = parse_flag(request.query("enable"));
     if (!enable) {
         return plain(400,
-                     "Invalid value for enable: '" + std::string(request.query("enable")) + "'");
+                     "Invalid value for enable: \"" + std::string(request.query("enable")) + "\"");
     }
     if (!*enable) return std::optional<agent::Drain>();
     return std::optional(agent::Drain{.reason = std::string(request.query("reason")), .now = true});

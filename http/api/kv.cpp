@@ -1,5 +1,6 @@
 #include "http/api/kv.hpp"
 
+#include "coord/base/encoding.hpp"
 #include "http/api/api.hpp"
 #include "http/api/deed.hpp"
 #include "http/api/json.hpp"
@@ -8,6 +9,7 @@
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <charconv>
 
 namespace http {
@@ -90,13 +92,26 @@ struct WriteOptions {
     std::uint64_t flags = 0;
 };
 
+// Consul's text has the sorted parameters.
+Response refuse_conflict(const Request& request) {
+    auto query = request.target.query;
+    std::sort(query.begin(), query.end());
+    std::string flags;
+    for (const auto& [key, value] : query) {
+        if (key == "token") continue;
+        flags += (flags.empty() ? "" : "&") + coord::percent_encode(key) + "=" +
+                 coord::percent_encode(value);
+    }
+    return plain(400, "Conflicting flags: " + flags + "\n");
+}
+
 std::variant<WriteOptions, Response> parse_write_options(const Api& api, const Request& request) {
     WriteOptions options;
     auto scope = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&scope)) return std::move(*refusal);
     const bool locks = request.has("acquire") || request.has("release");
     if (locks && (request.has("cas") || (request.has("acquire") && request.has("release")))) {
-        return plain(400, "Conflicting flags: cas, acquire and release cannot be combined");
+        return refuse_conflict(request);
     }
     if (locks) {
         options.lock =
@@ -235,7 +250,7 @@ coord::Task<Response> delete_kv(Api& api, const Request& request) {
     auto options = parse_write_options(api, request);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
     const auto cas = std::get<WriteOptions>(options).cas;
-    if (tree && cas) co_return plain(400, "Conflicting flags: cas and recurse cannot be combined");
+    if (tree && cas) co_return refuse_conflict(request);
     // As in Consul, a delete with cas=0 does nothing: no key has that index.
     if (cas == std::uint64_t{0}) co_return reply(request, json::value(false));
     Change change = [key = request.parameter, cas, tree](auto& kv, const auto& note) {

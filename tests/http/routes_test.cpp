@@ -100,6 +100,13 @@ TEST(RouteTable, writes_nothing_that_is_meant_for_another_datacenter) {
     EXPECT_EQ(face.put("/v1/roster/ids/a?dc=dc1").status, 200);
 }
 
+TEST(RouteTable, refuses_in_the_words_of_consul) {
+    const AgentFace face;
+
+    EXPECT_EQ(face.remove("/v1/kv/a?recurse&cas=1").body, "Conflicting flags: cas=1&recurse=\n");
+    EXPECT_EQ(face.put("/v1/agent/maintenance?enable=x").body, "Invalid value for enable: \"x\"");
+}
+
 // ---- the journal
 
 // Handlers record in the journal who changed someone else's service, key or session. Each of these

@@ -123,6 +123,7 @@ private:
                 continue;
             }
             printer_.note_answer();
+            if (index_ == 0) warn_if_partial(console_, "watch", result);
             if (failure != nullptr)
                 take(failure->index, "");
             else
