@@ -16,7 +16,7 @@ import unittest
 
 import cases
 import needs
-from roster import BINARY, NO_CONFIG, Agent, absent_if_asked, wait_until
+from roster import BINARY, NO_CONFIG, Agent, absent_if_asked, free_port, wait_until
 
 
 def run_agent(*arguments, env=None):
@@ -255,6 +255,12 @@ class Hostile(unittest.TestCase):
         self.assertIn("DNS", reply.headers["X-Roster-Warning"])
         self.assertIn("under_score.dot", self.agent.log())
         wait_until("it is in the catalog", lambda: "under_score.dot" in self.agent.get("/v1/catalog/services").json())
+
+    def test_a_time_to_deregister_below_a_minute_is_followed(self):
+        check = {"TCP": f"127.0.0.1:{free_port()}", "Interval": "1s", "DeregisterCriticalServiceAfter": "1s"}
+        self.agent.put("/v1/agent/service/register", {"Name": "hopeless", "Check": check})
+
+        wait_until("it is gone", lambda: "hopeless" not in self.agent.get("/v1/agent/services").json(), 5)
 
     def test_garbage_on_any_port_does_no_harm(self):
         seed = int(os.environ.get("SEED", "1"))

@@ -50,7 +50,10 @@ class JoinedHosts(BareHosts):
 
         def may_drain(what, *options):
             return {row["MayDrain"] for row in json.loads(self.curl(sparing, f"/v1/roster/page/{what}", *options))["Rows"]}
-        with self.subTest("a server builds the page's rows, which offer every drain that the caller's own agent may allow"):
+        with self.subTest("a server builds the page's rows, which offer only the drains that the caller's own agent allows"):
+            for what in "hosts", "instances":
+                rows = sparing.run("setpriv", "--reuid=65534", "curl", "-sS", f"http://127.0.0.1:8500/v1/roster/page/{what}").stdout
+                self.assertEqual({row["MayDrain"] for row in json.loads(rows)["Rows"]}, {False})
             self.assertEqual(may_drain("hosts"), {True})
             self.assertEqual(may_drain("instances?service=web"), {True})
             self.assertEqual(may_drain("instances?service=web", "-H", f"X-Consul-Token: {secret}"), {False})

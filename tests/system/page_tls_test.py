@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""The web page and the API from another host: only over TLS, with a token that stays in its tab, and within that token's rights."""
+"""The web page and the API from another host: only over TLS, with a token that stays in its tab, and within that token's rights.
+
+Also through nginx on the agent's host.
+"""
 
 import json
 import pathlib
@@ -11,7 +14,7 @@ import urllib.request
 import cases
 import private_host
 from browser import ENTER, Browser
-from roster import Agent, wait_until
+from roster import BINARY, Agent, wait_until
 
 HOST = "10.78.0.2"  # in a namespace of its own
 THERE = ["ip", "netns", "exec", "there"]
@@ -24,6 +27,18 @@ listen = ["0.0.0.0:8500"]
 tls_listen = ["{HOST}:8501"]
 tls_certificate = "{FOLDER}/http.crt"
 tls_key = "{FOLDER}/http.key"
+"""
+NGINX = f"""
+daemon off;
+master_process off;
+user root;
+pid {FOLDER}/nginx.pid;
+events {{}}
+http {{
+    access_log off;
+    {" ".join(f"{kind}_temp_path {FOLDER}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))}
+    server {{ listen {HOST}:80; location /roster/ {{ proxy_pass http://127.0.0.1:8500/; }} }}
+}}
 """
 
 
@@ -114,6 +129,46 @@ class FromAnotherHost(unittest.TestCase):
         self.browser.wait_text("td .status", "drained")
         as_root("DELETE", "roster/drain/web")
 
+    def test_a_missing_right_is_not_shown_as_an_empty_list(self):
+        token = make_token("hosts", 'node_prefix "" { policy = "read" }')
+        self.sign_in(token, "hosts")
+        self.browser.wait_texts("tbody th", ["host1"])
+
+        denied, partial = "Permission denied", "nothing here that you may read"
+        for view, text in {"jobs": denied, "changes/web": partial, "files": denied, "search?q=web": partial, "services": denied,
+                           "overview": "no service that you may read", "keys": denied}.items():
+            with self.subTest(view):
+                self.browser.open(f"{URL}#/{view}")
+                self.browser.wait_text("main", text)
+
+        def roster(words, secret=token["SecretID"]):
+            return subprocess.run([*THERE, "env", f"ROSTER_HTTP_TOKEN={secret}", BINARY, *words.split()],
+                                  capture_output=True, text=True, timeout=60, check=False)
+
+        for words in "jobs", "jobs commands", "files status", "services":
+            with self.subTest(words):
+                done = roster(words)
+                self.assertEqual((done.returncode, done.stdout), (1, ""))
+                self.assertIn(denied, done.stderr)
+        for words in "kv list", "journal", "status":
+            with self.subTest(words):
+                self.assertIn("only what you may read", roster(words).stderr)
+        self.assertRegex(roster("services", "wrong").stderr, "(?s)ROSTER_HTTP_TOKEN.*mistyped")
+
+    def test_the_page_follows_changes_and_drains_behind_plain_nginx(self):
+        private_host.write_file(FOLDER / "nginx.conf", NGINX)
+        with private_host.Daemon(*THERE, "nginx", "-e", "stderr", "-c", FOLDER / "nginx.conf") as nginx:
+            nginx.wait_for(lambda: f"{HOST}:80 " in run(*THERE, "ss", "-ltn"))
+            self.browser.open(f"http://{HOST}/roster/ui#/services/web")
+            self.browser.wait_text("#source", "Live")
+
+            self.browser.click("td .drain")
+            self.browser.press("release" + ENTER)
+
+            self.browser.wait_text("td .status", "drained")
+            as_root("DELETE", "roster/drain/web")
+            self.browser.wait_text("td .status", "passing")
+
     def test_other_clients_verify_the_certificate_also_after_it_is_renewed(self):
         def scrape():
             context = ssl.create_default_context(cafile=FOLDER / "http.crt")
@@ -138,5 +193,5 @@ class FromAnotherHost(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    private_host.enter("chromium", "chromium-driver")
+    private_host.enter("chromium", "chromium-driver", "nginx-light")
     cases.main()
