@@ -235,7 +235,7 @@ enum nss_status _nss_roster_gethostbyname3_r(const char* name,
 
     struct result {
         char* aliases[1];
-        char* addresses[2];
+        char* addresses[3];
         unsigned char octets[sizeof draw->octets];
         char name[];
     };
@@ -246,7 +246,10 @@ enum nss_status _nss_roster_gethostbyname3_r(const char* name,
     memcpy(result->octets, draw->octets, sizeof result->octets);
     result->aliases[0] = NULL;
     result->addresses[0] = (char*)result->octets;
-    result->addresses[1] = NULL;
+    // Only nscd asks for a TTL. It keeps an answer with a single address for at least 15 seconds,
+    // whatever the TTL, but never one with several (glibc's nscd/hstcache.c).
+    result->addresses[1] = ttlp != NULL ? result->addresses[0] : NULL;
+    result->addresses[2] = NULL;
     *host = (struct hostent){
         .h_name = result->name,
         .h_aliases = result->aliases,

@@ -21,7 +21,7 @@ import cases  # noqa: E402
 import needs  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Daemon, Upstream, getent, write_file  # noqa: E402
-from roster import BINARY, PATIENCE, ROOT  # noqa: E402
+from roster import BINARY, PATIENCE, ROOT, wait_until  # noqa: E402
 
 DOMAIN = "corp.example"
 WEB = f"web.service.{DOMAIN}"
@@ -178,6 +178,20 @@ class Programs(OneHost):
 
     def test_python(self):
         self.assertEqual(self.output(sys.executable, "-c", f"import socket; print(socket.gethostbyname('{WEB}'))"), LINK)
+
+    def test_nscd_keeps_no_answer(self):
+        write_file("/run/nscd.conf", "enable-cache hosts yes\npositive-time-to-live hosts 3600\nshared hosts yes\npersistent hosts no\n")
+        pathlib.Path("/run/nscd").mkdir(exist_ok=True)
+        nscd = subprocess.Popen([needs.unpacked("nscd") / "usr/sbin/nscd", "--foreground", "--config-file", "/run/nscd.conf"])
+        self.addCleanup(nscd.wait)
+        self.addCleanup(nscd.kill)
+        # Without the module in its own path, the program gets the link's address only from nscd.
+        find = f"import socket; print(socket.gethostbyname_ex('{WEB}')[2][0], socket.getaddrinfo('{WEB}', 80)[0][4][0])"
+        wait_until("nscd listens", lambda: subprocess.run(["ss", "-Hlx", "src", "*/nscd/socket"], capture_output=True).stdout)
+
+        for address in (LINK, "127.0.0.81"):
+            link(WEB, address)
+            self.assertEqual(self.output(sys.executable, "-c", find, env={}), f"{address} {address}")
 
     def test_perl(self):
         find = f"use Socket; print inet_ntoa(inet_aton('{WEB}'))"

@@ -212,7 +212,9 @@ TEST_F(NssRoster, answers_each_of_glibcs_functions) {
                                                         &h_error,
                                                         &ttl,
                                                         &canonical);
-    EXPECT_EQ(read_host(with_name, error, h_error, host, buffer), found);
+    EXPECT_EQ(read_host(with_name, error, h_error, host, buffer).addresses,
+              (std::vector<std::string>{"10.0.0.1", "10.0.0.1"}))
+        << "nscd would keep a single address";
     EXPECT_EQ(ttl, 0);
     EXPECT_EQ(canonical, web);
 }
