@@ -223,6 +223,14 @@ class ResolvConfAlone(unittest.TestCase):
 
         self.assertIn("dns.forward.servers", self.setup_fails())
 
+    def test_setup_works_on_a_network_without_the_internet(self):
+        self.start_agent(more='[dns.forward]\nservers = ["127.0.0.8"]\ntimeout = "100ms"')
+        RESOLV_CONF.write_text("nameserver 127.0.0.8\n")
+
+        self.works("setup")
+        self.assertEqual(getent("host1.node.roster.internal"), ["10.1.2.3"])
+        self.works("remove")
+
     def test_everything_is_restored_if_programs_do_not_find_services(self):
         self.start_agent()
         before = NSSWITCH.read_text()

@@ -183,7 +183,7 @@ std::vector<std::string> other_servers(const HostFacts& host, const std::string&
         std::erase(servers, own);
         if (!servers.empty()) return servers;
     }
-    return {"10.0.0.1"};
+    return {};
 }
 
 // Returns the advice if another program writes the file; empty if the administrator does.
@@ -229,8 +229,9 @@ Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& ho
         lines.push_back("dns.listen = " + toml_list(listen));
     }
     // After REFUSED, glibc stops searching and musl waits for another answer.
-    if (!agent.forwards)
-        lines.push_back("dns.forward.servers = " + toml_list(other_servers(host, server)));
+    const auto others = other_servers(host, server);
+    if (!agent.forwards && !others.empty())
+        lines.push_back("dns.forward.servers = " + toml_list(others));
     if (!lines.empty()) {
         return {std::nullopt,
                 "resolv.conf cannot name a port, and its server gets all queries. So the "
@@ -242,6 +243,9 @@ Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& ho
     plan.files = {
         file(resolv_conf_file, format_with_server(parse_resolv_conf(host.resolv_conf), server))};
     plan.notes = {"the agent must be the only nameserver"};
+    if (!agent.forwards)
+        plan.notes.emplace_back(
+            "this host has no other nameserver: if it gets one, add it to dns.forward.servers");
     if (host.programs.count("dhclient") > 0) {
         plan.notes.push_back("dhclient overwrites this file with each lease: add 'supersede "
                              "domain-name-servers " +

@@ -29,10 +29,19 @@ void wait_a_moment() {
 
 // Hosts without access to public DNS can only look up their search domains. The agent itself denies some
 // names, so only a domain that exists proves that it forwards.
-bool knows_a_domain(const AgentProof& proof) {
+bool knows_a_domain(const net::HostPort& server, const AgentProof& proof) {
     return std::any_of(proof.search.begin(), proof.search.end(), [&](const std::string& domain) {
-        const auto answer = lookup(proof.server, domain, parse_type("SOA"), 5s);
+        const auto answer = lookup(server, domain, parse_type("SOA"), 5s);
         return answer.value && answer.value->rcode == no_error;
+    });
+}
+
+// Whether the host would lose answers if it asked only the agent.
+bool finds_other_names(const AgentProof& proof) {
+    return std::any_of(proof.present.begin(), proof.present.end(), [&](const auto& server) {
+        const auto answer = lookup(server, public_name, parse_type("A"), 5s);
+        const int rcode = answer.value ? answer.value->rcode : -1;
+        return rcode == no_error || rcode == no_such_name || knows_a_domain(server, proof);
     });
 }
 
@@ -48,7 +57,9 @@ std::string find_agent_fault(const AgentProof& proof) {
         return "the agent on " + server + " does not answer for its own node: " + own.error;
     const auto others = lookup(proof.server, public_name, parse_type("A"), 5s);
     const int rcode = others.value ? others.value->rcode : -1;
-    if (rcode == no_error || rcode == no_such_name || knows_a_domain(proof)) return {};
+    if (rcode == no_error || rcode == no_such_name || knows_a_domain(proof.server, proof))
+        return {};
+    if (!finds_other_names(proof)) return {};
     if (rcode == refused)
         return "the agent on " + server +
                " refuses other domains: restart it if dns.forward has changed";

@@ -17,11 +17,13 @@ namespace agent::cli {
 
 struct AgentProof {
     net::HostPort server;
-    std::string node_name;            // "host1.node.roster.internal"
-    std::vector<std::string> search;  // this host's search list, without the agent's domain
+    std::string node_name;                    // "host1.node.roster.internal"
+    std::vector<std::string> search;          // this host's search list, without the agent's domain
+    std::vector<net::HostPort> present = {};  // the servers that this host asks now
 };
 
-// Asks the running agent for its own node and for a name in another domain.
+// Asks the running agent for its own node and for a name in another domain. The latter may fail if
+// the present servers have no answer either, as on a network without the internet.
 std::string find_agent_fault(const AgentProof& proof);
 
 // getaddrinfo in a new process: it reads the files as they are now.

@@ -13,6 +13,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t search_domains_max = 3;
+constexpr std::size_t nameservers_asked_max = 3;  // as glibc
 
 // Keeps the original resolv.conf beside the new one.
 void keep_resolv_conf(ResolverSetup& setup) {
@@ -109,12 +110,18 @@ std::string node_name(const config::Config& config) {
 }
 
 AgentProof proof_of(const ResolverSetup& setup, net::HostPort server) {
-    std::istringstream words(parse_resolv_conf(setup.host.resolv_conf).search);
+    auto conf = parse_resolv_conf(setup.host.resolv_conf);
+    std::istringstream words(conf.search);
     AgentProof proof{std::move(server), node_name(setup.config), {}};
     std::string word;
     words >> word;  // "search"
     while (words >> word && proof.search.size() < search_domains_max) {
         if (word != setup.config.domain) proof.search.push_back(word);
+    }
+    if (conf.nameservers.empty()) conf.nameservers = {"127.0.0.1"};  // glibc's default
+    for (const auto& address : conf.nameservers) {
+        if (address != proof.server.host && proof.present.size() < nameservers_asked_max)
+            proof.present.push_back({address, 53});
     }
     return proof;
 }

@@ -187,7 +187,7 @@ TEST(ResolverPlan, resolv_conf_needs_port_53_and_a_file_that_nobody_else_writes)
     const auto other_writer =
         agent::cli::make_plan(HostResolver::resolv_conf, {{"127.0.0.2", 53}, {"x"}}, host);
 
-    EXPECT_NE(other_port.error.find("\n  dns.listen = [\"127.0.0.1:8600\", \"127.0.0.2:53\"]\n"),
+    EXPECT_NE(other_port.error.find("\n  dns.listen = [\"127.0.0.1:8600\", \"127.0.0.2:53\"]"),
               std::string::npos)
         << other_port.error;
     EXPECT_NE(other_writer.error.find("/etc/resolv.conf is a link to /run/x"), std::string::npos)
@@ -203,6 +203,13 @@ TEST(ResolverPlan, resolv_conf_needs_an_agent_that_forwards_to_servers_of_its_ow
 
     EXPECT_NE(plan.error.find("\n  dns.forward.servers = [\"10.0.0.1\"]"), std::string::npos)
         << plan.error;
+}
+
+TEST(ResolverPlan, a_host_without_nameservers_needs_no_forwarding) {
+    const auto plan =
+        agent::cli::make_plan(HostResolver::resolv_conf, {{"127.0.0.2", 53}, {"x"}}, {});
+
+    EXPECT_TRUE(plan.value) << plan.error;
 }
 
 TEST(ResolverPlan, an_agent_forwards_when_its_configuration_names_servers) {

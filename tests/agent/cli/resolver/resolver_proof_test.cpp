@@ -28,6 +28,11 @@ public:
     [[nodiscard]] agent::cli::AgentProof proof(std::vector<std::string> search = {}) const {
         return {{"127.0.0.1", socket_.local_endpoint().port()}, "own.x", std::move(search)};
     }
+    [[nodiscard]] agent::cli::AgentProof instead_of(const FakeServer& present) const {
+        auto made = proof();
+        made.present = {present.proof().server};
+        return made;
+    }
 
 private:
     void serve() {
@@ -63,13 +68,24 @@ TEST(ResolverProof, an_agent_that_answers_for_others_too_is_well) {
 TEST(ResolverProof, an_agent_that_does_not_forward_is_told_apart_from_one_without_servers) {
     const FakeServer refusing('\5');
     const FakeServer failing('\2');
+    const FakeServer present('\0');
 
-    EXPECT_NE(agent::cli::find_agent_fault(refusing.proof()).find("dns.forward has changed"),
-              std::string::npos);
-    EXPECT_NE(agent::cli::find_agent_fault(failing.proof()).find("check dns.forward.servers"),
-              std::string::npos);
+    EXPECT_NE(
+        agent::cli::find_agent_fault(refusing.instead_of(present)).find("dns.forward has changed"),
+        std::string::npos);
+    EXPECT_NE(
+        agent::cli::find_agent_fault(failing.instead_of(present)).find("check dns.forward.servers"),
+        std::string::npos);
     EXPECT_EQ(agent::cli::find_agent_fault(failing.proof({"lan", "corp"})), "")
         << "a network of its own has no example.com";
+}
+
+TEST(ResolverProof, the_agent_need_not_find_names_that_the_host_does_not_find_now) {
+    const FakeServer failing('\2');
+
+    EXPECT_EQ(agent::cli::find_agent_fault(failing.instead_of(FakeServer('\2'))), "");
+    EXPECT_EQ(agent::cli::find_agent_fault(failing.instead_of(FakeServer('\5'))), "");
+    EXPECT_EQ(agent::cli::find_agent_fault(FakeServer('\5').proof()), "") << "no server at all";
 }
 
 TEST(ResolverProof, an_agent_that_is_silent_or_another_is_told) {
