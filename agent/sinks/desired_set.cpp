@@ -196,6 +196,7 @@ json::object to_json(const DesiredSet& set) {
                                            {"instances", std::move(instances)},
                                            {"addresses", json::value_from(service->addresses)},
                                            {"in_service", is_in_service(*service)},
+                                           {"lower_name", valid_text(fold_case(service->name))},
                                            {"nginx_zone", nginx_zone(*service)}});
     }
     return {{"services", std::move(services)}};

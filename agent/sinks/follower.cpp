@@ -31,6 +31,22 @@ std::set<std::string> common(const std::set<std::string>& a, const std::set<std:
     return both;
 }
 
+// Returns the spelling with the oldest registration. A registration keeps its time over restarts.
+std::string oldest_name(const std::vector<std::shared_ptr<const catalog::ServiceView>>& spellings) {
+    std::string name = spellings.back()->name;
+    if (spellings.size() == 1) return name;
+    std::int64_t oldest_ms = INT64_MAX;
+    for (const auto& view : spellings) {
+        for (const auto& instance : view->instances) {
+            const auto registered_ms = instance.record.unpack().registered_ms;
+            if (registered_ms > oldest_ms) continue;
+            oldest_ms = registered_ms;
+            name = view->name;
+        }
+    }
+    return name;
+}
+
 }  // namespace
 
 Follower::Follower(boost::asio::io_context& io,
@@ -101,14 +117,15 @@ void Follower::take(const catalog::Publication& publication) {
 }
 
 // Returns whether this changes the instances that the target needs. `view` is null if the service
-// was removed. The target gets the configured spelling of a name, since its own files may refer to
-// it.
+// was removed. The target's own files may refer to the name, so it gets the configured spelling, or
+// keeps the one that it has.
 bool Follower::update(std::string_view name, std::shared_ptr<const catalog::ServiceView> view) {
     if (view)
         views_.insert_or_assign(std::string(name), std::move(view));
     else if (const auto gone = views_.find(name); gone != views_.end())
         views_.erase(gone);
-    const auto united = catalog::unite(catalog::spellings(views_, name));
+    const auto spellings = catalog::spellings(views_, name);
+    const auto united = catalog::unite(spellings);
     const auto named =
         std::find_if(config_.services.begin(), config_.services.end(), [&](const auto& known) {
             return catalog::is_same_name(known, name);
@@ -121,7 +138,11 @@ bool Follower::update(std::string_view name, std::shared_ptr<const catalog::Serv
         return true;
     }
     auto desired = united ? desire(*united, config_) : DesiredService{.name = {}, .instances = {}};
-    if (is_named) desired.name = *named;
+    if (is_named)
+        desired.name = *named;
+    else
+        desired.name =
+            is_known_ && found != services_.end() ? found->first : oldest_name(spellings);
     if (found != services_.end() && *found->second == desired) return false;
     if (found != services_.end()) services_.erase(found);
     auto key = desired.name;

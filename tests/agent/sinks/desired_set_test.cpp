@@ -90,13 +90,14 @@ TEST(DesiredSet, as_json_it_has_all_fields) {
 
     const auto encoded = boost::json::serialize(agent::sinks::to_json(set));
 
-    EXPECT_EQ(encoded,
-              R"({"services":[{"name":"web","instances":[)"
-              R"({"id":"web-1","node":"host1","address":"fd00::1","port":80,)"
-              R"("endpoint":"[fd00::1]:80","weight":1,"zone":"","tags":["a)"
-              "\xEF\xBF\xBD"
-              R"("],"meta":{"rack":"7"},"backup":false,"draining":false}],)"
-              R"("addresses":["fd00::1"],"in_service":true,"nginx_zone":"68k"}]})");
+    EXPECT_EQ(
+        encoded,
+        R"({"services":[{"name":"web","instances":[)"
+        R"({"id":"web-1","node":"host1","address":"fd00::1","port":80,)"
+        R"("endpoint":"[fd00::1]:80","weight":1,"zone":"","tags":["a)"
+        "\xEF\xBF\xBD"
+        R"("],"meta":{"rack":"7"},"backup":false,"draining":false}],)"
+        R"("addresses":["fd00::1"],"in_service":true,"lower_name":"web","nginx_zone":"68k"}]})");
 }
 
 TEST(DesiredSet, none_stands_by_if_the_first_cannot_be_carried) {

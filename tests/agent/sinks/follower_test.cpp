@@ -117,6 +117,33 @@ TEST_F(FollowerTest, names_lead_to_services_in_any_spelling) {
     EXPECT_TRUE(follower_->status().unknown.empty());
 }
 
+TEST_F(FollowerTest, another_spelling_does_not_rename_a_service) {
+    publish(1, "api-a", 1);
+    publish(2, "API-b", 1);
+    publish(3, "API-a", 1);
+    publish(4, "api-b", 1);
+    ASSERT_TRUE(until([&] { return follower_->status().live == CatalogIndex{4}; }));
+
+    EXPECT_EQ(applied_.sets.back().at(0)->name, "api-a");
+    EXPECT_EQ(applied_.sets.back().at(0)->instances.size(), 2U);
+    EXPECT_EQ(applied_.sets.back().at(1)->name, "API-b");
+}
+
+TEST_F(FollowerTest, the_oldest_spelling_names_a_service_after_a_start) {
+    auto step = support::publication(1);
+    for (const auto* name : {"API-a", "Api-a", "api-a"}) {
+        auto view = *support::make_service(name, {{.node = host_}});
+        support::change_record(view.instances.at(0), [](auto& record) {
+            record.registered_ms = record.service.name == "Api-a" ? 1 : 2;
+        });
+        step.services.push_back({.after = std::make_shared<const decltype(view)>(view)});
+    }
+    follower_->take(step);
+    ASSERT_TRUE(until([&] { return !applied_.sets.empty(); }));
+
+    EXPECT_EQ(applied_.sets.back().at(0)->name, "Api-a");
+}
+
 TEST_F(FollowerTest, a_service_that_is_not_registered_is_there_without_instances) {
     publish(1, "other", 1);
 
