@@ -18,9 +18,22 @@ std::string usual_spelling(std::string_view address) {
 std::set<std::string> own_addresses(const agent::catalog::ServiceView* service) {
     std::set<std::string> all;
     if (service == nullptr) return all;
-    for (const auto& instance : service->instances)
-        if (!instance.node || instance.node->record.address != instance.address())
-            all.insert(usual_spelling(instance.address()));
+    for (const auto& instance : service->instances) {
+        const auto add = [&](std::string_view address) {
+            if (!address.empty() && (!instance.node || instance.node->record.address != address))
+                all.insert(usual_spelling(address));
+        };
+        add(instance.address());
+        for (const auto& address : agent::catalog::lan_addresses(instance)) add(address);
+    }
+    return all;
+}
+
+std::set<std::string> node_addresses(const agent::catalog::NodeView* node) {
+    if (node == nullptr) return {};
+    std::set<std::string> all{usual_spelling(node->record.address)};
+    for (const auto& address : agent::catalog::lan_addresses(node->record))
+        if (!address.empty()) all.insert(usual_spelling(address));
     return all;
 }
 
@@ -28,8 +41,10 @@ std::set<std::string> own_addresses(const agent::catalog::ServiceView* service) 
 
 void AddressIndex::apply(const agent::catalog::Change<agent::catalog::NodeView>& change) {
     const auto& [before, after] = change;
-    if (before) nodes_.erase({usual_spelling(before->record.address), before->record.name});
-    if (after) nodes_.emplace(usual_spelling(after->record.address), after->record.name);
+    for (const auto& address : node_addresses(before.get()))
+        nodes_.erase({address, before->record.name});
+    for (const auto& address : node_addresses(after.get()))
+        nodes_.emplace(address, after->record.name);
 }
 
 void AddressIndex::apply(const agent::catalog::Change<agent::catalog::ServiceView>& change) {

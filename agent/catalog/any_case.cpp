@@ -28,6 +28,11 @@ bool is_same_name(std::string_view a, std::string_view b) {
     return a.size() == b.size() && compare(a, b) == 0;
 }
 
+bool has_tag(const InstanceView& instance, std::string_view tag) {
+    const auto tags = instance.record.tags();
+    return std::any_of(tags.begin(), tags.end(), [&](auto own) { return is_same_name(own, tag); });
+}
+
 bool covers(std::string_view pattern, std::string_view name) {
     if (!pattern.ends_with('*')) return is_same_name(pattern, name);
     pattern.remove_suffix(1);

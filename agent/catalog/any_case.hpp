@@ -1,5 +1,5 @@
 #pragma once
-// Finds services and nodes by name as DNS does: case-insensitively.
+// Finds services, nodes and tags by name as DNS does: case-insensitively.
 //
 // Fed by:  http and sinks, with names from callers and files, and the catalog's views.
 // Thread:  any; pure functions.
@@ -17,6 +17,7 @@
 namespace agent::catalog {
 
 bool is_same_name(std::string_view a, std::string_view b);
+bool has_tag(const InstanceView& instance, std::string_view tag);
 // "api-*" covers "API-users". Without a star, only the name itself matches.
 bool covers(std::string_view pattern, std::string_view name);
 

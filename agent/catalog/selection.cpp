@@ -1,5 +1,6 @@
 #include "agent/catalog/selection.hpp"
 
+#include "agent/catalog/any_case.hpp"
 #include "agent/config/config.hpp"
 
 #include <algorithm>
@@ -10,7 +11,6 @@ namespace agent::catalog {
 namespace {
 
 constexpr std::size_t quoted_output_bytes_max = 200;  // of a check
-constexpr std::chrono::seconds ttl_max = std::chrono::hours(24 * 7);
 
 std::optional<std::uint16_t> parse_number(std::string_view text, std::uint16_t max) {
     std::uint16_t number = 0;
@@ -21,11 +21,8 @@ std::optional<std::uint16_t> parse_number(std::string_view text, std::uint16_t m
 }
 
 bool has_tags(const InstanceView& instance, const std::vector<std::string>& tags) {
-    if (tags.empty()) return true;
-    const auto has = instance.record.tags();
-    return std::all_of(tags.begin(), tags.end(), [&](const auto& tag) {
-        return std::find(has.begin(), has.end(), tag) != has.end();
-    });
+    return std::all_of(
+        tags.begin(), tags.end(), [&](const auto& tag) { return has_tag(instance, tag); });
 }
 
 Rule judge(const InstanceView& instance, const Question& question) {
@@ -79,7 +76,8 @@ void rank(std::vector<Choice>& choices, const std::string* zone) {
                                                : Rule::chosen;
         if (zone != nullptr) {
             const unsigned here = choice.instance->zone() == *zone ? 1 : 0;
-            choice.priority = static_cast<std::uint16_t>(2U * choice.priority - here);
+            const unsigned shift = least == 0 ? 1 : 0;  // There is no priority below 0.
+            choice.priority = static_cast<std::uint16_t>(2U * choice.priority + shift - here);
         }
         least_rank = std::min(least_rank, choice.priority);
     }
@@ -146,9 +144,8 @@ Question dns_question(const config::DnsConfig& config, const std::string& zone) 
 std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice& choice) {
     std::size_t faults = 0;
     if (const auto found = meta.find(std::string(priority_key)); found != meta.end()) {
-        const auto number = parse_number(found->second, priority_max).value_or(0);
-        if (number != 0)
-            choice.priority = number;
+        if (const auto number = parse_number(found->second, priority_max))
+            choice.priority = *number;
         else
             ++faults;
     }
@@ -201,13 +198,12 @@ std::optional<std::uint16_t> parse_addresses(std::string_view text) {
 std::chrono::seconds configured_ttl(const ServiceTtls& configured,
                                     const std::string& service,
                                     std::chrono::seconds otherwise) {
-    if (configured.empty()) return otherwise;
-    if (const auto exact = configured.find(service); exact != configured.end()) {
-        return exact->second;
-    }
-    for (std::size_t length = service.size() + 1; length > 0; --length) {
-        const auto prefix = configured.find(service.substr(0, length - 1) + "*");
-        if (prefix != configured.end()) return prefix->second;
+    std::size_t longest = 0;
+    for (const auto& [pattern, ttl] : configured) {
+        if (is_same_name(pattern, service)) return ttl;
+        if (pattern.size() <= longest || !covers(pattern, service)) continue;
+        longest = pattern.size();
+        otherwise = ttl;
     }
     return otherwise;
 }

@@ -9,7 +9,7 @@
 //          instances and the question, so all agents of a zone answer alike.
 //
 // An instance sets in its Meta when DNS answers with it:
-//   dns-priority = "2"         1 to 32767; instances of a higher number stand by for the others
+//   dns-priority = "2"         0 to 32767; instances of a higher number stand by for the others
 //   dns-none-healthy = "all"   if no instance is healthy, answer with all of them
 // And how:
 //   dns-ttl = "30s"            TTL of answers with this instance; the lowest counts
@@ -35,6 +35,7 @@ inline constexpr std::string_view ttl_key = "dns-ttl";
 inline constexpr std::string_view addresses_key = "dns-addresses";
 // With zones, SRV priorities are up to twice this, and must fit 16 bits.
 inline constexpr std::uint16_t priority_max = 32'767;
+inline constexpr std::chrono::seconds ttl_max = std::chrono::hours(24 * 7);
 
 // Why an instance was chosen or not.
 enum class Rule : std::uint8_t {

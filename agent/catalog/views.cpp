@@ -1,10 +1,53 @@
 #include "agent/catalog/views.hpp"
 
+#include "agent/net/endpoint.hpp"
+
 #include <algorithm>
 #include <tuple>
 #include <utility>
 
 namespace agent::catalog {
+namespace {
+
+bool has_colon(std::string_view address) { return address.find(':') != std::string_view::npos; }
+
+// The place of an IPv6 address is the second.
+LanAddresses by_family(std::string_view address) {
+    LanAddresses addresses;
+    addresses.at(has_colon(address) ? 1 : 0) = address;
+    return addresses;
+}
+
+void take_tagged(LanAddresses& addresses, std::string_view tag, const std::string& address) {
+    const bool is_v6 = has_colon(address);
+    if (tag == (is_v6 ? "lan_ipv6" : "lan_ipv4") && net::is_ip_address(address))
+        addresses.at(is_v6 ? 1 : 0) = address;
+}
+
+// A hostname becomes a CNAME, which stands for both families.
+LanAddresses keep_hostname(LanAddresses addresses) {
+    auto& [first, second] = addresses;
+    if (!first.empty() && !second.empty() && !net::is_ip_address(first)) second.clear();
+    return addresses;
+}
+
+}  // namespace
+
+LanAddresses lan_addresses(const NodeRecord& node) {
+    auto addresses = by_family(node.address);
+    for (const auto& [tag, address] : node.tagged_addresses) take_tagged(addresses, tag, address);
+    return keep_hostname(std::move(addresses));
+}
+
+LanAddresses lan_addresses(const InstanceView& instance) {
+    const bool is_at_node = instance.record.address().empty() && instance.node &&
+                            !instance.node->record.tagged_addresses.empty();
+    auto addresses =
+        is_at_node ? lan_addresses(instance.node->record) : by_family(instance.address());
+    for (const auto& [tag, tagged] : instance.record.tagged_addresses())
+        take_tagged(addresses, tag, tagged.address);
+    return keep_hostname(std::move(addresses));
+}
 
 void attach(InstanceView& instance, std::shared_ptr<const NodeView> node) {
     instance.node = std::move(node);

@@ -11,6 +11,7 @@
 #include "coord/base/change.hpp"
 #include "coord/proto/records.hpp"
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -64,6 +65,13 @@ struct InstanceView {
     [[nodiscard]] std::string_view zone() const;
 };
 static_assert(sizeof(InstanceView) <= 64, "a million of them are held");
+
+// Return the addresses that DNS answers with; some may be empty. As in Consul, the tagged addresses
+// lan_ipv4 and lan_ipv6 replace the address of their family. An instance without an address of its
+// own has those of its node.
+using LanAddresses = std::array<std::string, 2>;
+LanAddresses lan_addresses(const NodeRecord& node);
+LanAddresses lan_addresses(const InstanceView& instance);
 
 // Combines the instance's record with its node, which may be null.
 void attach(InstanceView& instance, std::shared_ptr<const NodeView> node);

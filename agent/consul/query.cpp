@@ -1,5 +1,6 @@
 #include "agent/consul/query.hpp"
 
+#include "agent/catalog/any_case.hpp"
 #include "agent/model/pattern_groups.hpp"
 #include "agent/net/duration.hpp"
 
@@ -99,11 +100,6 @@ std::optional<std::string> find_fault_alone(const PreparedQuery& query) {
     return std::nullopt;
 }
 
-bool has_tag(const catalog::InstanceView& instance, std::string_view tag) {
-    const auto tags = instance.record.tags();
-    return std::find(tags.begin(), tags.end(), tag) != tags.end();
-}
-
 // The instance's health without the ignored checks.
 Health health_without(const catalog::InstanceView& instance,
                       const std::vector<std::string>& ignored) {
@@ -163,8 +159,9 @@ bool asks_for(const ServiceQuery& query, const catalog::InstanceView& instance) 
     if (instance.maintenance || instance.draining) return false;
     const bool has_tags =
         std::all_of(query.tags.begin(), query.tags.end(), [&](const std::string& tag) {
-            return tag.starts_with('!') ? !has_tag(instance, std::string_view(tag).substr(1))
-                                        : has_tag(instance, tag);
+            return tag.starts_with('!')
+                       ? !catalog::has_tag(instance, std::string_view(tag).substr(1))
+                       : catalog::has_tag(instance, tag);
         });
     const bool has_node_meta =
         query.node_meta.empty() ||

@@ -1,5 +1,6 @@
 #include "agent/model/addresses.hpp"
 
+#include "agent/net/endpoint.hpp"
 #include "agent/net/written_host.hpp"
 
 #include <utility>
@@ -30,6 +31,15 @@ std::string find_fault(const std::string& noun, const std::string& address) {
            (written.fault.empty() ? "an address with another port" : written.fault);
 }
 
+std::string find_tagged_fault(const std::string& tag, const std::string& address) {
+    const auto noun = "address \"" + tag + "\"";
+    auto fault = find_fault(noun, address);
+    if (!fault.empty() || address.empty() || (tag != "lan_ipv4" && tag != "lan_ipv6")) return fault;
+    const bool is_v6 = address.find(':') != std::string::npos;
+    if (net::is_ip_address(address) && is_v6 == (tag == "lan_ipv6")) return {};
+    return "Invalid " + noun + ": \"" + address + "\" is not an IPv" + tag.back() + " address";
+}
+
 }  // namespace
 
 void mend_addresses(ServiceDefinition& service) {
@@ -45,14 +55,14 @@ void mend_addresses(NodeRecord& node) {
 std::string find_address_fault(const ServiceDefinition& service) {
     auto fault = find_fault("service address", service.address);
     for (const auto& [tag, tagged] : service.tagged_addresses)
-        if (fault.empty()) fault = find_fault("address \"" + tag + "\"", tagged.address);
+        if (fault.empty()) fault = find_tagged_fault(tag, tagged.address);
     return fault;
 }
 
 std::string find_address_fault(const NodeRecord& node) {
     auto fault = find_fault("node address", node.address);
     for (const auto& [tag, address] : node.tagged_addresses)
-        if (fault.empty()) fault = find_fault("address \"" + tag + "\"", address);
+        if (fault.empty() && address != node.address) fault = find_tagged_fault(tag, address);
     return fault;
 }
 

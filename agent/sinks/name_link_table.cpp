@@ -122,8 +122,13 @@ LinkAddresses NameLinkTable::answer_of(const Service& service) const {
     LinkAddresses addresses;
     for (const auto& choice : choices) {
         if (!catalog::is_first(choice.rule)) continue;
-        const auto address = answered_address(choice.instance->address());
-        if (!address.empty()) addresses[address] += catalog::weight_of(*choice.instance);
+        for (const auto& text : catalog::lan_addresses(*choice.instance)) {
+            const auto address = answered_address(text);
+            if (!address.empty()) addresses[address] += catalog::weight_of(*choice.instance);
+            // DNS may answer with the node's address instead: see dns/names/alias_loops.hpp.
+            else if (fold_case(text).find(rules_.domain) != std::string::npos)
+                return {};
+        }
     }
     const auto weighs_nothing = [](const auto& address) { return address.second == 0; };
     if (std::all_of(addresses.begin(), addresses.end(), weighs_nothing)) {

@@ -43,6 +43,11 @@ bool leads_to_address(std::uint16_t type) {
     return type == rr::a || type == rr::aaaa || type == rr::https;
 }
 
+// Whether this is a free name with the datacenter.
+bool has_own_key(const Place& place) {
+    return place.end != place.apex_at && Grammar::is_free(text(place.key));
+}
+
 // The kernel drops datagrams from the network with a loopback source, so these clients are on this
 // host.
 bool is_local(const Client& client, const Transport& transport) {
@@ -126,20 +131,33 @@ void Responder::look_up(Exchange& exchange) const {
     exchange.is_wildcard = false;
     auto& place = exchange.place;
     if (place.key.empty()) return;
-    exchange.answers = table_.find(place.zone->space, place.key, exchange.hash);
+    const auto& name = exchange.query.name;
+    exchange.answers =
+        find_exact(name, place, table_.find(place.zone->space, place.key, exchange.hash));
     if (exchange.answers == nullptr) {
-        exchange.answers = find_missing(exchange.query.name, place);
-        exchange.is_wildcard = exchange.answers != nullptr && !place.one;
+        exchange.answers = find_wildcard(name, place);
+        exchange.is_wildcard = exchange.answers != nullptr;
     }
     if (exchange.answers == nullptr) return;
     if (const auto* answer = find_answer(*exchange.answers, exchange.query.type))
         answer->prefetch();
 }
 
-// Finds the answers for a name that is not in the table: <service>.one, or a wildcard.
-const Answers* Responder::find_missing(const QueryName& name, Place& place) const {
-    const auto* const service = place.zone->space == Space::forward ? find_one(place) : nullptr;
-    return service != nullptr ? service : find_wildcard(name, place);
+// Returns the answers of a name, given those of its key. They differ for <service>.one, and for a
+// free name that has records of its own below the datacenter.
+const Answers*
+Responder::find_exact(const QueryName& name, Place& place, const Answers* found) const {
+    if (place.zone->space != Space::forward) return found;
+    if (has_own_key(place)) {
+        const auto* own = table_.find(Space::forward, name.whole().first(place.apex_at));
+        if (own != nullptr && own->has_records()) return own;
+        if (found == nullptr) found = own;
+    }
+    if (found != nullptr &&
+        (!text(place.key).ends_with(Grammar::one_label) || found->has_records()))
+        return found;
+    const auto* const service = find_one(place);
+    return service != nullptr ? service : found;
 }
 
 const Answers* Responder::find_one(Place& place) const {
@@ -160,11 +178,19 @@ const Answers* Responder::find_one(Place& place) const {
 // for a missing name. Names that exist only as parents are enclosers too.
 const Answers* Responder::find_wildcard(const QueryName& name, const Place& place) const {
     if (!table_.has_wildcards() || place.zone->space != Space::forward) return nullptr;
+    const auto datacenter = name.whole().first(place.apex_at).subspan(place.end);
+    const bool has_own = has_own_key(place) && table_.find(Space::forward, datacenter) != nullptr;
+    const auto* own = has_own ? find_wildcard(name, place.apex_at) : nullptr;
+    return own != nullptr ? own : find_wildcard(name, place.end);
+}
+
+// Uses the labels of the name up to the offset `end`.
+const Answers* Responder::find_wildcard(const QueryName& name, std::size_t end) const {
     std::array<std::uint8_t, 2 + name_bytes_max> source;
     std::memcpy(source.data(), "\1*", 2);
-    const auto relative = name.whole().first(place.end);
+    const auto relative = name.whole().first(end);
     for (std::size_t i = 1;; ++i) {
-        const auto encloser = relative.subspan(i < name.labels ? name.label_at[i] : place.end);
+        const auto encloser = relative.subspan(i < name.labels ? name.label_at[i] : end);
         if (!encloser.empty() && table_.find(Space::forward, encloser) == nullptr) continue;
         std::memcpy(&source[2], encloser.data(), encloser.size());
         return table_.find(Space::forward, Octets(source).first(2 + encloser.size()));
@@ -410,10 +436,10 @@ bool Responder::is_unknown_query(const Exchange& exchange) const {
 void Responder::find(Trail& trail) const {
     auto& place = trail.place;
     grammar_.locate(trail.name, place);
-    trail.answers = place.key.empty() ? nullptr : table_.find(place.zone->space, place.key);
-    if (trail.answers == nullptr && !place.key.empty()) {
-        trail.answers = find_missing(trail.name, place);
-    }
+    trail.answers = nullptr;
+    if (place.key.empty()) return;
+    trail.answers = find_exact(trail.name, place, table_.find(place.zone->space, place.key));
+    if (trail.answers == nullptr) trail.answers = find_wildcard(trail.name, place);
 }
 
 bool Responder::Trail::note(Octets octets) {

@@ -169,8 +169,9 @@ private:
     void locate(Exchange& exchange) const;
     void look_up(Exchange& exchange) const;
     const Answers* find_one(Place& place) const;
-    const Answers* find_missing(const QueryName& name, Place& place) const;
+    const Answers* find_exact(const QueryName& name, Place& place, const Answers* found) const;
     [[nodiscard]] const Answers* find_wildcard(const QueryName& name, const Place& place) const;
+    [[nodiscard]] const Answers* find_wildcard(const QueryName& name, std::size_t end) const;
     void write(Exchange& exchange, const Transport& transport, Random& random) const;
     void write_checked(Exchange& exchange, const Transport& transport, Random& random) const;
     bool is_gap(Trail& trail) const;

@@ -9,7 +9,10 @@
 namespace dns {
 
 AnswerCompiler::AnswerCompiler(AnswerTable& table, const Grammar& grammar, CompilerOptions options)
-    : compilation_{{table, options.draft}, grammar, std::move(options)} {}
+    : compilation_{{table, options.draft}, grammar, std::move(options)},
+      services_(compilation_, reverse_, {table, grammar, [this](const Labels& key) {
+                                             return queries_.service_of(key);
+                                         }}) {}
 
 void AnswerCompiler::apply(const agent::catalog::Publication& publication) {
     for (const auto& node : publication.nodes)
@@ -20,9 +23,10 @@ void AnswerCompiler::apply(const agent::catalog::Publication& publication) {
         if (!service.after) services_.remove(service.before->name);
     for (const auto& node : publication.nodes)
         if (!node.after) nodes_.remove(node.before->record.name);
-    std::set<std::string_view> changed;
+    auto changed = services_.review_loops(false);
     for (const auto& [before, after] : publication.services)
-        changed.insert((after ? after : before)->name);
+        if (auto key = Grammar::service_key((after ? after : before)->name))
+            changed.insert(std::move(*key));
     queries_.update(changed);
     services_.publish(publication.directory);
     publish_pointers();
@@ -38,6 +42,7 @@ void AnswerCompiler::apply(const agent::dns_updates::DynamicPublication& publica
         const auto key = dynamic_key(compilation_.grammar, before->name);
         if (key) queries_.republish(*key);
     }
+    queries_.update(services_.review_loops(true));
     publish_pointers();
     knows_dynamic_names_ = true;
     commit(agent::catalog::to_index(publication.zxid));
@@ -45,6 +50,8 @@ void AnswerCompiler::apply(const agent::dns_updates::DynamicPublication& publica
 
 void AnswerCompiler::apply(const agent::consul::ConsulPublication& publication) {
     queries_.apply(publication.queries);
+    queries_.update(services_.review_loops(!publication.queries.empty()));
+    publish_pointers();
     compilation_.table.commit_queries(queries_.has_templates());
 }
 

@@ -52,7 +52,7 @@ private:
     Compilation compilation_;
     ReverseNames reverse_{compilation_};
     NodeNames nodes_{compilation_, reverse_};
-    ServiceNames services_{compilation_, reverse_};
+    ServiceNames services_;
     DynamicAnswers dynamic_{compilation_, reverse_};
     QueryNames queries_{compilation_, services_, [this](const Labels& key) {
                             return dynamic_.has(key) ||

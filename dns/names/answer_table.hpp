@@ -48,6 +48,13 @@ public:
         return place == nullptr ? nullptr : place->load(std::memory_order_acquire);
     }
 
+    [[nodiscard]] bool has_records() const {
+        for (std::size_t i = 0; i < slot_count; ++i) {
+            if (find(static_cast<Slot>(i)) != nullptr) return true;
+        }
+        return false;
+    }
+
     // RFC 1034 §3.6.2: a CNAME alone is followed for every type.
     [[nodiscard]] bool is_alias() const {
         for (std::size_t i = 0; i < slot_count; ++i) {

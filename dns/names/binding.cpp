@@ -63,6 +63,10 @@ void append_hints(std::vector<std::uint8_t>& rdata,
 
 std::vector<Binding> bindings_of(const Selection& selection, const Grammar& grammar) {
     const bool alike = are_alike(selection);
+    // Priority 0 would make the record an alias (RFC 9460 §2.4.1).
+    const bool has_zero = std::any_of(selection.instances.begin(),
+                                      selection.instances.end(),
+                                      [](const auto& one) { return one.priority == 0; });
     std::vector<Binding> made;
     std::optional<std::size_t> common;
     for (const auto& selected : selection.instances) {
@@ -72,6 +76,7 @@ std::vector<Binding> bindings_of(const Selection& selection, const Grammar& gram
         const auto target = find_target(grammar, instance, instance.address());
         if (!target) continue;
         Binding binding{*settings, selected.priority, port_of(selected)};
+        if (has_zero && binding.priority < UINT16_MAX) ++binding.priority;
         if (!alike || !selected.first) {
             binding.target = target;
         } else if (common) {

@@ -23,8 +23,8 @@ std::optional<Labels> dynamic_key(const Grammar& grammar, const std::string& nam
     Place place;
     if (!read_name(octets(whole), 0, read)) return std::nullopt;
     grammar.locate(read, place);
-    const bool is_one = place.kind == Place::Kind::key && text(place.key) == *key;
-    if (!is_one || !Grammar::is_free(*key) || dynamic_name(*key) != name) return std::nullopt;
+    const bool is_free = place.kind == Place::Kind::key && Grammar::is_free(text(place.key));
+    if (!is_free || dynamic_name(fold(*key)) != name) return std::nullopt;
     return key;
 }
 

@@ -24,7 +24,7 @@ namespace dns {
 inline constexpr std::size_t dynamic_records_max = 100;  // per name; BIND accepts 100 per RRset
 inline constexpr std::size_t dynamic_rdata_bytes_max = 4096;
 inline constexpr std::size_t dynamic_name_bytes_max = 60'000;  // its records must fit in a message
-inline constexpr std::uint32_t dynamic_ttl_max = 7 * 86'400;
+inline constexpr std::uint32_t dynamic_ttl_max = 0x7FFF'FFFF;  // RFC 2181 §8
 
 // Convert a key to text, relative to the domain, and back. dynamic_key() returns nothing if the
 // name is reserved or not in its canonical spelling.

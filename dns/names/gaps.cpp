@@ -42,7 +42,7 @@ bool Gaps::has(const Place& place) const {
     if (place.key.empty()) return false;
     if (place.zone->space == Space::reverse) return parse_reverse(text(place.key)).has_value();
     const KeyEnd end(place.key);
-    if (end.labels < 2) return false;
+    if (end.labels < 2 || Grammar::is_challenge(text(place.key))) return false;
     if (end.kind == "node") return coverage_.find_node(node_in(place.key)) == Presence::elsewhere;
     if (end.kind == "query") return true;
     const auto service = end.service();

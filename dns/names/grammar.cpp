@@ -29,6 +29,7 @@ std::optional<Labels> dotted(std::string_view name, std::string_view kind) {
     }
     if (labels.empty() || labels.size() > name_bytes_max) return std::nullopt;
     append_label(labels, kind);
+    if (Grammar::is_challenge(labels)) return std::nullopt;
     return labels;
 }
 
@@ -276,6 +277,9 @@ std::vector<Labels> Grammar::spellings(Space space, std::string_view key) const 
     std::vector<Labels> wholes;
     if (space == Space::reverse) {
         wholes.push_back(Labels(key).append(arpa));
+    } else if (is_free(key)) {
+        if (fits(Labels(key))) wholes.push_back(Labels(key) + forward_.apex);
+        return wholes;
     } else {
         Labels datacenter;
         append_label(datacenter, datacenter_label_);
@@ -297,8 +301,15 @@ std::vector<Labels> Grammar::spellings(Space space, std::string_view key) const 
 
 bool Grammar::is_free(std::string_view key) {
     const auto last = last_label(key);
-    return last != "service" && last != "node" && last != "addr" && !last.starts_with('_') &&
-           key != apex::name_server;
+    return is_challenge(key) || (last != "service" && last != "node" && last != "addr" &&
+                                 last != "_tcp" && last != "_udp" && key != apex::name_server);
+}
+
+bool Grammar::is_challenge(std::string_view key) {
+    constexpr std::string_view label{"\17_acme-challenge"};
+    if (!key.starts_with(label)) return false;
+    const auto rest = key.substr(label.size());
+    return rest.empty() || rest[1] != '_';
 }
 
 std::optional<Labels> Grammar::service_key(std::string_view service) {
@@ -314,6 +325,7 @@ std::optional<Labels> Grammar::tags_key(const std::vector<std::string>& tags,
         if (!is_service_label(tag) || !append_label(labels, tag)) return std::nullopt;
     }
     if (!rest || labels.size() + rest->size() > name_bytes_max) return std::nullopt;
+    if (is_challenge(labels + *rest)) return std::nullopt;
     return labels + *rest;
 }
 

@@ -16,6 +16,8 @@
 // Each can have .<datacenter> before the domain. All spellings of a service, and all orders of its
 // tags, share one key. The names of nodes and queries can contain dots; those of services and tags
 // cannot. No name starts with an asterisk, because that would make it a wildcard (RFC 4592).
+//
+// A free name with the datacenter can have records of its own. Its key then includes the datacenter.
 
 #include "dns/wire/ip_address.hpp"
 #include "dns/wire/name.hpp"
@@ -85,12 +87,14 @@ public:
     [[nodiscard]] const std::vector<const Zone*>& zones() const { return zones_; }
     // Returns null if no zone has the key.
     [[nodiscard]] const Zone* zone_of(Space space, std::string_view key) const;
-    // Returns every name that this key answers for, complete and lower-case. Several tags are
-    // listed only in the key's own order.
+    // Returns the names of this key in a zone, complete and lower-case. Several tags are listed only
+    // in the key's own order. A free key has one name.
     [[nodiscard]] std::vector<Labels> spellings(Space space, std::string_view key) const;
 
     // Whether the configuration and DNS UPDATE can use this key: the catalog never does.
     static bool is_free(std::string_view key);
+    // Whether the key is _acme-challenge.<hostname> (RFC 8555 §8.4). These keys are free.
+    static bool is_challenge(std::string_view key);
 
     // These return lower-case keys, or nothing if DNS cannot represent the name.
     static std::optional<Labels> service_key(std::string_view service);

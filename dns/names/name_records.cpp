@@ -89,6 +89,7 @@ NameRecords::NameRecords(Compilation& compilation, std::chrono::seconds ttl)
     : compilation_(compilation), ttl_(count_of(ttl)) {}
 
 void NameRecords::add_address(const std::string& text, std::uint16_t weight) {
+    if (text.empty()) return;
     if (const auto ip = parse_host_ip(text)) {
         add(ip->is_v4() ? Slot::a : Slot::aaaa,
             ip->is_v4() ? rr::a : rr::aaaa,
@@ -96,7 +97,7 @@ void NameRecords::add_address(const std::string& text, std::uint16_t weight) {
             weight);
     } else if (const auto host = parse_hostname(text)) {
         add(Slot::cname, rr::cname, octets(*host), weight);
-    } else if (!text.empty()) {
+    } else {
         compilation_.counters.unpublishable.add();
     }
 }

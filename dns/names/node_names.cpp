@@ -41,6 +41,8 @@ void NodeNames::rebuild(const Labels& key, Node& node) {
     std::set<IpAddress> addresses;
     for (const auto& [name, view] : node.views) {
         reverse_.collect(view->record.address, addresses);
+        for (const auto& address : agent::catalog::lan_addresses(view->record))
+            reverse_.collect(address, addresses);
     }
     reverse_.track(ReverseNames::Side::node, key, node.addresses, std::move(addresses));
 }
@@ -48,7 +50,8 @@ void NodeNames::rebuild(const Labels& key, Node& node) {
 AnswerSet NodeNames::compile(const Node& node) {
     NameRecords records(compilation_, compilation_.options.ttl);
     for (const auto& [name, view] : node.views) {
-        records.add_address(view->record.address);
+        for (const auto& address : agent::catalog::lan_addresses(view->record))
+            records.add_address(address);
         records.add_txt(view->record.meta);
     }
     return records.build();

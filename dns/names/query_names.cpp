@@ -75,15 +75,19 @@ void QueryNames::forget(const std::string& id) {
     keys_.erase(first, last);
 }
 
-void QueryNames::update(const std::set<std::string_view>& services) {
+void QueryNames::update(const std::set<Labels>& services) {
+    if (services.empty()) return;
+    const auto has_changed = [&](const agent::consul::PreparedQuery& query) {
+        return services.contains(Grammar::service_key(query.service.service).value_or(""));
+    };
     for (const auto& [key, queries] : names_) {
         const auto& query = *queries.begin()->second;
-        if (services.contains(query.service.service)) put(key, query);
+        if (has_changed(query)) put(key, query);
     }
     std::size_t kept = 0;
     std::erase_if(matches_, [&](const auto& found) {
         const auto& [key, query] = found;
-        if (!services.contains(query.service.service)) return false;
+        if (!has_changed(query)) return false;
         if (++kept > matches_followed_max)
             remove(key);
         else

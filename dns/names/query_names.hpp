@@ -36,7 +36,7 @@ public:
     QueryNames(Compilation& compilation, ServiceNames& services, IsTaken is_taken);
 
     void apply(const std::vector<coord::Change<agent::consul::PreparedQuery>>& changes);
-    void update(const std::set<std::string_view>& services);
+    void update(const std::set<Labels>& services);  // by key
     void match_template(const Labels& key);
     // Publishes the query at `key` again. Call this when is_taken(key) has become false.
     void republish(const Labels& key);

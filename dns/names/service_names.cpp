@@ -31,8 +31,8 @@ agent::TaggedAddress endpoint(const agent::catalog::InstanceView& instance, std:
 
 }  // namespace
 
-ServiceNames::ServiceNames(Compilation& compilation, ReverseNames& reverse)
-    : compilation_(compilation), reverse_(reverse), browse_(compilation) {
+ServiceNames::ServiceNames(Compilation& compilation, ReverseNames& reverse, AliasLoops loops)
+    : compilation_(compilation), reverse_(reverse), browse_(compilation), loops_(std::move(loops)) {
     compilation_.table.retain(Space::forward, "\7service");
     compilation_.table.retain(Space::forward, "\4addr");
     compilation_.table.retain(Space::forward, "\2dc");
@@ -72,19 +72,58 @@ void ServiceNames::remove(std::string_view name) {
     reverse_.track(ReverseNames::Side::service, *key, service.addresses, {});
     compilation_.table.remove(Space::forward, *key);
     release_implied("tcp");
+    aliases_changed_ |= loops_.set(*key, {});
     services_.erase(found);
+}
+
+std::set<Labels> ServiceNames::review_loops(bool others_changed) {
+    std::set<Labels> changed;
+    if (!std::exchange(aliases_changed_, false) && !others_changed) return changed;
+    for (const auto& [key, aliases] : loops_.services()) {
+        if (loops_.find(key) != services_.at(key).looping) changed.insert(key);
+    }
+    for (const auto& key : changed) rebuild(key, services_.at(key));
+    return changed;
+}
+
+std::vector<Candidate>
+ServiceNames::candidates_of(const Service& service,
+                            std::list<agent::catalog::InstanceView>& copies) {
+    std::vector<Candidate> candidates;
+    for (const auto& [name, view] : service.views) {
+        for (const auto& instance : view->instances) {
+            if (!service.looping.contains(instance.record.address())) {
+                candidates.emplace_back(instance);
+                continue;
+            }
+            auto record = instance.record.unpack();
+            record.service.address.clear();
+            copies.emplace_back(instance).record = agent::PackedRecord(record);
+            candidates.emplace_back(copies.back());
+        }
+    }
+    return candidates;
 }
 
 void ServiceNames::rebuild(const Labels& key, Service& service) {
     compilation_.counters.rebuilt.add();
-    std::vector<Candidate> candidates;
-    std::set<IpAddress> addresses;
+    AliasLoops::Aliases aliases;
     for (const auto& [name, view] : service.views) {
-        for (const auto& instance : view->instances) {
-            reverse_.collect(instance.address(), addresses);
-            candidates.emplace_back(instance);
-            compilation_.counters.settings_ignored.add(candidates.back().faults);
+        for (const auto& instance : view->instances) loops_.collect(instance, aliases);
+    }
+    aliases_changed_ |= loops_.set(key, std::move(aliases));
+    service.looping = loops_.find(key);
+    std::list<agent::catalog::InstanceView> copies;
+    const auto candidates = candidates_of(service, copies);
+    std::set<IpAddress> addresses;
+    for (const auto& candidate : candidates) {
+        const auto& instance = *candidate.choice.instance;
+        reverse_.collect(instance.address(), addresses);
+        for (const auto& address : agent::catalog::lan_addresses(instance)) {
+            if (!address.empty() && address != instance.address())
+                reverse_.collect(address, addresses);
         }
+        compilation_.counters.settings_ignored.add(candidate.faults);
     }
     const auto& counters = compilation_.counters;
     const auto before = counters.unpublishable.value() + counters.records_left_out.value();
@@ -285,17 +324,13 @@ AnswerSet ServiceNames::answer(const agent::consul::PreparedQuery& query) {
     const auto& wanted = query.service;
     const auto key = Grammar::service_key(wanted.service);
     const auto service = key ? services_.find(*key) : services_.end();
+    std::list<agent::catalog::InstanceView> copies;
     std::vector<Candidate> candidates;
-    if (service != services_.end()) {
-        const auto view = service->second.views.find(wanted.service);
-        if (view != service->second.views.end()) {
-            for (const auto& instance : view->second->instances) {
-                if (asks_for(wanted, instance)) candidates.emplace_back(instance);
-            }
-        }
-    }
+    if (service != services_.end()) candidates = candidates_of(service->second, copies);
     Candidates chosen;
-    for (const auto& candidate : candidates) chosen.push_back(&candidate);
+    for (const auto& candidate : candidates) {
+        if (asks_for(wanted, *candidate.choice.instance)) chosen.push_back(&candidate);
+    }
     auto question = compilation_.options.selection;
     question.worst = agent::Health::critical;  // asks_for() has already checked their health.
     auto selection = select(chosen, question);
@@ -316,7 +351,13 @@ NameRecords ServiceNames::compile(const std::string& service,
     }
     for (const auto& selected : selection.instances) {
         const auto at_port = endpoint(*selected.instance, port);
-        if (selected.first) records.add_address(at_port.address, weighted ? selected.weight : 1);
+        if (selected.first) {
+            const auto addresses = at_port.address == selected.instance->address()
+                                       ? agent::catalog::lan_addresses(*selected.instance)
+                                       : agent::catalog::LanAddresses{at_port.address};
+            for (const auto& address : addresses)
+                records.add_address(address, weighted ? selected.weight : 1);
+        }
         records.add_srv(selected, at_port);
         records.add_txt(selected.instance->record.meta());
     }

@@ -10,6 +10,7 @@
 
 #include "agent/catalog/catalog.hpp"
 #include "agent/consul/query.hpp"
+#include "dns/names/alias_loops.hpp"
 #include "dns/names/browse_names.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/names/name_records.hpp"
@@ -19,6 +20,7 @@
 
 #include <chrono>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -31,10 +33,13 @@ namespace dns {
 
 class ServiceNames {
 public:
-    ServiceNames(Compilation& compilation, ReverseNames& reverse);
+    ServiceNames(Compilation& compilation, ReverseNames& reverse, AliasLoops loops);
 
     void update(const std::shared_ptr<const agent::catalog::ServiceView>& view);
     void remove(std::string_view name);
+    // Recompiles the services whose addresses have begun or ceased to form a loop, and returns their
+    // keys. `others_changed`: a name other than a service's may have a different target now.
+    std::set<Labels> review_loops(bool others_changed);
     // Call this after a round of changes. `directory`: see Publication.
     void publish(const std::shared_ptr<const agent::catalog::NameList>& directory) {
         browse_.publish(directory);
@@ -51,6 +56,7 @@ private:
         // them.
         std::map<std::string, std::shared_ptr<const agent::catalog::ServiceView>, std::less<>>
             views;
+        AliasLoops::Addresses looping;  // Instances with these addresses get their node's instead.
         // These are published in the table:
         std::set<Tags> tags;            // single tags and combinations
         std::set<std::string> ports;    // lower-case
@@ -61,6 +67,9 @@ private:
         Labels instances;        // the first labels of the published DNS-SD names
     };
 
+    // Returns all instances of the service. `copies` owns those whose address was replaced.
+    static std::vector<Candidate> candidates_of(const Service& service,
+                                                std::list<agent::catalog::InstanceView>& copies);
     void rebuild(const Labels& key, Service& service);
     static void log_left_out(Service& service, std::uint64_t left_out);
     void put_names(const Labels& key, Service& service, const std::vector<Candidate>& candidates);
@@ -86,6 +95,8 @@ private:
     Compilation& compilation_;
     ReverseNames& reverse_;
     BrowseNames browse_;
+    AliasLoops loops_;
+    bool aliases_changed_ = false;                     // since review_loops()
     std::map<Labels, Service, std::less<>> services_;  // by key
 };
 

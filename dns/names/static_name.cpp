@@ -36,17 +36,8 @@ Labels key_of(const agent::config::DnsRecordConfig& record, const Grammar& gramm
     if (place.kind != Place::Kind::key || place.zone->space != Space::forward) {
         refuse(record, "must be a name below the domain");
     }
-    const Labels key(text(name.whole()).substr(0, place.apex_at));
-    const bool is_composed = text(place.key) != key;
-    const auto is_below = [&](std::string_view label) {
-        return key == label ||
-               (key.size() > label.size() && std::string_view(key).ends_with(label));
-    };
-    if (key == "\2ns" || is_composed || is_below("\7service") || is_below("\4node") ||
-        is_below("\4addr") || is_below("\4_tcp") || is_below("\4_udp")) {
-        refuse(record, "reserved for services and nodes");
-    }
-    return key;
+    if (!Grammar::is_free(text(place.key))) refuse(record, "reserved for services and nodes");
+    return Labels(text(name.whole()).substr(0, place.apex_at));
 }
 
 }  // namespace

@@ -48,7 +48,9 @@ std::optional<Target> find_target(const Grammar& grammar,
     std::optional<Labels> owner;
     const bool is_lost = instance.hold != agent::catalog::Hold::none;
     if (instance.node && !is_lost && address == instance.node->record.address) {
-        owner = grammar.node_target(instance.record.node());
+        const auto published = agent::catalog::lan_addresses(instance.node->record);
+        if (published[0] == address || published[1] == address)
+            owner = grammar.node_target(instance.record.node());
     }
     if (!owner) owner = grammar.address_target(*ip);
     return Target{*owner + grammar.domain(), *owner, ip};

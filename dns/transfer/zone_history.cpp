@@ -69,7 +69,7 @@ std::set<std::uint16_t> ZoneHistory::advance(std::uint32_t serial, ZoneChanges c
 // Counts the uses of the addresses in these records, from which derive() makes names.
 void ZoneHistory::count(const ZoneName& name, const StoredRecordsPointer& records, bool add) {
     if (!records || name.zone != forward) return;
-    const bool is_node = name.key.ends_with(node_label);
+    const bool is_node = name.key.ends_with(node_label) && !Grammar::is_challenge(name.key);
     records->each([&](const auto& record) {
         if (is_node && (record.type() == rr::a || record.type() == rr::aaaa)) {
             const auto address = ip_of(record.rdata());

@@ -99,17 +99,17 @@ Rcode UpdateReader::read_entry(const Record& record,
     }
     if (place.kind != Place::Kind::key) return Rcode::no_error;
     const Labels key(text(place.key));
+    const auto own_key = entry.target.whole.substr(0, place.apex_at);
     const auto labels = labels_of(key);
     if (labels.size() == 2 && labels[1] == "service" && !labels[0].starts_with('_')) {
         entry.target.kind = UpdateTarget::Kind::service;
         entry.target.name = labels[0];
-    } else if (Grammar::is_free(key) && !is_static_(key)) {
+        entry.target.whole = key + grammar_.domain();
+    } else if (Grammar::is_free(key) && !is_static_(key) && !is_static_(own_key)) {
         entry.target.kind = UpdateTarget::Kind::name;
-        entry.target.name = dynamic_name(key);
-    } else {
-        return Rcode::no_error;
+        entry.target.name = dynamic_name(own_key);
+        if (own_key != key) entry.target.short_name = dynamic_name(key);
     }
-    entry.target.whole = key + grammar_.domain();
     return Rcode::no_error;
 }
 

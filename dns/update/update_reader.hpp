@@ -36,6 +36,7 @@ struct UpdateTarget {
     std::string name;
     Labels whole;  // lower-case, complete
     IpAddress address = {};
+    std::string short_name = {};  // `name` without the datacenter, if it has one
 
     auto operator<=>(const UpdateTarget&) const = default;
 };

@@ -1,6 +1,7 @@
 #include "dns/update/update_transaction.hpp"
 
 #include "dns/names/dynamic_records.hpp"
+#include "dns/names/selection.hpp"
 #include "dns/names/target.hpp"
 
 #include <algorithm>
@@ -35,10 +36,23 @@ const UpdateRule*
 find_rule(const UpdatePolicy& policy, const TsigKey& key, const UpdateTarget& target) {
     switch (target.kind) {
         case TargetKind::service: return policy.find(key, target.name + ".service");
-        case TargetKind::name: return policy.find(key, target.name);
+        case TargetKind::name: {
+            const auto* rule = policy.find(key, target.name);
+            return rule != nullptr || target.short_name.empty()
+                       ? rule
+                       : policy.find(key, target.short_name);
+        }
         case TargetKind::pointer: return policy.find(key, target.address);
         default: return nullptr;
     }
+}
+
+// Whether an instance can have this SRV record. Its port 0 means no port.
+bool fits_instance(Octets srv) {
+    auto target = format_name(srv.subspan(6));
+    target.pop_back();  // the dot at the end
+    return read_u16(srv, 0) <= priority_max && read_u16(srv, 4) != 0 && parse_hostname(target) &&
+           !parse_host_ip(target);
 }
 
 bool has_room(const ZoneRecords& records, const ZoneRecord& more) {
@@ -70,7 +84,10 @@ UpdateLease grant(const UpdateLease& asked,
 bool UpdateTransaction::is_same(const ZoneRecord& record,
                                 std::uint16_t type,
                                 const std::string& canonical) const {
-    return record.type == type && zone_.canonical(type, record.rdata) == canonical;
+    if (record.type != type) return false;
+    auto own = zone_.canonical(type, record.rdata);
+    if (record.may_have_priority_0 && read_u16(octets(canonical), 0) == 0) own[1] = 0;
+    return own == canonical;
 }
 
 Rcode UpdateTransaction::check(const std::vector<UpdateEntry>& prerequisites) const {
@@ -154,15 +171,16 @@ Rcode UpdateTransaction::apply_one(const UpdateEntry& entry,
 
 bool UpdateTransaction::can_store(const UpdateEntry& entry) const {
     const auto& record = entry.record;
-    if (!dns::can_store(record.type, record.rdata)) return false;
+    if (!dns::can_store(record.type, record.rdata) || record.ttl > dynamic_ttl_max) return false;
     if (entry.target.kind == TargetKind::name) return is_name_type(record.type);
     if (entry.target.kind == TargetKind::pointer) return is_pointer_type(record.type);
-    // Port 0 means no port, and an IPv4-mapped address would be answered as A.
-    const bool has_port = record.type != rr::srv || read_u16(octets(record.rdata), 4) != 0;
-    const auto ip = record.type == rr::aaaa  ? ip_of(octets(record.rdata))
-                    : record.type == rr::srv ? zone_.address_of(record.rdata)
-                                             : std::nullopt;
-    return is_service_type(record.type) && has_port && !(ip && is_mapped(*ip));
+    if (!is_service_type(record.type) || !Grammar::service_key(entry.target.name)) return false;
+    if (std::chrono::seconds(record.ttl) > agent::catalog::ttl_max) return false;
+    if (record.type == rr::srv && !fits_instance(octets(record.rdata))) return false;
+    // An IPv4-mapped address would be answered as A.
+    const auto ip =
+        record.type == rr::srv ? zone_.address_of(record.rdata) : ip_of(octets(record.rdata));
+    return !ip || !is_mapped(*ip);
 }
 
 // RFC 2136 §3.4.2.2.
@@ -170,7 +188,7 @@ Rcode UpdateTransaction::add(const UpdateEntry& entry,
                              const TsigKey& key,
                              std::chrono::seconds lease) {
     if (!can_store(entry))
-        return refuse(entry, "this name cannot have a record of this type or value");
+        return refuse(entry, "this name cannot have a record of this type, value or TTL");
     auto& records = state_.at(entry.target);
     const auto type = entry.record.type;
     const auto is_cname = [](const ZoneRecord& record) { return record.type == rr::cname; };
@@ -181,7 +199,7 @@ Rcode UpdateTransaction::add(const UpdateEntry& entry,
 
     ZoneRecord made;
     made.type = type;
-    made.ttl = std::min(entry.record.ttl, dynamic_ttl_max);
+    made.ttl = entry.record.ttl;
     made.rdata = entry.target.kind == TargetKind::service
                      ? zone_.canonical(type, entry.record.rdata)
                      : entry.record.rdata;

@@ -49,8 +49,6 @@ std::int64_t later(std::int64_t a, std::int64_t b) { return a == 0 || b == 0 ? 0
 std::string canonical_rdata(std::uint16_t type, std::string rdata) {
     if (type == rr::cname || type == rr::ptr || type == rr::ns) return fold(rdata);
     if (type != rr::srv || rdata.size() < srv_target_at) return rdata;
-    // The catalog has no priority 0, so it counts as 1.
-    if (number_at(rdata, 0) == 0) rdata[1] = 1;
     return rdata.substr(0, srv_target_at) + fold(std::string_view(rdata).substr(srv_target_at));
 }
 
@@ -102,6 +100,8 @@ ZoneRecords UpdateZone::records_of(const agent::dns_updates::HeldInstance& held,
     auto& srv = records.emplace_back(like);
     srv.type = rr::srv;
     srv.rdata = canonical(rr::srv, std::string(text(rdata)));
+    srv.may_have_priority_0 = record.dns && priority_of(record) == 1 &&
+                              record.service.meta.contains(std::string(priority_key));
     return records;
 }
 
@@ -158,8 +158,9 @@ agent::InstanceRecord UpdateZone::instance_of(const std::string& service,
     std::optional<IpAddress> ip;
     if (record.type == rr::srv) {
         ip = address_of(record.rdata);
-        const auto priority = std::min(number_at(record.rdata, 0), priority_max);
-        made.service.meta[std::string(priority_key)] = std::to_string(priority);
+        const auto priority = number_at(record.rdata, 0);
+        if (priority != 1 || record.may_have_priority_0)
+            made.service.meta[std::string(priority_key)] = std::to_string(priority);
         made.service.weights.passing = number_at(record.rdata, 2);
         made.service.weights.warning = number_at(record.rdata, 2);
         made.service.port = number_at(record.rdata, 4);
@@ -187,7 +188,9 @@ std::map<std::string, agent::InstanceRecord>
 UpdateZone::instances_of(const std::string& service, const ZoneRecords& records) const {
     std::map<std::string, agent::InstanceRecord> made;
     std::map<std::string, const ZoneRecord*> addresses;  // by rdata
+    std::map<std::string, const ZoneRecord*> ports;      // by rdata
     for (const auto& record : records) {
+        if (record.type == rr::srv && record.is_own()) ports.emplace(record.rdata, &record);
         if (is_address(record.type) && record.source == Source::own) {
             addresses.emplace(record.rdata, &record);
         }
@@ -197,10 +200,13 @@ UpdateZone::instances_of(const std::string& service, const ZoneRecords& records)
         made.insert_or_assign(std::move(path), std::move(instance));
     };
     std::set<std::string> with_port;
-    for (const auto& record : records) {
-        if (record.type != rr::srv || !record.is_own()) continue;
-        auto instance = instance_of(service, record);
-        if (const auto ip = address_of(record.rdata)) {
+    for (const auto& [rdata, record] : ports) {
+        auto instance = instance_of(service, *record);
+        auto& id = instance.service.id;
+        if (made.contains(agent::instance_path(service, id, instance.node)))
+            id += ":" + std::to_string(number_at(rdata, 0)) + ":" +
+                  std::to_string(number_at(rdata, 2));
+        if (const auto ip = address_of(rdata)) {
             const auto address = addresses.find(std::string(text(ip->octets())));
             if (address != addresses.end()) {
                 with_port.insert(address->first);

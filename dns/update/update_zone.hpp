@@ -9,7 +9,8 @@
 //
 // An instance with an address has an A or AAAA record. An instance with a port has an SRV record,
 // whose target is <hexadecimal address>.addr, or its hostname if it has no address. The id of an
-// instance that DNS UPDATE created consists of its address and port.
+// instance that DNS UPDATE created consists of its address and port, and also of its priority and
+// weight if these two are not unique.
 
 #include "agent/dns_updates/store.hpp"
 #include "dns/names/grammar.hpp"
@@ -37,6 +38,8 @@ struct ZoneRecord {
     std::string key = {};         // that signed the update, if is_own()
     std::int64_t expires_ms = 0;  // if is_own(); 0: never
     std::string path = {};        // of the instance; empty for a name
+    // Roster 0.3.0 stored the SRV priorities 0 and 1 as "1". Later releases store 1 by omitting it.
+    bool may_have_priority_0 = false;
 
     [[nodiscard]] bool is_own() const { return source == Source::own || source == Source::implied; }
 };
@@ -44,7 +47,7 @@ struct ZoneRecord {
 using ZoneRecords = std::vector<ZoneRecord>;
 using ZoneState = std::map<UpdateTarget, ZoneRecords>;
 
-// Normalises rdata for comparison: its names become lower-case, and the priority of SRV at least 1.
+// Normalises rdata for comparison: its names become lower-case.
 std::string canonical_rdata(std::uint16_t type, std::string rdata);
 
 class UpdateZone {

@@ -58,7 +58,7 @@ name = "idle"
 secret = "{secret}"
 [[dns.update]]
 key = "dhcp"
-names = ["*.dyn", "*.apps", "*.service"]
+names = ["*.dyn", "*.apps", "*.service", "*.node", "_acme-challenge"]
 reverse = "10.20.0.0/16"
 [[dns.update]]
 key = "backup"
@@ -68,6 +68,8 @@ lease = "2s"
 key = "backup"
 names = "owned.service"
 may_remove_registered = true
+[[dns.transfer]]
+to = ["127.0.0.1/32"]
 [http]
 listen = ["127.0.0.1:0"]
 [coord]
@@ -169,7 +171,7 @@ class Updates(unittest.TestCase):
 
         self.assertEqual(self.one.healthy_ports("api"), [8080, 8081])
         srv = sorted(" ".join(line.split()[4:7]) for line in self.one.dig("api.service." + DOMAIN, "SRV")[1])
-        self.assertEqual(srv, ["1 5 8080", "1 5 8081"])
+        self.assertEqual(srv, ["0 5 8080", "0 5 8081"])
         self.assertEqual(self.one.addresses("api.service." + DOMAIN), ["10.0.0.6"])
 
         self.assertEqual(nsupdate(self.one, f"update delete {at('api.service')} SRV 0 5 8080 {target}"), "NOERROR")
@@ -177,6 +179,49 @@ class Updates(unittest.TestCase):
         self.assertEqual(nsupdate(self.one, f"update delete {at('api.service')}"), "NOERROR")
         self.assertEqual(self.one.healthy_ports("api"), [])
         self.assertEqual(self.one.dig("api.service." + DOMAIN), ("NXDOMAIN", []))
+
+    def transferred(self, label):
+        """Returns the names in the zone that contain the label."""
+        zone = dns.query.xfr("127.0.0.1", DOMAIN, port=self.one.dns_port)
+        return sorted({str(records.name) for message in zone for records in message.answer if label in str(records.name)})
+
+    def test_srv_records_keep_their_priorities_and_weights(self):
+        records = ["0 0 80 a.example.", "1 0 80 a.example.", "1 5 80 b.example."]
+        self.assertEqual(nsupdate(self.one, *(f"update add {at('ranked.service')} 30 SRV {one}" for one in records)), "NOERROR")
+        self.assertEqual(nsupdate(self.one, f"update add {at('ranked.service')} 30 SRV 40000 0 80 c.example."), "REFUSED")
+
+        def answered():
+            return sorted(" ".join(line.split()[4:]) for line in self.one.dig("ranked.service." + DOMAIN, "SRV")[1])
+        self.assertEqual(answered(), records)
+        self.assertEqual(nsupdate(self.one, f"update delete {at('ranked.service')} SRV {records[0]}"), "NOERROR")
+        self.assertEqual(answered(), records[1:])
+
+    def test_acme_challenges_can_be_set_for_the_domain_a_service_and_a_host(self):
+        names = sorted(f"_acme-challenge{name}" for name in ("", ".service", ".shop.service", ".one.node", ".one.node.dc1"))
+        self.assertEqual(nsupdate(self.one, *(f"update add {at(name)} 30 TXT {name}" for name in names)), "NOERROR")
+
+        for name in names:
+            self.assertEqual(self.one.dig(at(name), "TXT")[1], [f'{at(name)} 30 IN TXT "{name}"'])
+        wait_until("the zone has each once", lambda: self.transferred("_acme-challenge") == names)
+        self.assertEqual(nsupdate(self.one, *(f"update delete {at(name)} TXT" for name in names)), "NOERROR")
+        self.assertEqual(self.one.dig(at("_acme-challenge.one.node"), "TXT"), ("NXDOMAIN", []))
+
+    def test_a_name_has_no_copy_below_the_datacenter(self):
+        self.assertEqual(nsupdate(self.one, f"update add {at('single.dyn')} 30 A 10.1.0.9"), "NOERROR")
+        wait_until("the zone has it once", lambda: self.transferred("single") == ["single.dyn"])
+
+        self.assertEqual(nsupdate(self.one, f"update delete {at('single.dyn.dc1')}"), "NOERROR")
+        self.assertEqual(self.one.addresses("single.dyn." + DOMAIN), ["10.1.0.9"])
+
+    def test_a_service_whose_address_leads_back_to_it_has_the_address_of_its_node(self):
+        self.one.put("/v1/agent/service/register", {"Name": "Vault", "Address": "vault.dyn." + DOMAIN, "Port": 8200, "Tags": ["Active"]})
+        self.one.put("/v1/query", {"Name": "safe", "Service": {"Service": "vault", "Tags": ["active"]}})
+        self.assertEqual(nsupdate(self.one, f"update add {at('vault.dyn')} 30 CNAME {at('safe.query')}"), "NOERROR")
+
+        node = self.one.addresses("one.node." + DOMAIN)
+        for name in ("vault.service", "safe.query"):
+            wait_until(f"{name} has the node's address", lambda name=name: self.one.addresses(f"{name}.{DOMAIN}") == node)
+        self.assertEqual(len(self.one.get("/v1/health/service/vault?tag=ACTIVE").json()), 1)
 
     def test_other_names_can_have_all_types_of_records(self):
         self.assertEqual(nsupdate(self.one, f"update add {at('host1.dyn')} 300 A 10.1.0.1",

@@ -216,7 +216,7 @@ TEST_F(AnsweringQueries, follows_cnames_as_long_as_they_stay_in_our_zones) {
     EXPECT_TRUE(outside.authorities.empty());
 
     EXPECT_EQ(face.ask("none.service.roster.internal", rr::a).authorities.size(), 1U);
-    EXPECT_EQ(face.ask("loop.service.roster.internal", rr::a).answers.size(), 1U);
+    EXPECT_EQ(face.ask("loop.service.roster.internal", rr::a).data(), Lines{"10.0.0.1"});
     EXPECT_EQ(face.ask("alias.service.roster.internal", rr::cname).answers.size(), 1U);
 }
 

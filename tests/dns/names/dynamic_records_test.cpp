@@ -51,7 +51,7 @@ TEST(DynamicRecords, have_no_duplicates_and_respect_the_limits) {
     EXPECT_EQ(left_out_of(large), 186U) << "more than fits in a message";
 
     std::size_t left_out = 0;
-    const auto valid = valid_records({"printer", {{rr::a, 0x7FFF'FFFF, address}}}, left_out);
+    const auto valid = valid_records({"printer", {{rr::a, 0xFFFF'FFFF, address}}}, left_out);
     EXPECT_EQ(valid.at(0).ttl, dynamic_ttl_max);
 }
 
@@ -69,9 +69,19 @@ TEST(DynamicRecords, have_names_that_are_not_reserved) {
                                    "node",
                                    "ns",
                                    "_web._tcp",
-                                   "x.dc1",
+                                   "web.service.dc1",
+                                   "_acme-challenge._tcp.web.service",
                                    "dc1"}) {
         EXPECT_FALSE(dynamic_key(grammar, name)) << name;
+    }
+    for (const std::string name : {"_acme-challenge",
+                                   "_acme-challenge.service",
+                                   "_acme-challenge.v1.web.service",
+                                   "_acme-challenge.host1.node.dc1",
+                                   "_dmarc",
+                                   "mail._domainkey",
+                                   "x.dc1"}) {
+        EXPECT_TRUE(dynamic_key(grammar, name)) << name;
     }
     EXPECT_FALSE(dynamic_key(grammar, "Printer"))
         << "each name must have one spelling, because two would be two znodes";

@@ -71,6 +71,18 @@ TEST(Selection, considers_the_priority_before_the_zone) {
               (Lines{"s-1 2 1 first", "s-2 3 1", "s-3 4 1"}));
 }
 
+TEST(Selection, puts_priority_0_first) {
+    const std::map<std::string, std::string> best = {{"dns-priority", "0"}};
+
+    EXPECT_EQ(selected({{host}, {.node = host, .meta = best}}),
+              (Lines{"s-1 1 1", "s-2 0 1 first"}));
+    EXPECT_EQ(selected({{.node = host, .zone = "a"},
+                        {.node = host, .meta = best, .zone = "a"},
+                        {.node = host, .meta = best, .zone = "b"}},
+                       {.zone = "a"}),
+              (Lines{"s-1 2 1", "s-2 0 1 first", "s-3 1 1"}));
+}
+
 TEST(Selection, ignores_zones_if_too_few_instances_in_the_own_one_are_healthy) {
     const Instance here{.node = host, .zone = "a"};
     const Instance here_down{.node = host, .health = Health::critical, .zone = "a"};
@@ -100,7 +112,7 @@ TEST(Candidate, ignores_and_counts_malformed_settings) {
         EXPECT_EQ(candidate({{"dns-ttl", ttl}}).faults, 1U) << ttl;
         EXPECT_FALSE(candidate({{"dns-ttl", ttl}}).ttl) << ttl;
     }
-    for (const auto* priority : {"", "0", "32768", "-1", "1x", "99999999999"}) {
+    for (const auto* priority : {"", "32768", "-1", "1x", "99999999999"}) {
         EXPECT_EQ(candidate({{"dns-priority", priority}}).faults, 1U) << priority;
         EXPECT_EQ(candidate({{"dns-priority", priority}}).choice.priority, 1) << priority;
     }

@@ -119,6 +119,35 @@ TEST_F(ServiceNaming, publishes_all_instances_if_none_is_healthy_and_the_service
     EXPECT_EQ(ask("web.service", rr::a), (Lines{"10.0.0.1"}));
 }
 
+TEST_F(ServiceNaming, publishes_the_lan_addresses_of_instances_and_nodes) {
+    const auto both = make_node("both", "10.0.0.7", [] {
+        agent::NodeRecord record;
+        record.tagged_addresses = {{"lan_ipv6", "fd00::7"}, {"wan_ipv6", "2001:db8::7"}};
+        return record;
+    }());
+    face.publish(
+        {make_service("node", {{both}}),
+         make_service("own", {{both, "10.0.0.8"}}),
+         make_service("six",
+                      {{.node = host1, .tagged_addresses = {{"lan_ipv6", {"fd00::9", 80}}}}}),
+         make_service("four", {{.node = host2, .tagged_addresses = {{"lan_ipv4", {"10.0.0.9"}}}}}),
+         make_service("name",
+                      {{.node = host1,
+                        .address = "a.example",
+                        .tagged_addresses = {{"lan_ipv6", {"fd00::a"}}}}})},
+        {both, host1, host2});
+
+    EXPECT_EQ(ask("both.node", rr::aaaa), Lines{"fd00:0:0:0:0:0:0:7"});
+    EXPECT_EQ(ask("node.service", rr::aaaa), Lines{"fd00:0:0:0:0:0:0:7"});
+    EXPECT_EQ(ask("own.service", rr::aaaa), Lines{});
+    EXPECT_EQ(ask("six.service", rr::a), Lines{"10.0.0.1"});
+    EXPECT_EQ(ask("six.service", rr::aaaa), Lines{"fd00:0:0:0:0:0:0:9"});
+    EXPECT_EQ(ask("four.service", rr::a), Lines{"10.0.0.9"});
+    EXPECT_EQ(ask("name.service", rr::a), Lines{"a.example."});
+    EXPECT_EQ(face.ask("9.0.0.10.in-addr.arpa", rr::ptr).data(),
+              Lines{"four.service.dc1.roster.internal."});
+}
+
 TEST_F(ServiceNaming, publishes_named_ports) {
     face.publish(
         {make_service(

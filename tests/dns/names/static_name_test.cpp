@@ -74,7 +74,7 @@ TEST_F(StaticNames, are_rejected_if_the_name_is_invalid_or_reserved) {
                              "printer._ipp._tcp",
                              "b._dns-sd._udp",
                              "dc1",
-                             "x.dc1",
+                             "x.node.dc1",
                              "example.com.",
                              "roster.internal.",
                              "a..b",
@@ -83,6 +83,34 @@ TEST_F(StaticNames, are_rejected_if_the_name_is_invalid_or_reserved) {
     }
     EXPECT_EQ(fault({.name = "ns.office", .addresses = {"10.0.0.9"}}), "");
     EXPECT_EQ(fault({.name = "full.roster.internal.", .addresses = {"10.0.0.9"}}), "");
+}
+
+TEST_F(StaticNames, can_have_other_records_below_the_datacenter) {
+    add({.name = "www", .addresses = {"10.0.0.7"}});
+    add({.name = "_acme-challenge.www.dc1", .texts = {"proof"}});
+    add({.name = "db", .addresses = {"10.0.0.7"}});
+    add({.name = "db.dc1", .addresses = {"10.0.0.8"}});
+    add({.name = "*.apps.dc1", .addresses = {"10.0.0.9"}});
+
+    EXPECT_EQ(face.ask("www.dc1.roster.internal", rr::a).data(), Lines{"10.0.0.7"});
+    EXPECT_EQ(face.ask("db.roster.internal", rr::a).data(), Lines{"10.0.0.7"});
+    EXPECT_EQ(face.ask("db.dc1.roster.internal", rr::a).data(), Lines{"10.0.0.8"});
+    EXPECT_EQ(face.ask("x.apps.dc1.roster.internal", rr::a).data(), Lines{"10.0.0.9"});
+    EXPECT_EQ(face.ask("x.apps.roster.internal", rr::a).rcode, 3U);
+}
+
+TEST_F(StaticNames, can_be_acme_challenges_beside_the_names_of_the_catalog) {
+    add({.name = "_acme-challenge.web.service", .cname = "acme.example."});
+    add({.name = "_acme-challenge.web.one", .texts = {"proof"}});
+    const auto node = support::make_node("host1", "10.0.0.1");
+    face.publish({support::make_service(
+                     "web", {{.node = node, .meta = {{"dns-scheme", "acme-challenge"}}}})},
+                 {support::make_node("_acme-challenge.host1", "10.0.0.2")});
+
+    EXPECT_EQ(face.ask("_acme-challenge.web.service.roster.internal", rr::txt).data(),
+              Lines{"acme.example."});
+    EXPECT_EQ(face.ask("_acme-challenge.host1.node.roster.internal", rr::a).rcode, 3U);
+    EXPECT_EQ(face.ask("web.one.roster.internal", rr::a).data(), Lines{"10.0.0.1"});
 }
 
 // RFC 4592 §2.2.1, with names of our own.

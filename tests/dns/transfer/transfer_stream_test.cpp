@@ -109,13 +109,10 @@ TEST_F(Streaming, sends_removed_and_added_records_between_their_serials) {
               (Lines{soa + "13",
                      soa + "7",
                      "www.roster.internal. 10.0.0.1",
-                     "www.dc1.roster.internal. 10.0.0.1",
                      soa + "8",
                      "www.roster.internal. 10.0.0.2",
-                     "www.dc1.roster.internal. 10.0.0.2",
                      soa + "8",
                      "www.roster.internal. 10.0.0.2",
-                     "www.dc1.roster.internal. 10.0.0.2",
                      soa + "13",
                      soa + "13"}));
 }

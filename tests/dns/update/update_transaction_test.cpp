@@ -225,7 +225,7 @@ TEST_F(UpdateTransactionTest, adds_and_removes_the_address_implied_by_an_srv_rec
                      entry(web_, rr::srv, class_in, support::srv(0, 1, 81, target_))}),
               Rcode::no_error);
     EXPECT_EQ(rdata(web_, rr::a), Rdata{address(5)});
-    EXPECT_EQ(apply({entry(web_, rr::srv, class_none, support::srv(1, 1, 80, target_))}),
+    EXPECT_EQ(apply({entry(web_, rr::srv, class_none, support::srv(0, 1, 80, target_))}),
               Rcode::no_error);
     EXPECT_EQ(rdata(web_, rr::a), Rdata{address(5)});
     EXPECT_EQ(apply({entry(web_, rr::srv, class_any)}), Rcode::no_error);
@@ -284,6 +284,35 @@ TEST_F(UpdateTransactionTest, refuses_updates_that_the_key_or_the_name_does_not_
     EXPECT_EQ(apply({entry(host_, rr::a, class_in, address(1)), entry(printer, rr::a, class_any)}),
               Rcode::refused);
     EXPECT_TRUE(state_[host_].empty());  // All rules are checked before any change.
+}
+
+TEST_F(UpdateTransactionTest, refuses_records_that_an_instance_cannot_have) {
+    for (const auto& srv : {support::srv(32'768, 1, 80, target_),
+                            support::srv(1, 1, 80, "10.0.0.5"),
+                            support::srv(1, 1, 80, "a b.example"),
+                            std::string("\0\1\0\1\0\1\0", 7)}) {
+        EXPECT_EQ(apply({entry(web_, rr::srv, class_in, srv)}), Rcode::refused);
+    }
+    auto lasting = entry(web_, rr::a, class_in, address(1));
+    lasting.record.ttl = 8 * 86'400;
+    EXPECT_EQ(apply({lasting}), Rcode::refused);
+
+    lasting.target = host_;
+    state_[host_];
+    EXPECT_EQ(apply({lasting}), Rcode::no_error);
+    EXPECT_EQ(state_[host_].at(0).ttl, 8U * 86'400U);
+}
+
+TEST_F(UpdateTransactionTest, priority_0_removes_priority_1_only_if_an_earlier_release_stored_it) {
+    given(web_, rr::srv, support::srv(1, 1, 80, "old.example"));
+    state_[web_].back().may_have_priority_0 = true;
+    given(web_, rr::srv, support::srv(1, 1, 80, "new.example"));
+
+    EXPECT_EQ(apply({entry(web_, rr::srv, class_none, support::srv(0, 1, 80, "old.example")),
+                     entry(web_, rr::srv, class_none, support::srv(0, 1, 80, "new.example"))}),
+              Rcode::no_error);
+
+    EXPECT_EQ(rdata(web_, rr::srv), Rdata{support::srv(1, 1, 80, "new.example")});
 }
 
 TEST_F(UpdateTransactionTest, accepts_a_hundred_records_per_name) {

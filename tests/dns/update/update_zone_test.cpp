@@ -84,6 +84,28 @@ TEST_F(UpdateZoneTest, converts_an_outside_srv_target_to_a_hostname) {
     EXPECT_EQ(made.put[0].service.meta.at("dns-priority"), "3");
 }
 
+TEST_F(UpdateZoneTest, keeps_srv_records_that_differ_only_in_priority_or_weight) {
+    const auto view = committed(change({own(rr::srv, support::srv(0, 1, 80, "host.example")),
+                                        own(rr::srv, support::srv(1, 1, 80, "host.example")),
+                                        own(rr::srv, support::srv(1, 2, 80, "host.example"))}));
+
+    const auto again = zone_.to_records(view.services.at("web"), false);
+
+    ASSERT_EQ(again.size(), 3U);
+    for (const auto& record : again) EXPECT_FALSE(record.may_have_priority_0);
+    EXPECT_TRUE(change(again, view).empty());
+}
+
+TEST_F(UpdateZoneTest, remembers_that_an_earlier_release_stored_priority_0_as_1) {
+    auto view = committed(change({own(rr::srv, support::srv(1, 1, 80, "host.example"))}));
+    view.services.at("web").at(0).record.service.meta["dns-priority"] = "1";
+
+    const auto records = zone_.to_records(view.services.at("web"), false);
+
+    EXPECT_TRUE(records.at(0).may_have_priority_0);
+    EXPECT_TRUE(change(records, view).empty());
+}
+
 TEST_F(UpdateZoneTest, converts_instances_back_to_the_same_records) {
     const ZoneRecords records{
         own(rr::a, support::address(5)),
@@ -153,7 +175,7 @@ TEST_F(UpdateZoneTest, ignores_the_case_of_names_in_rdata) {
     EXPECT_EQ(canonical_rdata(rr::cname, support::name_of("Host.Example")),
               support::name_of("host.example"));
     EXPECT_EQ(canonical_rdata(rr::srv, support::srv(0, 0x4141, 0x4141, "Host.Example")),
-              support::srv(1, 0x4141, 0x4141, "host.example"));
+              support::srv(0, 0x4141, 0x4141, "host.example"));
     EXPECT_EQ(canonical_rdata(rr::txt, "\3ABC"), "\3ABC");
 }
 

@@ -1,0 +1,103 @@
+#include "dns/names/alias_loops.hpp"
+
+#include "dns/names/target.hpp"
+
+#include <algorithm>
+
+namespace dns {
+
+namespace {
+
+// Removes the tags from the key of a service, and returns them.
+Tags take_tags(Labels& key) {
+    constexpr std::string_view kind{"\7service"};
+    Tags tags;
+    while (key.size() > 1U + static_cast<std::uint8_t>(key[0]) + kind.size()) {
+        tags.push_back(key.substr(1, static_cast<std::uint8_t>(key[0])));
+        key.erase(0, 1 + tags.back().size());
+    }
+    return tags;
+}
+
+}  // namespace
+
+// Returns the key that answers for a complete name; empty if the name is not in our domain.
+Labels AliasLoops::key_of(const Labels& name) const {
+    QueryName read;
+    Place place;
+    if (!read_name(octets(name), 0, read)) return {};
+    grammar_.locate(read, place);
+    if (place.kind != Place::Kind::key || place.zone->space != Space::forward) return {};
+    if (cname_of(Labels(text(place.key))).empty()) Grammar::map_one_to_service(place);
+    Labels key(text(place.key));
+    if (!Grammar::is_query(place.key)) return key;
+    return Grammar::service_key(service_of_query_(key)).value_or(key);
+}
+
+// Returns the CNAME of a name or of the wildcard that answers for it; empty if there is none.
+Labels AliasLoops::cname_of(const Labels& key) const {
+    const ReadSection section;
+    const auto* answers = table_.find(Space::forward, octets(key));
+    for (auto parent = key; answers == nullptr && !parent.empty();) {
+        parent.erase(0, 1U + static_cast<std::uint8_t>(parent[0]));
+        answers = table_.find(Space::forward, octets("\1*" + parent));
+        if (table_.find(Space::forward, octets(parent)) != nullptr) break;
+    }
+    const auto* cname = answers == nullptr ? nullptr : answers->find(Slot::cname);
+    constexpr std::size_t rdata_at = 12;  // after the owner, type, class, TTL and length
+    return cname == nullptr ? Labels() : Labels(text(cname->record(0).subspan(rdata_at)));
+}
+
+void AliasLoops::collect(const agent::catalog::InstanceView& instance, Aliases& aliases) const {
+    const auto address = instance.record.address();
+    const auto name =
+        address.empty() || parse_host_ip(address) ? std::nullopt : parse_hostname(address);
+    const auto key = name ? key_of(*name) : Labels();
+    if (key.empty() || key.ends_with("\4node")) return;
+    aliases[std::string(address)].insert(tags_of(instance.record.tags()));
+}
+
+bool AliasLoops::set(const Labels& service, Aliases aliases) {
+    if (aliases.empty()) return services_.erase(service) > 0;
+    auto& known = services_[service];
+    return std::exchange(known, std::move(aliases)) != known;
+}
+
+bool AliasLoops::leads_to(const Labels& service, const std::string& address) const {
+    std::vector<Labels> names{parse_hostname(address).value()};
+    const auto visit = [&](const Labels& name) {
+        if (names.size() < alias_names_max && std::count(names.begin(), names.end(), name) == 0)
+            names.push_back(name);
+    };
+    // NOLINTNEXTLINE(modernize-loop-convert): visit() appends to the list
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        auto key = key_of(names[i]);
+        if (key.empty()) continue;
+        if (!key.ends_with("\7service")) {
+            visit(cname_of(key));
+            continue;
+        }
+        const auto wanted = take_tags(key);
+        const auto found = services_.find(key);
+        if (found == services_.end()) continue;
+        const auto is_asked = [&](const Tags& tags) { return has_all(tags, wanted); };
+        for (const auto& [next, groups] : found->second) {
+            if (std::none_of(groups.begin(), groups.end(), is_asked)) continue;
+            if (key == service) return true;
+            visit(parse_hostname(next).value());
+        }
+    }
+    return false;
+}
+
+AliasLoops::Addresses AliasLoops::find(const Labels& service) const {
+    Addresses looping;
+    const auto found = services_.find(service);
+    if (found == services_.end()) return looping;
+    for (const auto& [address, groups] : found->second) {
+        if (leads_to(service, address)) looping.insert(address);
+    }
+    return looping;
+}
+
+}  // namespace dns
