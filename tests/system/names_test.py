@@ -34,7 +34,7 @@ coord = { peer_listen = "127.0.0.1:2888", servers = ["127.0.0.1:2888"] }
 SINCE_0_3 = """
 member_path = "/clusterServers"
 command = [{ name = "say", run = ["/bin/echo", "{word}"], params = { word = "[a-z]+" }, recovery = "0s" }]
-files = [{ set = "site", into = { "service.toml" = "/run/names/site/service.toml" } }]
+files = [{ set = "site", into = { "service.toml" = "/run/names/site/service.toml", "color" = "/run/names/site/color" } }]
 """
 # Two more agents use every feature that has metrics of its own. The service "ill" causes a finding.
 TLS = 'cert = "/run/names/tls.crt", key = "/run/names/tls.key", ca = "/run/names/tls.crt"'
@@ -113,8 +113,9 @@ class Names(unittest.TestCase):
         roster("snapshot save state")
         if not BEFORE_0_3 and FOLLOW != "asked":
             (PLACE / "site").mkdir()
+            write_file(PLACE / "color", "red")
             wait_until("the host offers its command", lambda: "say" in roster("jobs commands").stdout)
-            for words in ("files push site service.toml", "share work --parts 1 -- true", "jobs progress 40 --name backup"):
+            for words in ("files push site service.toml color", "share work --parts 1 -- true", "jobs progress 40 --name backup"):
                 ran = roster(words)
                 assert ran.returncode == 0, ran.stdout + ran.stderr
 
