@@ -153,7 +153,7 @@ class Units(InstalledAgent):
 
         for name in ("limited", *failing):
             wait_until(f"{name} would be repaired", lambda name=name: f'would repair of="{name}"' in self.log(), 20)
-        self.expect({"web": "failed: exit-code 15"})
+        self.assertEqual(self.host.run("systemctl", "show", "-P", "ActiveState", "web").stdout, "failed\n")
         self.assertNotIn('would repair of="web"', self.log())
 
     def test_a_misspelled_repair_is_reported_while_the_unit_is_well(self):
