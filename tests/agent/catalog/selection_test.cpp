@@ -56,6 +56,20 @@ TEST(Select, wants_every_tag_of_the_question) {
     EXPECT_EQ(rules(all, {.tags = {"b", "a"}}), (Rules{"chosen", "other tag"}));
 }
 
+TEST(Select, ignores_the_case_of_tags) {
+    EXPECT_EQ(rules({{.node = selection_host, .tags = {"Master"}}}, {.tags = {"master"}}),
+              Rules{"chosen"});
+}
+
+TEST(ConfiguredTtl, ignores_the_case_of_names) {
+    using std::chrono::seconds;
+    const ServiceTtls ttls{{"*", seconds(1)}, {"API-*", seconds(2)}, {"api-x", seconds(3)}};
+
+    EXPECT_EQ(configured_ttl(ttls, "web", {}), seconds(1));
+    EXPECT_EQ(configured_ttl(ttls, "api-y", {}), seconds(2));
+    EXPECT_EQ(configured_ttl(ttls, "Api-X", {}), seconds(3));
+}
+
 TEST(Select, minds_priorities_and_zones_only_if_it_is_asked_to) {
     const std::vector<Instance> all{
         {.node = selection_host, .zone = "b"},

@@ -56,6 +56,16 @@ TEST(Addresses, that_dns_cannot_publish_are_refused) {
     EXPECT_EQ(validate(tagged), "Invalid address \"wan\": \"1.2.3.4.5\" is not an IPv4 address");
 }
 
+TEST(Addresses, tagged_with_a_family_are_of_that_family) {
+    auto service = service_at("10.0.0.5");
+    service.tagged_addresses = {{"lan_ipv4", {"10.0.0.5"}}, {"lan_ipv6", {"fd00::5"}}};
+    EXPECT_EQ(validate(service), "");
+
+    service.tagged_addresses["lan_ipv6"].address = "10.0.0.5";
+    EXPECT_EQ(validate(service),
+              "Invalid address \"lan_ipv6\": \"10.0.0.5\" is not an IPv6 address");
+}
+
 TEST(Addresses, of_a_node_have_no_port) {
     NodeRecord node;
     node.address = "[fd00::1] ";

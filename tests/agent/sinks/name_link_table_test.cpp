@@ -57,6 +57,13 @@ TEST_F(NameLinkTableTest, a_link_has_each_address_as_often_as_its_weight_asks_fo
     EXPECT_EQ(link, (NameLink{"web.service.roster.internal", "700 10.0.0.1 10.0.0.3 10.0.0.3"}));
 }
 
+TEST_F(NameLinkTableTest, a_link_agrees_with_dns_about_lan_addresses_and_loops) {
+    const Instance both{.node = link_host, .tagged_addresses = {{"lan_ipv6", {"fd00::1"}}}};
+
+    EXPECT_EQ(put({both})->target, "700 10.0.0.1 fd00::1");
+    EXPECT_EQ(put({both, {link_host, "web.service.roster.internal"}})->target, "") << "left to DNS";
+}
+
 TEST_F(NameLinkTableTest, instances_without_any_weight_are_alike) {
     EXPECT_EQ(put(weighing({0, 0}))->target, "700 10.0.0.1 10.0.0.2");
 }

@@ -27,6 +27,7 @@ TEST(PrometheusApi, each_instance_is_a_target_with_its_labels) {
               R"("__meta_roster_id":"web-1","__meta_roster_node":"host1",)"
               R"("__meta_roster_zone":"z","__meta_roster_health":"critical",)"
               R"("__meta_roster_tags":",a,b,","__meta_roster_meta_rack_no":"7"}}])");
+    EXPECT_NE(face.get("/v1/roster/prometheus?service=DB").body.find("\"db\""), std::string::npos);
     EXPECT_NE(face.get("/v1/roster/prometheus").body.find("\"db\""), std::string::npos);
 }
 
