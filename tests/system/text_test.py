@@ -32,11 +32,11 @@ class Text(unittest.TestCase):
         self.roster("queue", "put", "q", ODD)
         self.roster("drain", "--node", "near", "--now", "--reason", ODD)
 
-        for words in (["services"], ["services", ODD], ["status"], ["members", "near"], ["journal"], ["kv", "list"], ["queue", "list", "q"],
+        for words in (["services"], ["services", ODD], ["status"], ["journal"], ["kv", "list"], ["queue", "list", "q"],
                       ["undrain", ODD], [ODD], ["deregister", ODD]):
             said = wait_until(f"{words} shows it", lambda words=words: (lambda text: SHOWN in text and text)(self.roster(*words)))
             self.assertNotRegex(said, STEERS, words)
-        for words in (["kv", "get", ODD + "2"], ["lock", ODD, "--", "true"], ["lock", "a", "--", ODD], ["validate", ODD],
+        for words in (["members"], ["members", "near"], ["kv", "get", ODD + "2"], ["lock", ODD, "--", "true"], ["lock", "a", "--", ODD], ["validate", ODD],
                       ["journal", "--since", ODD], ["resolve", ODD], ["members", "revoke", ODD], ["snapshot", "inspect", ODD],
                       ["agent", "--config", ODD], ["register", ODD], ["drain", ODD], ["files", "status", ODD]):
             self.assertNotRegex(self.roster(*words), STEERS, words)

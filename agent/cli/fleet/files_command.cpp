@@ -163,7 +163,7 @@ int push_set(const Console& console, const FilesOptions& options) {
         !options.paths.empty() && !fault.empty())
         return refuse(exit_failed, std::move(fault));
     for (const auto& link : local.value->links)
-        console.err << "roster files push: " << as_plain_text(link) << "\n";
+        console.err << "roster files push: " << printable(link) << "\n";
     boost::json::object all;
     for (const auto& [name, file] : local.value->files)
         all[name] = {{"Content", coord::to_base64(file.content)},

@@ -17,10 +17,8 @@ std::string_view find_push_word(const ShownTurn& turn) {
 
 }  // namespace
 
-std::string as_plain_text(std::string_view text) { return printable(text, "\t"); }
-
 std::string JobLines::take_output(const ShownTurn& turn, Printed& printed) {
-    const auto host = as_plain_text(turn.node);
+    const auto host = printable(turn.node);
     std::string lines;
     std::string_view news = turn.output;
     const auto unread = std::max<std::int64_t>(turn.output_bytes - printed.output_bytes, 0);
@@ -36,7 +34,7 @@ std::string JobLines::take_output(const ShownTurn& turn, Printed& printed) {
     while (!news.empty() && (is_whole || news.find('\n') != std::string_view::npos)) {
         const auto line = news.substr(0, news.find('\n'));
         const auto bytes = std::min(line.size() + 1, news.size());
-        lines += host + " | " + as_plain_text(line) + "\n";
+        lines += host + " | " + printable(line, "\t") + "\n";
         printed.output_bytes += static_cast<std::int64_t>(bytes);
         news.remove_prefix(bytes);
     }
@@ -56,14 +54,13 @@ std::string JobLines::take(const ShownJob& job) {
         const auto of_push = find_push_word(turn);
         auto state =
             paint_job_state(console_, of_push.empty() ? orders::word(turn.state) : of_push);
-        if (!turn.why.empty()) state += ": " + as_plain_text(turn.why);
+        if (!turn.why.empty()) state += ": " + printable(turn.why);
         if (turn.percent && turn.why.empty())
-            state += " " + format_progress(*turn.percent, as_plain_text(turn.text));
-        const auto step =
-            job.step.empty() || !of_push.empty() ? "" : as_plain_text(turn.step) + " ";
+            state += " " + format_progress(*turn.percent, printable(turn.text));
+        const auto step = job.step.empty() || !of_push.empty() ? "" : printable(turn.step) + " ";
         const auto line = std::exchange(printed.state, state) == state
                               ? ""
-                              : as_plain_text(turn.node) + ": " + step + state + "\n";
+                              : printable(turn.node) + ": " + step + state + "\n";
         const auto output = take_output(turn, printed);
         lines += turn.state == State::running ? line + output : output + line;
     }

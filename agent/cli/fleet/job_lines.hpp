@@ -34,7 +34,4 @@ private:
     std::map<std::string, Printed> printed_;  // by host
 };
 
-// Replaces control characters, also those of colours, which could hide the lines after them.
-std::string as_plain_text(std::string_view text);
-
 }  // namespace agent::cli

@@ -17,12 +17,12 @@ format_job_table(const Console& console, const std::vector<ShownJob>& jobs, std:
     for (const auto& job : jobs) {
         if (job.state != "running" && ++ended > ended_max) continue;
         rows.push_back({std::to_string(job.id),
-                        as_plain_text(job.title),
+                        printable(job.title),
                         paint_job_state(console, job.state),
                         job.state == "running" ? format_bar(percent_of(job)) : "-",
                         format_counts(job),
                         format_since(console, job.created_ms),
-                        as_plain_text(job.by)});
+                        printable(job.by)});
     }
     if (rows.size() == 1) return {};
     return format_table(std::move(rows)) + (ended > ended_max
@@ -34,11 +34,11 @@ format_job_table(const Console& console, const std::vector<ShownJob>& jobs, std:
 std::string format_progress_table(const Console& console, const std::vector<ShownProgress>& all) {
     std::vector<Row> rows{{"PROGRAM", "HOST", "STATE", "REPORTED", "PROGRESS"}};
     for (const auto& one : all)
-        rows.push_back({as_plain_text(one.name),
-                        or_dash(as_plain_text(one.node)),
+        rows.push_back({printable(one.name),
+                        or_dash(printable(one.node)),
                         paint_job_state(console, one.state),
                         format_since(console, one.updated_ms) + " ago",
-                        format_progress(one.percent, as_plain_text(one.text))});
+                        format_progress(one.percent, printable(one.text))});
     return rows.size() == 1 ? "" : format_table(std::move(rows));
 }
 
@@ -62,30 +62,29 @@ std::string format_jobs(const Console& console, const ShownJobs& all, std::size_
 }
 
 std::string format_job(const Console& console, const ShownJob& job) {
-    auto text = "job " + std::to_string(job.id) + ": " + as_plain_text(job.title) + "\n";
+    auto text = "job " + std::to_string(job.id) + ": " + printable(job.title) + "\n";
     text += "ordered at " + format_moment(job.created_ms, console.clock_ms()) + " by " +
-            as_plain_text(job.by) + (job.reason.empty() ? "" : ": " + as_plain_text(job.reason)) +
-            "\n";
+            printable(job.by) + (job.reason.empty() ? "" : ": " + printable(job.reason)) + "\n";
     text += paint_job_state(console, job.state) +
-            (job.step.empty() ? "" : " at " + as_plain_text(job.step)) + ": " + format_counts(job) +
+            (job.step.empty() ? "" : " at " + printable(job.step)) + ": " + format_counts(job) +
             "\n";
-    if (!job.why.empty()) text += "why: " + as_plain_text(job.why) + "\n";
-    if (!job.away.empty()) text += "away, and so left out: " + as_plain_text(join(job.away)) + "\n";
+    if (!job.why.empty()) text += "why: " + printable(job.why) + "\n";
+    if (!job.away.empty()) text += "away, and so left out: " + printable(join(job.away)) + "\n";
     std::vector<Row> rows{{"HOST", "STATE", "DETAILS"}};
     std::string outputs;
     for (const auto& turn : job.turns) {
-        const auto node = as_plain_text(turn.node);
+        const auto node = printable(turn.node);
         const auto details =
             turn.percent && turn.why.empty() ? format_progress(*turn.percent, turn.text) : turn.why;
         rows.push_back({node,
                         paint_job_state(console, orders::word(turn.state)),
-                        or_dash(as_plain_text(details))});
+                        or_dash(printable(details))});
         if (std::cmp_greater(turn.output_bytes, turn.output.size()))
             outputs +=
                 node + " | [only the end of " + std::to_string(turn.output_bytes) + " bytes]\n";
         std::istringstream lines(turn.output);
         for (std::string line; std::getline(lines, line);)
-            outputs += node + " | " + as_plain_text(line) + "\n";
+            outputs += node + " | " + printable(line, "\t") + "\n";
     }
     return text + "\n" + format_table(std::move(rows)) + (outputs.empty() ? "" : "\n" + outputs);
 }
@@ -101,10 +100,10 @@ std::string format_commands(const std::vector<ShownCommand>& commands) {
         auto named = command.nodes;
         named.resize(std::min(named.size(), named_max));
         const auto more = command.nodes.size() - named.size();
-        rows.push_back({as_plain_text(command.name),
-                        or_dash(as_plain_text(params)),
-                        as_plain_text(join(named)) +
-                            (more == 0 ? "" : " and " + std::to_string(more) + " more")});
+        rows.push_back(
+            {printable(command.name),
+             or_dash(printable(params)),
+             printable(join(named)) + (more == 0 ? "" : " and " + std::to_string(more) + " more")});
     }
     return format_table(std::move(rows));
 }

@@ -86,9 +86,9 @@ int run_job(const Console& console, const JobsOptions& options) {
     for (const auto& param : options.params) {
         const auto equals = param.find('=');
         if (equals == std::string::npos)
-            return misused("a parameter is NAME=VALUE, not \"" + as_plain_text(param) + "\"");
+            return misused("a parameter is NAME=VALUE, not \"" + printable(param) + "\"");
         if (!params.emplace(param.substr(0, equals), param.substr(equals + 1)).second)
-            return misused("the parameter " + as_plain_text(param.substr(0, equals)) +
+            return misused("the parameter " + printable(param.substr(0, equals)) +
                            " is given twice");
     }
     if (auto fault = orders::find_fault(params); !fault.empty()) return misused(std::move(fault));

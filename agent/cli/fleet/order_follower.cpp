@@ -107,7 +107,7 @@ private:
         }
         if (job.state == "done") return exit_ok;
         if (job.state != "running")
-            return complain(console_, command_, {exit_failed, as_plain_text(job.why)});
+            return complain(console_, command_, {exit_failed, printable(job.why)});
         return complain(
             console_,
             command_,
@@ -153,7 +153,7 @@ int follow_order(const Console& console,
                              net::parse_duration(flags.wait) != std::chrono::milliseconds(0);
     if (!job.away.empty())
         console.err << "roster " << command
-                    << ": warning: away, and so left out: " << as_plain_text(join(job.away))
+                    << ": warning: away, and so left out: " << printable(join(job.away))
                     << std::endl;
     if (flags.json && !is_followed) return print_json(console, placed);
     if (!flags.json) {
@@ -162,11 +162,11 @@ int follow_order(const Console& console,
                                  : ", " + std::to_string(job.batch) + " at a time";
         console.out << (flags.targets.is_dry_run ? "would order"
                                                  : "job " + std::to_string(job.id) + ":")
-                    << " " << as_plain_text(job.title) << " on " << count_hosts(job.hosts)
-                    << batches << std::endl;
+                    << " " << printable(job.title) << " on " << count_hosts(job.hosts) << batches
+                    << std::endl;
     }
     if (flags.targets.is_dry_run)
-        for (const auto& node : job.nodes) console.out << as_plain_text(node) << "\n";
+        for (const auto& node : job.nodes) console.out << printable(node) << "\n";
     return is_followed ? follow_job(console, command, flags, job.id) : exit_ok;
 }
 

@@ -27,9 +27,8 @@ struct PlacedPush {
 
 PlacedPush read_placed_push(const JsonReader& in) {
     const auto param = [&in](std::string_view key) {
-        return read_inner(in, "Params", [key](const JsonReader& params) {
-            return as_plain_text(params.text(key));
-        });
+        return read_inner(
+            in, "Params", [key](const JsonReader& params) { return printable(params.text(key)); });
     };
     return {read_job(in), in.text("Name"), param("version"), param("ignored")};
 }
@@ -37,17 +36,17 @@ PlacedPush read_placed_push(const JsonReader& in) {
 void announce_push(const Console& console, const PlacedPush& push, bool is_dry_run) {
     const auto& job = push.job;
     console.out << (is_dry_run ? "would push" : "job " + std::to_string(job.id) + ": pushing")
-                << " version " << push.version << " of " << as_plain_text(push.set) << " to "
+                << " version " << push.version << " of " << printable(push.set) << " to "
                 << job.hosts << (job.hosts == 1 ? " host" : " hosts");
     if (job.batch > 0 && job.batch < job.hosts) console.out << ", " << job.batch << " at a time";
     console.out << "\n";
     if (is_dry_run)
-        for (const auto& node : job.nodes) console.out << as_plain_text(node) << "\n";
+        for (const auto& node : job.nodes) console.out << printable(node) << "\n";
     if (!job.away.empty())
-        console.out << "away, without a vote: " << as_plain_text(join(job.away)) << "\n";
+        console.out << "away, without a vote: " << printable(join(job.away)) << "\n";
     if (!job.left_out.empty())
         console.out << "left out, because they are away and may not match: "
-                    << as_plain_text(join(job.left_out)) << "\n";
+                    << printable(join(job.left_out)) << "\n";
     console.out.flush();
 }
 
@@ -101,7 +100,7 @@ int follow_push(const Console& console,
     if (code != exit_ok && code != exit_failed) return code;
     const auto end = await_outcome(ApiClient(flags.http_addr), push);
     const auto version = "version " + push.version;
-    const auto look = "'roster files status " + as_plain_text(push.set) + "'";
+    const auto look = "'roster files status " + printable(push.set) + "'";
     if (end.outcome == "running")
         return complain(console, command, {exit_late, "the outcome is not known yet: see " + look});
     if (end.outcome == "refused")

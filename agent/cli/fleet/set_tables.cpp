@@ -17,19 +17,19 @@ ShownPush read_push(const JsonReader& in) {
             in.number("Files"),
             in.number("TimeMs"),
             in.flag("Rollback"),
-            as_plain_text(in.text("Outcome")),
-            as_plain_text(in.text("On")),
-            as_plain_text(in.text("By")),
-            as_plain_text(in.text("Reason")),
-            as_plain_text(in.text("Why"))};
+            printable(in.text("Outcome")),
+            printable(in.text("On")),
+            printable(in.text("By")),
+            printable(in.text("Reason")),
+            printable(in.text("Why"))};
 }
 
 ShownSetHost read_set_host(const JsonReader& in) {
-    return {as_plain_text(in.text("Node")),
-            as_plain_text(in.text("State")),
+    return {printable(in.text("Node")),
+            printable(in.text("State")),
             in.number("Version"),
             in.number("Decided"),
-            as_plain_text(in.text("Why"))};
+            printable(in.text("Why"))};
 }
 
 std::string version_cell(std::int64_t version) {
@@ -62,7 +62,7 @@ std::string describe_push(const Console& console, const ShownPush& push) {
 
 ShownSet read_set(const JsonReader& in) {
     require(in, "Set");
-    ShownSet set{as_plain_text(in.text("Set")),
+    ShownSet set{printable(in.text("Set")),
                  in.number("Version"),
                  {},
                  read_inner(in, "Last", read_push),

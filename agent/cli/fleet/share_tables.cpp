@@ -35,14 +35,13 @@ void add_share_rows(const ShownShare& share, const Percents& percents, std::vect
         }
         all_percent += sum;
         running += parts.size();
-        rows.push_back(
-            {"",
-             or_dash(as_plain_text(host)) + (pid == 0 ? "" : ", pid " + std::to_string(pid)),
-             has_reported ? format_bar(sum / std::ssize(parts)) : "-",
-             or_dash(shares::format_ranges(parts))});
+        rows.push_back({"",
+                        or_dash(printable(host)) + (pid == 0 ? "" : ", pid " + std::to_string(pid)),
+                        has_reported ? format_bar(sum / std::ssize(parts)) : "-",
+                        or_dash(shares::format_ranges(parts))});
     }
     rows[top] = {
-        as_plain_text(share.name),
+        printable(share.name),
         share.workers.empty() ? "none" : "all",
         all_percent == 0 ? "-" : format_bar(all_percent / std::max<std::int64_t>(share.parts, 1)),
         std::to_string(share.done) + " done, " + std::to_string(running) + " running, " +

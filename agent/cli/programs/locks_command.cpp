@@ -78,7 +78,7 @@ bar_of(const std::vector<ShownProgress>& all, const HeldLock& lock, const LockOw
         return one.name == name && one.state == "running" &&
                (one.node == owner.process.host || lock.owners.size() == 1);
     });
-    return found == all.end() ? "" : format_progress(found->percent, as_plain_text(found->text));
+    return found == all.end() ? "" : format_progress(found->percent, printable(found->text));
 }
 
 // There is a column for progress if a program has reported any.

@@ -23,7 +23,7 @@ TEST(SetTables, show_each_host_and_push_as_plain_text) {
     EXPECT_EQ(format_set(console, set).find('\033'), std::string::npos);
     EXPECT_THAT(format_sets(console, {set}), testing::ContainsRegex("web +7 +1 active, 1 failed"));
     EXPECT_THAT(format_history(console, set),
-                testing::ContainsRegex("activated .* all +root +a b"));
+                testing::ContainsRegex("activated .* all +root +a.nb"));
 }
 
 }  // namespace
