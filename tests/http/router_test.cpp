@@ -62,8 +62,8 @@ TEST(Router, answers_options_with_what_is_allowed) {
 TEST(Router, refuses_unprintable_characters_in_a_path) {
     const Face face;
 
-    EXPECT_EQ(face.get("/v1/kv/a%00b").status, 400);
-    EXPECT_EQ(face.get("/v1/kv/a%7fb").status, 400);
+    EXPECT_EQ(face.put("/v1/kv/a%00b").status, 400);
+    EXPECT_EQ(face.get("/v1/roster/locks/a%7fb").status, 400);
 }
 
 TEST(Router, prefers_the_exact_pattern_and_the_longer_prefix) {
