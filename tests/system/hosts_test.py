@@ -117,6 +117,8 @@ class AbsentHosts(BareHosts):
         self.assertEqual(list(first.servers().values()), ["voter"] * 3)
         self.assertEqual(first.answer("y", "servers", "demote", third.name), (0, True))
         self.assertEqual(first.answer("n", "servers", "remove", third.name), (0, False), "a stand-by does not count")
+        wait_until("the others know why it is lost",
+                   lambda: "its server was removed" in str(self.find_line(fifth, "Wrong", third.name)), 60)
 
         token = first.invite()
         second.kill()
