@@ -72,6 +72,7 @@ public:
 
     // Limits the paths of all services together. Those that are registered already stay.
     void set_room(coord::EphemeralRoom room) { room_ = room; }
+    [[nodiscard]] bool fits_room() const { return room_.holds(services_.size(), path_bytes_); }
     // Fills in defaults and validates. Keeps existing checks unless `replace_checks`.
     Verdict
     put_service(ServiceDefinition service, Source source, bool replace_checks, std::int64_t now_ms);

@@ -452,11 +452,9 @@ coord::Task<Verdict> Registrar::apply_config(std::vector<ServiceDefinition> serv
     if (refused) state->rejected.add();
     state->apply();
     const auto failed = co_await state->keep();
-    const auto& unwritten = state->reconciler.crowded_out();
-    if (!refused && !unwritten.empty()) {
+    if (!refused && !state->registrations.fits_room()) {
         refused = Rejection{Rejection::Kind::limit,
-                            std::to_string(unwritten.size()) +
-                                " services are not written: " + std::string(session_is_full)};
+                            "not all services are written: " + std::string(session_is_full)};
     }
     co_return refused ? refused : failed;
 }

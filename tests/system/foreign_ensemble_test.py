@@ -127,15 +127,15 @@ class OnThreeServers(EndToEnd, unittest.TestCase):
             return self.fail("nothing was refused")
 
         def service(number):
-            return {"Name": "long", "ID": f"{number:03}" + "@" * 1000, "Port": 80}
+            return {"Name": "long", "ID": f"{number:03}" + "%" * 1000, "Port": 80}
 
         client = self.client()
         with Agent("--node", "second", connect=self.connect, session_timeout="4s") as agent:
             count = fill(agent, lambda _: "/v1/agent/service/register", service)
             self.assertGreater(count, 280)
-            fill(agent, lambda number: f"/v1/roster/progress/{number}" + "%40" * 290, lambda _: {"Percent": 1})
+            fill(agent, lambda number: f"/v1/roster/progress/{number}" + "%25" * 290, lambda _: {"Percent": 1})
             agent.put("/v1/agent/service/register", {**service(0), "Port": 81})
-            agent.put("/v1/agent/service/deregister/" + service(1)["ID"])
+            agent.put("/v1/agent/service/deregister/" + service(1)["ID"].replace("%", "%25"))
             agent.put("/v1/agent/service/register", service(count))
             agent.kill()
 
@@ -152,7 +152,7 @@ class OnThreeServers(EndToEnd, unittest.TestCase):
 
             wait_until("those that fit are found", lambda: agent.healthy_ports("long") == list(range(1, 54)))
             self.assertIn("jute.maxbuffer", agent.log())
-            self.assertIn("7 services are not written", reload().stderr)
+            self.assertIn("not all services are written", reload().stderr)
             file = directory / "roster.toml"
             head, *services = file.read_text().split("[[service]]")
             file.write_text("[[service]]".join([head, *services[10:]]))
