@@ -93,6 +93,8 @@ class Jobs(BareHosts):
         self.assertEqual(self.states(self.order("only-here", "--on", "host1,host2")), ["refused", "done"])
         before = len(self.ask("jobs", host=self.first)["Jobs"])
         for words, code in ((["sey", "--on", "all"], 4), (["count", "--on", "service=none"], 1), (["count", "--on", "host9"], 1),
+                            (["count", "--on", "host1,zone=none"], 1), (["count", "--on", "host1", "--on", "host2"], 1),
+                            (["count", "--on", "host1,none*"], 1), (["count", "--on", "zone!=a"], 2),
                             (["count", "--on", "all", "--batch", "0"], 2), (["count", "--on", "all", "--dry-run"], 0)):
             self.assertEqual(self.first.roster("jobs", "run", *words, fails=None).returncode, code, words)
         self.assertEqual(len(self.ask("jobs", host=self.first)["Jobs"]), before)
@@ -113,6 +115,10 @@ class Jobs(BareHosts):
 
         (self.member.directory / "roster.toml").chmod(0o666)
         self.assertEqual(self.states(self.order("count", "--on", "host4")), ["refused"])
+
+        self.first.roster("members", "revoke", "host4")
+        wait_until("a revoked host allows nothing", lambda: [one["Nodes"] for one in self.ask("jobs", "commands", host=self.first)
+                                                             if one["Name"] == "say"] == [NAMES[:3]], 30)
 
     def test_a_job_outlives_its_caller_and_can_be_cancelled(self):
         with subprocess.Popen([*self.first.inside, BINARY, "jobs", "run", "deaf", "--on", "all", "--batch", "1"], stdout=subprocess.PIPE,
