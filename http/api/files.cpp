@@ -34,6 +34,11 @@ void read(const Value& in, PushedFile& out) {
 
 void read(const Value& in, PushFields& out) {
     Members members(in);
+    // A script whose list of hosts came out empty must not reach all of them.
+    if (const auto on = members.find("On")) {
+        read(*on, out.request.targets.on);
+        if (out.request.targets.on.empty()) on->fail(R"(a choice of hosts, such as ["all"])");
+    }
     members.take_fields(out.request.targets);
     members.take("Files", out.files);
     members.take("Keep", out.request.keeps);

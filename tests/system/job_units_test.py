@@ -59,6 +59,14 @@ class JobUnits(InstalledAgent):
                 self.expect_daemon_and_end_it()
                 wait_until("nothing is left", lambda: not self.units("roster-job-*"))
 
+    def test_a_daemon_outlives_a_repair(self):
+        self.allow(DAEMON, '[repair]\npause = "500ms"\n[[service]]\nname = "web"\nport = 8080\nrepair = "x"\n'
+                           '[[service.check]]\nargs = ["/bin/sh", "-c", "test -e /run/beats || exit 2"]\ninterval = "1s"\nrepair = "x"\n')
+
+        wait_until("only the scope is left", lambda: [unit[-6:] for unit in self.units("roster-repair-*")] == [".scope"], 30)
+
+        self.expect_daemon_and_end_it()
+
     def test_a_daemon_outlives_the_root_helper_that_reloaded_it(self):
         self.host.write("/etc/roster/s.mustache", "text")
         self.allow("", f'[[sink]]\nname = "s"\nkind = "template"\nservices = ["*"]\ntemplate = "/etc/roster/s.mustache"\ninto = "/etc/s"\n'

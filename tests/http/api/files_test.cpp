@@ -31,6 +31,7 @@ TEST(FilesApi, refuses_what_is_no_version) {
                              R"({"Files": {"a": {"Content": "aGk=", "FromKey": "k"}}})",
                              R"({"Files": {"a": {"Into": "/etc/passwd"}}})",
                              R"({"Files": {"a": {}}, "Onn": ["host1"]})",
+                             R"({"Files": {"a": {}}, "On": []})",
                              R"({"Files": {"a": {}}, "Rollback": 1})",
                              R"({"Rollback": -1})"})
         EXPECT_EQ(face.put("/v1/roster/files/web", body).status, 400) << body;
