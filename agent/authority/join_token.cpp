@@ -36,9 +36,8 @@ std::string from_hex(const std::string& text) {
 
 // A token is pasted, or read from a file that an editor has saved.
 std::string_view bare_token(std::string_view text) {
-    constexpr std::string_view mark = "\xEF\xBB\xBF";
     constexpr std::string_view spaces = " \t\r\n";
-    if (text.starts_with(mark)) text.remove_prefix(mark.size());
+    text = coord::without_byte_order_mark(text);
     text.remove_prefix(std::min(text.find_first_not_of(spaces), text.size()));
     return text.substr(0, text.find_last_not_of(spaces) + 1);
 }

@@ -6,6 +6,7 @@
 // Thread:  any; these are values.
 
 #include "agent/config/access_control.hpp"
+#include "agent/config/config_error.hpp"
 #include "agent/config/guard.hpp"
 #include "agent/model/service.hpp"
 #include "coord/base/saved_snapshot.hpp"
@@ -349,18 +350,9 @@ struct Config {
     std::vector<RepairRule> repairs;           // of `services` and `node_checks`
 };
 
-struct ConfigError {
-    std::string file;
-    std::size_t line = 0;  // 0: the whole file
-    std::string message;   // `unknown key "lisen": did you mean "listen"?`
-};
-
-template <class T>
-using Configured = std::variant<T, std::vector<ConfigError>>;
-
 struct ServicesFile {
     std::vector<ServiceDefinition> services;
-    std::vector<CheckDefinition> node_checks;
+    std::vector<CheckDefinition> node_checks;  // and those whose service is declared elsewhere
     std::vector<RepairRule> repairs = {};
 };
 

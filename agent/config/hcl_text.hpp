@@ -1,12 +1,16 @@
 #pragma once
-// Reads the HCL of Consul's service files: blocks, assignments, lists, texts, numbers, comments.
+// Reads HCL 1, the language of Consul's service files and policies.
 //
-// Fed by:  file.cpp, with services in HCL.
+// Fed by:  file.cpp, with services; rights/policy.cpp, with text from HTTP clients.
 // Thread:  any; a pure function.
+// Holds:   repeated blocks are members with the same key. `a "b" {…}` is `a { b {…} }`, where b is
+//          marked as a label. All strings are UTF-8.
 // Fails:   one ConfigError with the line, the column and the cause. Values may be nested 32 deep.
-// Source:  github.com/hashicorp/hcl, version 1. Repeated blocks are members with the same key.
+// Source:  github.com/hashicorp/hcl v1.0.0. We also accept `key: value`, extra commas, comments in
+//          other encodings, and a heredoc that ends the file. We refuse a key without a value, escapes
+//          that are not characters, and a comment that hides text behind a lone carriage return.
 
-#include "agent/config/config.hpp"
+#include "agent/config/config_error.hpp"
 #include "agent/config/written_value.hpp"
 
 #include <string>

@@ -1,12 +1,12 @@
 #pragma once
 // Reads a JSON file, and reports where it is invalid.
 //
-// Fed by:  file.cpp, with services in JSON.
+// Fed by:  file.cpp, with services; rights/policy.cpp, with text from HTTP clients.
 // Thread:  any; a pure function.
 // Fails:   one ConfigError with the line, the column and the cause. Comments are allowed. Values may be
 //          nested 32 deep.
 
-#include "agent/config/config.hpp"
+#include "agent/config/config_error.hpp"
 #include "agent/config/written_value.hpp"
 
 #include <string>

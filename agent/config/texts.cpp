@@ -1,5 +1,7 @@
 #include "agent/config/texts.hpp"
 
+#include "coord/base/encoding.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -50,26 +52,15 @@ std::string from_utf16(std::string_view text, bool is_big_endian) {
             point = 0x10000 + ((point - 0xd800) << 10U) + (next - 0xdc00);
             i += 2;
         }
-        out += utf8_of(point);
+        out += coord::utf8_of(point);
     }
     return out;
 }
 
 }  // namespace
 
-std::string utf8_of(char32_t point) {
-    if (point > 0x10ffff || (point >= 0xd800 && point < 0xe000)) point = 0xfffd;
-    const auto byte = [](char32_t value) { return static_cast<char>(value); };
-    const auto last = [&](unsigned shift) { return byte(0x80U | (point >> shift & 0x3fU)); };
-    if (point < 0x80) return {byte(point)};
-    if (point < 0x800) return {byte(0xc0U | point >> 6U), last(0)};
-    if (point < 0x10000) return {byte(0xe0U | point >> 12U), last(6), last(0)};
-    return {byte(0xf0U | point >> 18U), last(12), last(6), last(0)};
-}
-
 std::optional<std::string> to_utf8(std::string text) {
     using std::string_view_literals::operator""sv;
-    constexpr auto mark = "\xef\xbb\xbf"sv;
     const std::string_view all = text;
     // Without a byte order mark, the first character decides: configuration files begin with ASCII.
     const bool is_little = all.starts_with("\xff\xfe"sv) || (all.size() > 1 && all[1] == '\0');
@@ -78,9 +69,8 @@ std::optional<std::string> to_utf8(std::string text) {
         if (all.size() % 2 != 0) return std::nullopt;
         text = from_utf16(all, !is_little);
     }
-    if (text.starts_with(mark)) text.erase(0, mark.size());
     if (text.find('\0') != std::string::npos) return std::nullopt;
-    return text;
+    return std::string(coord::without_byte_order_mark(text));
 }
 
 Configured<ConfigText> read_text(const fs::path& file) {

@@ -23,7 +23,6 @@ struct ConfigText {
 // Returns the text in UTF-8, without a byte order mark. Also accepts UTF-16, which Windows editors
 // and PowerShell write. Returns nothing if it is neither.
 std::optional<std::string> to_utf8(std::string text);
-std::string utf8_of(char32_t point);  // U+FFFD for bytes that are not a character
 
 Configured<ConfigText> read_text(const std::filesystem::path& file);
 Configured<std::vector<ConfigText>> read_texts(const std::filesystem::path& file);

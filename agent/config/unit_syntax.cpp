@@ -1,6 +1,6 @@
 #include "agent/config/unit_syntax.hpp"
 
-#include "agent/config/texts.hpp"
+#include "coord/base/encoding.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -11,7 +11,6 @@ namespace agent::config {
 namespace {
 
 constexpr std::string_view unit_spaces = " \t\r\n";
-constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
 
 std::string_view trim_space(std::string_view text) {
     const auto first = text.find_first_not_of(unit_spaces);
@@ -96,14 +95,14 @@ std::string take_escape(std::string_view& text) {
     const auto number = digits == 0 ? std::nullopt : take_number(rest, digits, 16);
     if (!number) return "\\";
     text = rest;
-    return letter == 'x' ? std::string(1, static_cast<char>(*number)) : utf8_of(*number);
+    return letter == 'x' ? std::string(1, static_cast<char>(*number)) : coord::utf8_of(*number);
 }
 
 }  // namespace
 
 std::vector<UnitLine> read_unit_lines(std::string_view text) {
     std::vector<UnitLine> lines;
-    if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
+    text = coord::without_byte_order_mark(text);
     std::string section;
     std::string joined;
     int first = 0;

@@ -2,7 +2,7 @@
 // A value in a JSON or HCL file, with its line.
 //
 // Fed by:  json_text.cpp and hcl_text.cpp.
-// Read by: consul_services.cpp.
+// Read by: consul_services.cpp, file.cpp and rights/policy.cpp.
 // Thread:  any; a value.
 
 #include <cstddef>
@@ -32,6 +32,7 @@ struct WrittenValue {
 struct WrittenMember {
     std::string key;
     WrittenValue value;
+    bool is_label = false;  // as "web" in `service "web" {…}`
 };
 
 inline constexpr std::size_t written_depth_max = 32;

@@ -69,6 +69,16 @@ std::string printable(std::string_view text, std::string_view kept) {
     return out;
 }
 
+std::string utf8_of(char32_t point) {
+    if (point > 0x10ffff || (point >= 0xd800 && point < 0xe000)) point = 0xfffd;
+    const auto byte = [](char32_t value) { return static_cast<char>(value); };
+    const auto last = [&](unsigned shift) { return byte(0x80U | (point >> shift & 0x3fU)); };
+    if (point < 0x80) return {byte(point)};
+    if (point < 0x800) return {byte(0xc0U | point >> 6U), last(0)};
+    if (point < 0x10000) return {byte(0xe0U | point >> 12U), last(6), last(0)};
+    return {byte(0xf0U | point >> 18U), last(12), last(6), last(0)};
+}
+
 std::string to_hex(std::string_view bytes) {
     std::string out;
     out.reserve(2 * bytes.size());

@@ -12,12 +12,19 @@ namespace coord {
 
 inline constexpr std::string_view replacement_character = "\xEF\xBF\xBD";  // U+FFFD
 
+// Removes the byte order mark that some editors put in front of UTF-8.
+constexpr std::string_view without_byte_order_mark(std::string_view text) {
+    constexpr std::string_view mark = "\xEF\xBB\xBF";
+    return text.substr(text.starts_with(mark) ? mark.size() : 0);
+}
+
 struct Utf8Character {
     std::size_t bytes = 0;          // if invalid: the length that one U+FFFD replaces
     std::optional<char32_t> point;  // nullopt: invalid
 };
 // Decodes the first character of `text`, which must not be empty. Unicode 15, table 3-7.
 Utf8Character first_character(std::string_view text);
+std::string utf8_of(char32_t point);  // U+FFFD for a number that is not a character
 
 // Makes text safe for terminals and logs. Control characters, line separators and characters that
 // reorder text or are invisible become "\n", "\r", "\t" or "\u001b"; invalid UTF-8 becomes "\xff".

@@ -1,5 +1,7 @@
 #include "agent/cli/resolver/json_text.hpp"
 
+#include "coord/base/encoding.hpp"
+
 #include <boost/json.hpp>
 
 #include <algorithm>
@@ -11,7 +13,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::string_view json_blanks = " \t\r\n";
-constexpr std::string_view json_mark = "\xEF\xBB\xBF";
 
 struct Member {
     std::string key;
@@ -46,10 +47,6 @@ std::size_t end_of_value(std::string_view text, std::size_t at) {
         at = c == '"' ? end_of_string(text, at) : at + 1;
         if (json_blanks.find(c) == std::string_view::npos) end = at;
     }
-}
-
-std::string_view without_mark(std::string_view text) {
-    return text.starts_with(json_mark) ? text.substr(json_mark.size()) : text;
 }
 
 // Returns the error if the text is not a JSON object.
@@ -94,7 +91,7 @@ const Member* find(const std::vector<Member>& members, std::string_view key) {
 }  // namespace
 
 Parsed<std::optional<std::string>> find_member(std::string_view object, std::string_view key) {
-    const auto text = without_mark(object);
+    const auto text = coord::without_byte_order_mark(object);
     if (is_blank(text)) return {std::optional<std::string>(), {}};
     if (auto fault = find_fault(text); !fault.empty()) return {std::nullopt, std::move(fault)};
     const auto members = members_of(text);
@@ -106,7 +103,7 @@ Parsed<std::optional<std::string>> find_member(std::string_view object, std::str
 Parsed<std::string>
 with_member(std::string_view object, std::string_view key, std::string_view value) {
     const auto pair = "\"" + std::string(key) + "\": " + std::string(value);
-    const auto text = without_mark(object);
+    const auto text = coord::without_byte_order_mark(object);
     if (is_blank(text)) return {"{\n  " + pair + "\n}\n", {}};
     if (auto fault = find_fault(text); !fault.empty()) return {std::nullopt, std::move(fault)};
     const auto shift = object.size() - text.size();
@@ -126,7 +123,7 @@ with_member(std::string_view object, std::string_view key, std::string_view valu
 }
 
 Parsed<std::string> without_member(std::string_view object, std::string_view key) {
-    const auto text = without_mark(object);
+    const auto text = coord::without_byte_order_mark(object);
     if (is_blank(text)) return {std::string(object), {}};
     if (auto fault = find_fault(text); !fault.empty()) return {std::nullopt, std::move(fault)};
     const auto shift = object.size() - text.size();

@@ -1,5 +1,7 @@
 #include "agent/cli/resolver/resolv_conf.hpp"
 
+#include "coord/base/encoding.hpp"
+
 #include <boost/asio/ip/address.hpp>
 
 #include <algorithm>
@@ -10,8 +12,6 @@
 
 namespace agent::cli {
 namespace {
-
-constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
 
 std::string joined(const std::vector<std::string>& words) {
     std::string line;
@@ -47,8 +47,8 @@ bool has_option(const ResolvConf& conf, std::string_view name) {
 
 ResolvConf parse_resolv_conf(std::string_view text) {
     ResolvConf conf;
-    const bool is_marked = text.starts_with(byte_order_mark);
-    if (is_marked) text.remove_prefix(byte_order_mark.size());
+    const bool is_marked = coord::without_byte_order_mark(text).size() != text.size();
+    text = coord::without_byte_order_mark(text);
     std::istringstream in{std::string(text)};
     std::size_t number = 0;
     for (std::string line; std::getline(in, line);) {
