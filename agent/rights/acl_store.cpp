@@ -1,5 +1,7 @@
 #include "agent/rights/acl_store.hpp"
 
+#include "agent/rights/policy.hpp"
+#include "coord/base/log.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/update_znode.hpp"
 
@@ -33,6 +35,18 @@ struct AclItem {
     json::object fields;
 };
 
+// Earlier releases stored rules that they read only in part.
+void log_invalid_rules(const json::object& item) {
+    const auto fault = parse_policy(text_in(item, "Rules"), PolicyOrigin::stored).error;
+    if (fault.empty()) return;
+    coord::logger("agent.acl")
+        .error("policy is invalid, its tokens have no rights until it is corrected or deleted "
+               "name={} id={} why=\"{}\"",
+               text_in(item, "Name"),
+               text_in(item, "ID"),
+               fault);
+}
+
 coord::Parsed<AclItem> read_item(const std::string& name, const coord::CachedZnode& znode) {
     const auto has_name = [&](auto kind) { return name.starts_with(kind); };
     const auto* const kind = std::find_if(kind_names.begin(), kind_names.end(), has_name);
@@ -42,6 +56,7 @@ coord::Parsed<AclItem> read_item(const std::string& name, const coord::CachedZno
     auto value = is_small ? json::parse(znode.data, malformed) : json::value();
     if (malformed || !value.is_object()) return {{}, "not a JSON object"};
     auto& fields = value.get_object();
+    log_invalid_rules(fields);
     fields["CreateIndex"] = static_cast<std::int64_t>(znode.stat.czxid);
     fields["ModifyIndex"] = static_cast<std::int64_t>(znode.stat.mzxid);
     return {AclItem{static_cast<AclKind>(kind - kind_names.begin()),

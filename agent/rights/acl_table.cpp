@@ -67,10 +67,11 @@ public:
     explicit TokenCompiler(const AclTable& table) : table_(table) {
         for (const auto& [id, policy] : table.policies) {
             if (!is_for(table.datacenter, policy)) continue;
-            auto parsed = parse_policy(text_in(policy, "Rules"));
-            if (parsed.error.empty()) policies_.emplace(id, std::move(parsed.rules));
+            auto parsed = parse_policy(text_in(policy, "Rules"), PolicyOrigin::stored);
+            policies_.emplace(id, std::move(parsed));
         }
-        policies_.insert_or_assign(std::string(management_policy), Rules::everything());
+        policies_.insert_or_assign(std::string(management_policy),
+                                   ParsedRules{Rules::everything(), {}});
     }
 
     [[nodiscard]] std::shared_ptr<const Rules> rules_of(const json::object& token) const {
@@ -83,7 +84,10 @@ public:
         });
         for (const auto& id : policies) {
             const auto policy = policies_.find(id);
-            if (policy != policies_.end()) rules->merge(policy->second);
+            if (policy == policies_.end()) continue;
+            // The invalid policy may deny what the others allow.
+            if (!policy->second.error.empty()) return std::make_shared<Rules>();
+            rules->merge(policy->second.rules);
         }
         return rules;
     }
@@ -104,7 +108,7 @@ private:
     }
 
     const AclTable& table_;
-    std::map<std::string, Rules> policies_;
+    std::map<std::string, ParsedRules> policies_;
 };
 
 }  // namespace

@@ -43,7 +43,8 @@ struct AclTable {
     std::string datacenter;                  // this agent's
     bool is_current = false;                 // it comes from the core, not only from a file
 
-    // Computes the members that depend on the items. An invalid item grants nothing.
+    // Computes the members that depend on the items. An invalid item grants nothing, and a token
+    // that has a policy with invalid rules gets no rights at all.
     void compile();
     // Returns null for an unknown or expired token.
     [[nodiscard]] const AclToken* find(std::string_view secret, std::int64_t now_ms) const;

@@ -1,15 +1,20 @@
 #include "agent/rights/policy.hpp"
 
-#include <boost/json/parse.hpp>
+#include "agent/config/hcl_text.hpp"
+#include "agent/config/json_text.hpp"
+#include "agent/model/service.hpp"
+#include "coord/base/encoding.hpp"
 
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
+#include <utility>
 
 namespace agent::rights {
 namespace {
 
-namespace json = boost::json;
+using config::WrittenValue;
 
 constexpr std::string_view prefix_end = "_prefix";
 constexpr std::array<std::string_view, 5> ignored_resources{
@@ -22,187 +27,110 @@ std::optional<Access> parse_access(std::string_view word) {
     return std::nullopt;
 }
 
-// Adds a rule. Returns what is wrong with it.
-std::string add_rule(Rules& rules,
-                     std::string_view resource,
-                     const std::string& name,
-                     std::string_view policy) {
-    const bool is_ignored =
-        std::find(ignored_resources.begin(), ignored_resources.end(), resource) !=
-        ignored_resources.end();
-    const bool is_prefix = resource.ends_with(prefix_end);
-    if (is_prefix) resource.remove_suffix(prefix_end.size());
-    const auto known = std::find(resource_names.begin(), resource_names.end(), resource);
-    if (known == resource_names.end() && !is_ignored)
-        return "unknown resource \"" + std::string(resource.substr(0, 64)) + "\"";
-    const auto access = parse_access(policy);
-    if (!access)
-        return "the policy of \"" + std::string(resource) + "\" must be read, write, deny or list";
-    if (is_ignored) return {};
-    const auto of = static_cast<Resource>(known - resource_names.begin());
-    // These have no names: one rule covers everything.
-    const bool is_whole = of == Resource::operations || of == Resource::acl;
-    if (is_prefix || is_whole)
-        rules.set_prefix(of, is_whole ? "" : name, *access);
-    else
-        rules.set(of, name, *access);
-    return {};
+bool is_policy_key(const config::WrittenMember& member) {
+    return fold_case(member.key) == "policy" && member.value.get_if<std::string>() != nullptr;
 }
 
-// ---- JSON
-
-std::string_view view(const json::string& text) { return {text.data(), text.size()}; }
-
-std::string add_json_rules(Rules& rules, std::string_view resource, const json::value& value) {
-    if (const auto* policy = value.if_string()) return add_rule(rules, resource, "", view(*policy));
-    const auto* named = value.if_object();
-    if (named == nullptr) return "\"" + std::string(resource) + "\" must be an object or a policy";
-    for (const auto& [name, rule] : *named) {
-        const auto* keys = rule.if_object();
-        const auto* policy = keys == nullptr ? nullptr : keys->if_contains("policy");
-        if (policy == nullptr || !policy->is_string())
-            return "\"" + std::string(resource) + "\" needs a policy";
-        auto wrong = add_rule(rules, resource, std::string(name), view(policy->get_string()));
-        if (!wrong.empty()) return wrong;
-    }
-    return {};
-}
-
-ParsedRules parse_json_policy(std::string_view text) {
-    ParsedRules parsed;
-    boost::system::error_code malformed;
-    const auto value = json::parse(text, malformed);
-    if (malformed || !value.is_object()) {
-        parsed.error = "not a JSON object";
-        return parsed;
-    }
-    for (const auto& [resource, rules] : value.get_object()) {
-        parsed.error =
-            add_json_rules(parsed.rules, std::string_view(resource.data(), resource.size()), rules);
-        if (!parsed.error.empty()) return parsed;
-    }
-    return parsed;
-}
-
-// ---- HCL: `resource "name" { key = "value" … }` and `resource = "value"`
-
+// Turns the values of a policy into rules. Keeps the first error.
 class PolicyReader {
 public:
-    explicit PolicyReader(std::string_view text) : left_(text) {}
+    explicit PolicyReader(PolicyOrigin origin) : origin_(origin) {}
 
-    ParsedRules read() {
-        ParsedRules parsed;
-        for (next(); parsed.error.empty() && (is_text_ || !token_.empty()); next()) {
-            parsed.error = read_rule(parsed.rules);
+    ParsedRules read(const WrittenValue::Members& all) {
+        for (const auto& member : all) {
+            resource_ = fold_case(member.key);
+            add(member.value, nullptr);
         }
-        if (!parsed.error.empty())
-            parsed.error = "line " + std::to_string(line_) + ": " + parsed.error;
-        return parsed;
+        return std::move(parsed_);
     }
 
 private:
-    std::string read_rule(Rules& rules) {
-        const std::string resource = token_;
-        if (is_sign()) return "expected a resource, found \"" + token_ + "\"";
-        next();
-        if (token_ == "=" && is_sign()) {
-            next();
-            return is_text_ ? add_rule(rules, resource, "", token_) : "expected a policy in quotes";
-        }
-        std::string name;
-        if (is_text_) {
-            name = token_;
-            next();
-        }
-        if (token_ != "{" || !is_sign()) return "expected { after \"" + resource + "\"";
-        return read_block(rules, resource, name);
+    void fail(const WrittenValue& at, const std::string& cause) {
+        if (parsed_.error.empty()) parsed_.error = "line " + std::to_string(at.line) + ": " + cause;
     }
+    [[nodiscard]] std::string shown() const { return "\"" + resource_.substr(0, 64) + "\""; }
 
-    std::string read_block(Rules& rules, const std::string& resource, const std::string& name) {
-        std::optional<std::string> policy;
-        for (next(); token_ != "}" || !is_sign(); next()) {
-            if (token_.empty() && !is_text_) return "} is missing";
-            if (token_ == "," && is_sign()) continue;
-            const auto key = token_;
-            next();
-            if (token_ != "=" || !is_sign()) return "expected = after \"" + key + "\"";
-            next();
-            if (!is_text_) return "expected a value in quotes for \"" + key + "\"";
-            if (key == "policy") policy = token_;
-        }
-        if (!policy) return "\"" + resource + "\" needs a policy";
-        return add_rule(rules, resource, name, *policy);
-    }
-
-    [[nodiscard]] bool is_sign() const {
-        return !is_text_ && !is_word(token_.empty() ? ' ' : token_[0]);
-    }
-    static bool is_word(char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               c == '_' || c == '-';
-    }
-
-    void skip_to(std::string_view end) {
-        const auto at = std::min(left_.find(end), left_.size());
-        line_ += std::count(left_.begin(), left_.begin() + static_cast<std::ptrdiff_t>(at), '\n');
-        left_.remove_prefix(at);
-    }
-
-    void skip_space() {
-        while (!left_.empty()) {
-            if (left_.starts_with('#') || left_.starts_with("//")) {
-                skip_to("\n");
-            } else if (left_.starts_with("/*")) {
-                skip_to("*/");
-                left_.remove_prefix(std::min<std::size_t>(2, left_.size()));
-            } else if (left_.front() == ' ' || left_.front() == '\t' || left_.front() == '\r' ||
-                       left_.front() == '\n') {
-                if (left_.front() == '\n') ++line_;
-                left_.remove_prefix(1);
-            } else {
-                return;
-            }
+    // `name`: the label above this value; null: there is none yet.
+    void add(const WrittenValue& value, const std::string* name) {
+        const auto* members = value.get_if<WrittenValue::Members>();
+        if (const auto* list = value.get_if<WrittenValue::List>()) {
+            if (list->empty() && name != nullptr) fail(value, shown() + " needs a policy");
+            for (const auto& each : *list) add(each, name);
+        } else if (members != nullptr &&
+                   std::any_of(members->begin(), members->end(), is_policy_key)) {
+            add_block(*members, name);
+        } else if (name == nullptr && members != nullptr) {
+            for (const auto& member : *members) add(member.value, &member.key);
+        } else if (name == nullptr && value.get_if<std::string>() != nullptr) {
+            add_rule(value, name);
+        } else if (name != nullptr || value.get_if<std::monostate>() == nullptr) {
+            fail(value, shown() + " needs a policy");
         }
     }
 
-    // Reads the next word, quoted text (without its quotes) or sign; empty at the end.
-    void next() {
-        skip_space();
-        token_.clear();
-        is_text_ = left_.starts_with('"');
-        if (left_.empty()) return;
-        if (is_text_) return read_text();
-        const auto end = std::find_if_not(left_.begin(), left_.end(), is_word);
-        const auto size = std::max<std::ptrdiff_t>(1, end - left_.begin());
-        token_ = left_.substr(0, static_cast<std::size_t>(size));
-        left_.remove_prefix(token_.size());
-    }
-
-    // A text without a closing quote counts as a sign, which no rule accepts.
-    void read_text() {
-        for (std::size_t i = 1; i < left_.size() && left_[i] != '\n'; ++i) {
-            if (left_[i] == '"') return left_.remove_prefix(i + 1);
-            if (left_[i] == '\\' && i + 1 < left_.size()) ++i;
-            token_ += left_[i];
+    // Other strings, such as "intentions", are ignored. A block in here would be a lost rule.
+    void add_block(const WrittenValue::Members& members, const std::string* name) {
+        for (const auto& member : members) {
+            const auto& value = member.value;
+            if (is_policy_key(member))
+                add_rule(value, name);
+            else if (value.get_if<std::string>() == nullptr &&
+                     value.get_if<std::monostate>() == nullptr)
+                fail(value, "unexpected \"" + member.key.substr(0, 64) + "\" inside " + shown());
         }
-        is_text_ = false;
-        token_ = "\"";
-        left_ = {};
     }
 
-    std::string_view left_;
-    std::ptrdiff_t line_ = 1;
-    std::string token_;
-    bool is_text_ = false;
+    void add_rule(const WrittenValue& policy, const std::string* label) {
+        std::string_view resource = resource_;
+        const bool is_ignored =
+            std::find(ignored_resources.begin(), ignored_resources.end(), resource) !=
+            ignored_resources.end();
+        const bool is_prefix = resource.ends_with(prefix_end);
+        if (is_prefix) resource.remove_suffix(prefix_end.size());
+        const auto* known = std::find(resource_names.begin(), resource_names.end(), resource);
+        if (known == resource_names.end() && !is_ignored)
+            return fail(policy, "unknown resource " + shown());
+        const auto of = static_cast<Resource>(known - resource_names.begin());
+        // These have no names: one rule covers everything.
+        const bool is_whole = is_ignored || of == Resource::operations || of == Resource::acl;
+        const auto word = fold_case(*policy.get_if<std::string>());
+        if (is_whole && word.empty()) return;
+        auto access = parse_access(word);
+        if (!access)
+            return fail(policy, "the policy of " + shown() + " must be read, write, deny or list");
+        if (is_ignored) return;
+        if (label == nullptr && !is_whole && !is_prefix && origin_ == PolicyOrigin::client)
+            return fail(policy,
+                        shown() + " needs a name: for all, write " + resource_ +
+                            R"(_prefix "" { policy = "…" })");
+        const auto name = is_whole || label == nullptr ? std::string() : *label;
+        const std::pair rule(is_whole ? std::string(resource) : resource_, name);
+        if (*access == Access::deny) denied_.insert(rule);
+        if (denied_.contains(rule)) access = Access::deny;
+        if (is_prefix || is_whole)
+            parsed_.rules.set_prefix(of, name, *access);
+        else
+            parsed_.rules.set(of, name, *access);
+    }
+
+    PolicyOrigin origin_;
+    ParsedRules parsed_;
+    std::string resource_;                                  // as in "key_prefix"
+    std::set<std::pair<std::string, std::string>> denied_;  // resource and name
 };
 
 }  // namespace
 
-ParsedRules parse_policy(std::string_view text) {
+ParsedRules parse_policy(std::string_view text, PolicyOrigin origin) {
     if (text.size() > policy_bytes_max) return {{}, "the rules exceed 64 KiB"};
+    text = coord::without_byte_order_mark(text);
     const auto begin = text.find_first_not_of(" \t\r\n");
-    if (begin != std::string_view::npos && text[begin] == '{') return parse_json_policy(text);
-    return PolicyReader(text).read();
+    const bool is_json = begin != std::string_view::npos && text[begin] == '{';
+    const auto read = is_json ? config::parse_json(text, "") : config::parse_hcl(text, "");
+    if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&read))
+        return {{},
+                "line " + std::to_string(errors->front().line) + ": " + errors->front().message};
+    return PolicyReader(origin).read(*std::get<WrittenValue>(read).get_if<WrittenValue::Members>());
 }
 
 }  // namespace agent::rights

@@ -6,7 +6,8 @@
 //
 // Fed by:  tokens, with text from HTTP clients.
 // Thread:  any; a pure function.
-// Holds:   if a text has two rules for the same name, the later one wins.
+// Holds:   if a text has two rules for the same name, `deny` wins, or else the later one. In JSON,
+//          a list of objects may stand for an object.
 // Fails:   an error message with the line. Rules for features that this agent lacks (mesh, keyring)
 //          are ignored.
 
@@ -25,6 +26,9 @@ struct ParsedRules {
     std::string error;  // empty: none
 };
 
-ParsedRules parse_policy(std::string_view text);
+// Stored rules may have `key = "read"`, which earlier releases accepted. It matches no key.
+enum class PolicyOrigin { client, stored };
+
+ParsedRules parse_policy(std::string_view text, PolicyOrigin origin = PolicyOrigin::client);
 
 }  // namespace agent::rights

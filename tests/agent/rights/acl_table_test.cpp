@@ -26,13 +26,26 @@ AclTable with_token(std::string_view fields) {
 }
 
 TEST(AclTable, a_token_has_the_rules_of_its_policies_and_roles_and_deny_wins) {
-    const auto table = with_token(R"({"Policies": [{"ID": "p1"}, {"ID": "gone"}, {"ID": "p3"}]})");
+    const auto table = with_token(R"({"Policies": [{"ID": "p1"}, {"ID": "gone"}]})");
     const auto denied = with_token(R"({"Policies": [{"ID": "p1"}], "Roles": [{"ID": "r1"}]})");
 
     EXPECT_EQ(table.find(secret, 0)->accessor, "t1");
     EXPECT_EQ(table.find(secret, 0)->rules->find(Resource::key, "a"), Access::write);
     EXPECT_EQ(table.find("other", 0), nullptr);
     EXPECT_EQ(denied.find(secret, 0)->rules->find(Resource::key, "a"), Access::deny);
+}
+
+TEST(AclTable, a_token_with_an_invalid_policy_has_no_rights_until_that_is_corrected) {
+    auto table = with_token(R"({"Policies": [{"ID": "p1"}, {"ID": "p3"}]})");
+    const auto access_with = [&](const char* rules) {
+        table.policies["p3"]["Rules"] = rules;
+        table.compile();
+        return table.find(secret, 0)->rules->find(Resource::key, "a");
+    };
+
+    EXPECT_EQ(access_with(R"(key "a" { policy = "deny" } /* open)"), Access::deny);
+    EXPECT_EQ(access_with(R"(/* key "a" { policy = "deny" })"), Access::deny);
+    EXPECT_EQ(access_with(R"(/* key "a" { policy = "deny" } */)"), Access::write);
 }
 
 TEST(AclTable, management_may_everything_and_a_service_identity_registers_itself) {

@@ -25,7 +25,13 @@ mesh = "read"
         "key": {"app/\"secret\"": {"policy": "deny"}}, "service": {"web": {"policy": "write"}},
         "operator": "read", "acl": "write", "node_prefix": {"": {"policy": "read"}}})";
 
-    for (const auto* text : {hcl, json}) {
+    const auto* arrays = "\xEF\xBB\xBF"
+                         R"({"key_prefix": [{"app/": [{"Policy": "Write"}]}],
+        "key": [{"app/\"secret\"": [{"policy": "deny"}]}, {"b": {"policy": "read"}}],
+        "service": [{"web": [{"policy": "write", "intentions": ""}]}], "event": null, "mesh": "",
+        "operator": "read", "acl": "write", "node_prefix": [{"": [{"policy": "read"}]}]})";
+
+    for (const auto* text : {hcl, json, arrays}) {
         const auto [rules, error] = parse_policy(text);
 
         ASSERT_EQ(error, "");
@@ -38,6 +44,26 @@ mesh = "read"
         EXPECT_EQ(rules.find(Resource::acl, ""), Access::write);
         EXPECT_EQ(rules.find(Resource::node, "host1"), Access::read);
     }
+}
+
+TEST(Policy, no_deny_rule_is_lost) {
+    const std::string all = "key_prefix \"\" { policy = \"write\" }\n";
+    for (const auto* text : {R"(key "\u00e9" { policy = "deny" })",
+                             R"(key = { "é" = { policy = "deny" } })",
+                             R"(key "é" { policy = "deny" } key "é" { policy = "write" })",
+                             R"(key "é" { policy = "deny" policy = "write" })"}) {
+        const auto [rules, error] = parse_policy(all + text);
+        EXPECT_EQ(error, "");
+        EXPECT_EQ(rules.find(Resource::key, "é"), Access::deny) << text;
+    }
+    for (const auto* text : {R"(/* key "a" { policy = "deny" })",
+                             R"(key "C:\data" { policy = "deny" })",
+                             R"(key "a" "b" { policy = "deny" })",
+                             R"(key "a" { policy = "read" key "b" { policy = "deny" } })",
+                             R"(key = "deny")",
+                             R"(key { policy = "deny" })"})
+        EXPECT_TRUE(parse_policy(all + text).error.starts_with("line 2: ")) << text;
+    EXPECT_EQ(parse_policy(R"(key = "read")", PolicyOrigin::stored).error, "");
 }
 
 TEST(Policy, mistakes_are_named_with_their_line) {
