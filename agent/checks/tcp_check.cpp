@@ -1,7 +1,7 @@
 #include "agent/checks/tcp_check.hpp"
 
 #include "agent/net/connect.hpp"
-#include "agent/net/endpoint.hpp"
+#include "agent/net/target.hpp"
 #include "agent/net/tls_client.hpp"
 #include "agent/net/within.hpp"
 
@@ -46,7 +46,7 @@ TcpCheck::TcpCheck(asio::io_context& io, CheckDefinition definition)
 
 coord::Task<ProbeResult> TcpCheck::run() {
     const auto& where = definition_.tcp;
-    const auto to = net::parse_host_port(where);
+    const auto to = net::parse_target(where);
     ProbeResult result;
     if (!to) {
         result.status.output = "dial tcp " + where + ": not an address of the form host:port";

@@ -7,6 +7,7 @@
 
 #include "agent/model/pattern.hpp"
 #include "agent/net/endpoint.hpp"
+#include "agent/net/target.hpp"
 #include "agent/net/url.hpp"
 #include "agent/net/written_host.hpp"
 
@@ -76,8 +77,7 @@ inline constexpr TextRule host_text{"an IP address or a host name", [](const std
                                     }};
 inline constexpr TextRule address_text{
     "an address such as \"127.0.0.1:80\"", [](const std::string& text) {
-        const auto address = net::parse_host_port(text);
-        return address && address->port != 0 ? std::nullopt : std::optional<std::string>("");
+        return net::parse_target(text) ? std::nullopt : std::optional<std::string>("");
     }};
 inline constexpr TextRule pattern_text{"a regular expression", [](const std::string& text) {
                                            auto read = Pattern::compile(text);

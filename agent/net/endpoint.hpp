@@ -1,7 +1,7 @@
 #pragma once
 // Addresses as the configuration and the command line write them.
 //
-// Fed by:  config, cli/, checks/tcp_check.
+// Fed by:  config, cli/, target.
 // Thread:  any; pure functions.
 // Fails:   a text that is not an address yields no value.
 

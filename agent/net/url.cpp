@@ -1,6 +1,6 @@
 #include "agent/net/url.hpp"
 
-#include "agent/net/endpoint.hpp"
+#include "agent/net/target.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>
@@ -8,11 +8,17 @@
 namespace agent::net {
 namespace {
 
-// Whether the text has no characters that would end the request line or a header early.
+// Whether the text has no control characters, which could end the request line or a header early.
 bool is_clean(std::string_view text) {
     return std::none_of(text.begin(), text.end(), [](char c) {
-        return static_cast<unsigned char>(c) <= ' ' || c == 127;
+        return static_cast<unsigned char>(c) < ' ' || c == 127;
     });
+}
+
+// A request line has no spaces and no bytes beyond ASCII in its target.
+std::string encode_target(std::string_view target) {
+    return coord::percent_encode(
+        target, [](char c) { return c != ' ' && static_cast<unsigned char>(c) < 0x80; });
 }
 
 std::uint16_t default_port(Url::Scheme scheme) {
@@ -34,7 +40,7 @@ std::optional<Url> parse_unix(std::string_view rest) {
     if (rest.starts_with("//")) rest.remove_prefix(2);
     const auto colon = rest.find(":/");
     url.host = rest.substr(0, colon);
-    if (colon != std::string_view::npos) url.target = rest.substr(colon + 1);
+    if (colon != std::string_view::npos) url.target = encode_target(rest.substr(colon + 1));
     if (!url.host.starts_with('/') || url.host.size() < 2) return std::nullopt;
     return url;
 }
@@ -45,14 +51,15 @@ std::optional<Url> parse_authority(Url url, std::string_view text) {
         url.credentials = coord::percent_decode(credentials).value_or(std::string(credentials));
         text.remove_prefix(at + 1);
     }
+    if (text.empty() || text.find(' ') != std::string_view::npos) return std::nullopt;
     const auto colon = text.rfind(':');
     const bool bare_v6 = text.ends_with(']');
     const bool has_port = colon != std::string_view::npos && !bare_v6;
     const auto whole = has_port
                            ? std::string(text)
                            : std::string(text) + ":" + std::to_string(default_port(url.scheme));
-    const auto endpoint = parse_host_port(whole);
-    if (!endpoint || endpoint->port == 0) return std::nullopt;
+    const auto endpoint = parse_target(whole);
+    if (!endpoint) return std::nullopt;
     url.host = endpoint->host;
     url.port = endpoint->port;
     return url;
@@ -68,7 +75,7 @@ std::string Url::authority() const {
 }
 
 std::optional<Url> parse_url(std::string_view text) {
-    text = text.substr(0, text.find('#'));
+    text = without_outer_blanks(text.substr(0, text.find('#')));
     if (!is_clean(text)) return std::nullopt;
     if (take_prefix(text, "unix:")) return parse_unix(text);
     Url url;
@@ -79,7 +86,7 @@ std::optional<Url> parse_url(std::string_view text) {
     }
     const auto path = text.find_first_of("/?");
     if (path != std::string_view::npos) {
-        url.target = text.substr(path);
+        url.target = encode_target(text.substr(path));
         if (url.target.front() == '?') url.target.insert(0, "/");
     }
     return parse_authority(std::move(url), text.substr(0, path));
@@ -121,6 +128,7 @@ std::optional<Url> resolve(const Url& base, std::string_view location) {
     } else {
         url.target = path.substr(0, path.rfind('/') + 1) + std::string(location);
     }
+    url.target = encode_target(url.target);
     return url;
 }
 

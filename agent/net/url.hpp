@@ -4,6 +4,7 @@
 // Fed by:  http_client; config, to validate the URLs of checks.
 // Thread:  any; pure functions.
 // Source:  RFC 3986, simplified: the fragment is dropped, and path segments are not rewritten.
+//          Spaces and accents are percent-encoded. parse_target() reads the host and the port.
 
 #include <cstdint>
 #include <optional>

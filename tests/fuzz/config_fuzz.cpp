@@ -6,7 +6,7 @@
 #include "agent/config/tsig_keys.hpp"
 #include "agent/config/unit_file.hpp"
 #include "agent/model/check_rules.hpp"
-#include "agent/net/endpoint.hpp"
+#include "agent/net/target.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>
@@ -40,6 +40,9 @@ void check_services(const std::vector<agent::ServiceDefinition>& services) {
 void check_line(std::string_view line) {
     if (const auto endpoint = agent::net::parse_host_port(line)) {
         expect(agent::net::parse_host_port(format(*endpoint)) == endpoint);
+    }
+    if (const auto target = agent::net::parse_target(line)) {
+        expect(agent::net::parse_target(format(*target)) == target);
     }
     if (agent::net::is_listen_address(line)) expect(agent::net::parse_host_port(line).has_value());
     static_cast<void>(agent::net::is_listen_address_or_unix(line));

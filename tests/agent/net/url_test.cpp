@@ -24,6 +24,19 @@ TEST(Url, a_unix_socket_has_a_path_and_a_target) {
     EXPECT_EQ(agent::net::format(agent::net::parse_url("unix:/a.sock").value()), "unix:/a.sock:/");
 }
 
+TEST(Url, may_have_spaces_accents_and_no_host) {
+    const auto asked = [](std::string_view text) {
+        return agent::net::format(agent::net::parse_url(text).value());
+    };
+    EXPECT_EQ(asked(" http://a/my app/%41?q=é x "), "http://a/my%20app/%41?q=%C3%A9%20x");
+    EXPECT_EQ(asked("http://:9001/health"), "http://127.0.0.1:9001/health");
+    EXPECT_EQ(asked("https://bücher.example"), "https://xn--bcher-kva.example/");
+    EXPECT_EQ(asked("unix:/run/my app.sock:/a b"), "unix:/run/my app.sock:/a%20b");
+    EXPECT_EQ(
+        agent::net::resolve(agent::net::parse_url("http://a/").value(), "/é b").value().target,
+        "/%C3%A9%20b");
+}
+
 TEST(Url, what_is_no_url_is_refused) {
     for (const auto* text : {"",
                              "web",
