@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <optional>
 #include <type_traits>
@@ -42,28 +41,6 @@ bool is_one_of(const auto& keys, std::string_view key) {
 
 // ---- values
 
-std::string toml_text(std::string_view text) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    std::string out = "\"";
-    for (const char c : text) {
-        const auto byte = static_cast<unsigned char>(c);
-        if (byte < 0x20 || byte == 0x7f)
-            out.append("\\u00").append({digits[byte >> 4U], digits[byte & 15U]});
-        else if (c == '"' || c == '\\')
-            out.append({'\\', c});
-        else
-            out += c;
-    }
-    return out + '"';
-}
-
-std::string number_text(double number) {
-    std::array<char, 32> text{};
-    const auto end = std::to_chars(text.begin(), text.end(), number).ptr;
-    std::string out(text.begin(), end);
-    return out.find_first_of(".en") == std::string::npos ? out + ".0" : out;
-}
-
 bool is_null(const WrittenValue& value) { return value.get_if<std::monostate>() != nullptr; }
 
 // Go writes "", 0 and null for missing values.
@@ -74,34 +51,32 @@ bool is_blank(const WrittenValue& value) {
            (number != nullptr && *number == 0);
 }
 
-std::string toml_value(const WrittenValue& value) {
-    if (const auto* text = value.get_if<std::string>()) return toml_text(*text);
-    if (const auto* flag = value.get_if<bool>()) return *flag ? "true" : "false";
-    if (const auto* number = value.get_if<std::int64_t>()) return std::to_string(*number);
-    if (const auto* number = value.get_if<double>()) return number_text(*number);
-    std::string out;
-    const auto add = [&](std::string part) { out += (out.empty() ? "" : ", ") + std::move(part); };
-    if (const auto* list = value.get_if<List>()) {
-        for (const auto& each : *list) add(toml_value(each));
-        return "[" + out + "]";
-    }
-    if (const auto* members = value.get_if<Members>()) {
-        for (const auto& [key, each] : *members)
-            if (!is_null(each)) add(toml_text(key) + " = " + toml_value(each));
-    }
-    return "{" + out + "}";
+// Go writes a duration as nanoseconds. Any other number lacks its unit, and is reported later.
+WrittenValue translate_duration(const WrittenValue& value) {
+    const auto* integer = value.get_if<std::int64_t>();
+    const auto* fraction = value.get_if<double>();
+    if (integer == nullptr && fraction == nullptr) return value;
+    const auto ms = (integer != nullptr ? static_cast<double>(*integer) : *fraction) / 1e6;
+    const auto most = std::chrono::duration<double, std::milli>(net::duration_max).count();
+    if (ms < 10 || ms > most || ms != std::floor(ms)) return value;
+    return {net::format_duration(std::chrono::milliseconds(std::llround(ms))), value.line};
 }
 
-// The API takes durations also as numbers of nanoseconds.
-std::string duration_toml(const WrittenValue& value) {
-    const auto* integer = value.get_if<std::int64_t>();
-    const auto* number = value.get_if<double>();
-    if (integer == nullptr && number == nullptr) return toml_value(value);
-    const auto nanoseconds = integer != nullptr ? static_cast<double>(*integer) : *number;
-    const auto most = static_cast<double>(std::chrono::nanoseconds(net::duration_max).count());
-    if (!(nanoseconds >= 0 && nanoseconds <= most)) return toml_value(value);
-    return toml_text(net::format_duration(
-        std::chrono::milliseconds(std::llround(std::ceil(nanoseconds / 1e6)))));
+// Returns the value, or the elements of a list. Null is nothing.
+List elements_of(const WrittenValue& value) {
+    if (const auto* list = value.get_if<List>()) return *list;
+    return is_null(value) ? List() : List{value};
+}
+
+// JSON that is made from HCL has a list of objects for each block. Returns them as one object.
+WrittenValue as_block(const WrittenValue& value) {
+    Members all;
+    for (const auto& each : elements_of(value)) {
+        const auto* members = each.get_if<Members>();
+        if (members == nullptr) return value;
+        all.insert(all.end(), members->begin(), members->end());
+    }
+    return {std::move(all), value.line};
 }
 
 // ---- keys
@@ -121,210 +96,232 @@ bool visit_field(std::string_view key, Visit visit) {
     return is_found;
 }
 
-// An inline table for a noun such as Weights, whose keys are translated too.
 template <class Noun>
-std::string noun_toml(const WrittenValue& value) {
-    const auto* members = value.get_if<Members>();
-    if (members == nullptr) return toml_value(value);
-    auto renamed = *members;
-    for (auto& member : renamed) {
+bool is_field(std::string_view key) {
+    return visit_field<Noun>(key, [](auto, auto) {});
+}
+
+bool is_check_key(std::string_view key) {
+    return normalized(key) == "check" || normalized(key) == "checks";
+}
+
+// Translates the keys of a small noun such as Weights.
+template <class Noun>
+WrittenValue translate_noun(const WrittenValue& value) {
+    auto out = as_block(value);
+    auto* members = std::get_if<Members>(&out.value);
+    if (members == nullptr) return out;
+    for (auto& member : *members)
         visit_field<Noun>(member.key, [&](auto toml, auto) { member.key = toml; });
-    }
     if constexpr (std::is_same_v<Noun, TaggedAddress>)
-        std::erase_if(renamed, [](const auto& member) { return is_blank(member.value); });
-    return toml_value({std::move(renamed), value.line});
+        std::erase_if(*members, [](const auto& member) { return is_blank(member.value); });
+    return out;
 }
 
 // The API takes the address alone, too.
-std::string tagged_toml(const WrittenValue& value) {
-    const auto* members = value.get_if<Members>();
-    if (members == nullptr) return toml_value(value);
-    std::string out;
-    for (const auto& [tag, tagged] : *members) {
-        const bool is_text = tagged.get_if<std::string>() != nullptr;
-        out +=
-            (out.empty() ? "" : ", ") + toml_text(tag) + " = " +
-            (is_text ? "{address = " + toml_value(tagged) + "}" : noun_toml<TaggedAddress>(tagged));
+WrittenValue translate_tagged(const WrittenValue& value) {
+    auto out = as_block(value);
+    auto* members = std::get_if<Members>(&out.value);
+    if (members == nullptr) return out;
+    for (auto& member : *members) {
+        auto& tagged = member.value;
+        if (tagged.get_if<std::string>() != nullptr) tagged.value = Members{{"address", tagged}};
+        tagged = translate_noun<TaggedAddress>(tagged);
     }
-    return "{" + out + "}";
+    return out;
 }
 
 template <class T>
-std::string field_toml(const WrittenValue& value) {
+WrittenValue translate_field(const WrittenValue& value) {
     if constexpr (std::is_same_v<T, std::chrono::milliseconds>) {
-        return duration_toml(value);
+        return translate_duration(value);
     } else if constexpr (std::is_same_v<T, decltype(ServiceDefinition::tagged_addresses)>) {
-        return tagged_toml(value);
+        return translate_tagged(value);
     } else if constexpr (has_fields<T>) {
-        return noun_toml<T>(value);
-    } else if constexpr (std::is_same_v<T, std::vector<NamedPort>>) {
-        const auto* list = value.get_if<List>();
-        if (list == nullptr) return toml_value(value);
-        std::string out;
-        for (const auto& each : *list) out += noun_toml<NamedPort>(each) + ", ";
-        return "[" + out + "]";
+        return translate_noun<T>(value);
+    } else if constexpr (std::is_same_v<T, HeaderFields> ||
+                         std::is_same_v<T, decltype(ServiceDefinition::meta)>) {
+        return as_block(value);
     } else {
-        return toml_value(value);
+        return value;
     }
 }
 
-// ---- the file
-
-// A service, and the checks that belong to it.
-struct FoundService {
-    const WrittenValue* definition;
-    std::vector<const WrittenValue*> checks = {};
-};
-
-const WrittenValue* find(const WrittenValue& object, std::string_view key) {
-    const auto* members = object.get_if<Members>();
-    if (members == nullptr) return nullptr;
-    const auto found = std::find_if(members->begin(), members->end(), [&](const auto& member) {
-        return normalized(member.key) == key;
-    });
-    return found == members->end() ? nullptr : &found->value;
-}
-
-std::string written_text(const WrittenValue* value) {
-    const auto* text = value == nullptr ? nullptr : value->get_if<std::string>();
-    return text == nullptr ? std::string() : *text;
-}
+// ---- blocks
 
 // As in Consul, an empty "check" is ignored, while an empty one in a list is an error.
-bool says_nothing(const WrittenValue& check) {
-    const auto* members = check.get_if<Members>();
+bool says_nothing(const WrittenValue& block) {
+    const auto* members = block.get_if<Members>();
     return members != nullptr && std::all_of(members->begin(), members->end(), [](const auto& one) {
                return is_blank(one.value);
            });
 }
 
-// Appends the value, or each element of a list.
-void append_each(const WrittenValue& value, std::vector<const WrittenValue*>& to) {
-    const auto* list = value.get_if<List>();
-    if (list == nullptr && !is_null(value) && !says_nothing(value)) to.push_back(&value);
-    for (std::size_t i = 0; list != nullptr && i < list->size(); ++i) to.push_back(&(*list)[i]);
+// JSON cannot mark labels: there, they are the keys of an object that has only unknown blocks.
+template <class Noun>
+bool has_labels(const Members& members) {
+    return !members.empty() && std::all_of(members.begin(), members.end(), [](const auto& one) {
+        const bool is_known = is_field<Noun>(one.key) || is_check_key(one.key) ||
+                              is_one_of(mesh_keys, one.key) || normalized(one.key) == "locality";
+        return one.is_label || (!is_known && !is_null(one.value) &&
+                                as_block(one.value).template get_if<Members>() != nullptr);
+    });
 }
+
+// The label is the name. If the block has a name, the label is the id.
+template <class Noun>
+WrittenValue with_label(WrittenValue block, const std::string& label) {
+    auto* members = std::get_if<Members>(&block.value);
+    if (members == nullptr) return block;
+    for (const std::string_view key : {"name", "id"}) {
+        bool is_given = false;
+        for (const auto& member : *members)
+            visit_field<Noun>(member.key, [&](auto toml, auto) { is_given |= toml == key; });
+        if (is_given) continue;
+        members->push_back({std::string(key), {label, block.line}});
+        break;
+    }
+    return block;
+}
+
+// Returns the definitions in a block, in a list of blocks, or behind their labels.
+template <class Noun>
+List definitions_in(const WrittenValue& value) {
+    List found;
+    if (says_nothing(value)) return found;
+    for (auto& block : elements_of(value)) {
+        const auto* members = block.get_if<Members>();
+        if (members == nullptr || !has_labels<Noun>(*members)) {
+            found.push_back(std::move(block));
+            continue;
+        }
+        for (const auto& labelled : *members)
+            for (auto& one : elements_of(labelled.value))
+                found.push_back(with_label<Noun>(std::move(one), labelled.key));
+    }
+    return found;
+}
+
+// Adds to the list of this key, which may have several blocks.
+void add_element(Members& to, std::string_view key, WrittenValue element) {
+    auto list = std::find_if(to.begin(), to.end(), [&](const auto& one) { return one.key == key; });
+    if (list == to.end()) list = to.insert(list, {std::string(key), {List(), element.line}});
+    std::get<List>(list->value.value).push_back(std::move(element));
+}
+
+// ---- the file
 
 class Translation {
 public:
-    explicit Translation(const std::string& file) : file_(file) {}
+    Translation(const std::string& file, std::vector<ConfigError>& warnings)
+        : file_(file), warnings_(warnings) {}
 
-    void add_file(const WrittenValue& root) {
-        const auto* members = root.get_if<Members>();
-        const auto is_list = [](const WrittenMember& member) {
-            const auto key = normalized(member.key);
-            return key == "services" || (key == "service" && !member.value.get_if<std::string>());
-        };
-        if (members == nullptr || std::none_of(members->begin(), members->end(), is_list)) {
-            services_.push_back({&root});
-        } else {
-            for (const auto& member : *members) add_top(member, is_list(member));
+    Members translate_file(const WrittenValue& root) {
+        Members out;
+        if (is_one_service(root)) {
+            add_element(out, "service", translate_service(root));
+            return out;
         }
-        for (const auto* check : checks_) add_check_of_file(*check);
-        for (const auto& service : services_) write_service(service);
-        for (const auto* check : node_checks_) write_check(*check, "[[check]]");
+        Members unknown;
+        for (const auto& member : *root.get_if<Members>()) {
+            if (has_services(member)) {
+                for (const auto& one : definitions_in<ServiceDefinition>(member.value))
+                    add_element(out, "service", translate_service(one));
+            } else if (is_check_key(member.key)) {
+                for (const auto& one : definitions_in<CheckDefinition>(member.value))
+                    add_element(out, "check", translate_check(one, true));
+            } else if (!is_one_of(silent_keys, member.key)) {
+                unknown.push_back(member);
+            }
+        }
+        out.insert(out.end(), unknown.begin(), unknown.end());
+        return out;
     }
-    TranslatedServices take() { return std::move(out_); }
 
 private:
-    void line(std::string content, std::size_t from) {
-        out_.toml += std::move(content) + "\n";
-        out_.lines.push_back(from);
-    }
-
-    void add_top(const WrittenMember& member, bool is_service) {
+    // In the API's answers, "Service" is the name of a service.
+    static bool has_services(const WrittenMember& member) {
         const auto key = normalized(member.key);
-        std::vector<const WrittenValue*> found;
-        append_each(member.value, found);
-        if (is_service) {
-            for (const auto* one : found) services_.push_back({one});
-        } else if (key == "check" || key == "checks") {
-            checks_.insert(checks_.end(), found.begin(), found.end());
-        } else if (!is_one_of(silent_keys, key)) {
-            line(toml_text(member.key) + " = " + toml_value(member.value), member.value.line);
-        }
+        return key == "services" ||
+               (key == "service" && member.value.get_if<std::string>() == nullptr);
     }
 
-    // The check may belong to a service of the file.
-    void add_check_of_file(const WrittenValue& check) {
-        const auto id = written_text(find(check, "serviceid"));
-        const auto service = std::find_if(services_.begin(), services_.end(), [&](const auto& one) {
-            const auto own = written_text(find(*one.definition, "id"));
-            return !id.empty() &&
-                   id == (own.empty() ? written_text(find(*one.definition, "name")) : own);
-        });
-        if (service == services_.end())
-            node_checks_.push_back(&check);
-        else
-            service->checks.push_back(&check);
+    static bool is_one_service(const WrittenValue& root) {
+        const auto* members = root.get_if<Members>();
+        if (members == nullptr) return true;
+        return std::none_of(members->begin(), members->end(), has_services) &&
+               std::any_of(members->begin(), members->end(), [](const auto& member) {
+                   return !is_check_key(member.key) && !is_one_of(silent_keys, member.key);
+               });
     }
 
     template <class Noun>
-    void write_member(const WrittenMember& member) {
+    void add_member(const WrittenMember& member, Members& to) {
         const auto& key = member.key;
         const auto& value = member.value;
         if (is_null(value) || is_one_of(silent_keys, key)) return;
         if (is_one_of(mesh_keys, key)) {
             if (says_nothing(value)) return;
-            out_.warnings.push_back(
+            warnings_.push_back(
                 {file_, value.line, "\"" + key + "\" has no effect: there is no service mesh"});
             return;
         }
         const bool is_known =
             visit_field<Noun>(key, [&]<class T>(std::string_view toml, T Noun::*) {
-                if (!is_blank(value))
-                    line(std::string(toml) + " = " + field_toml<T>(value), value.line);
+                if (!is_blank(value)) to.push_back({std::string(toml), translate_field<T>(value)});
             });
-        if (!is_known) line(toml_text(key) + " = " + toml_value(value), value.line);
+        if (!is_known) to.push_back(member);
     }
 
-    void write_service(FoundService service) {
-        const auto& definition = *service.definition;
+    WrittenValue translate_service(const WrittenValue& definition) {
         const auto* members = definition.get_if<Members>();
-        if (members == nullptr)
-            return line("service = [" + toml_value(definition) + "]", definition.line);
-        line("[[service]]", definition.line);
-        std::vector<const WrittenValue*> checks;
+        if (members == nullptr) return definition;
+        Members out;
+        Members lists;
         for (const auto& member : *members) {
             const auto key = normalized(member.key);
-            const auto kind = key == "kind" ? written_text(&member.value) : "";
-            if (key == "check" || key == "checks") {
-                append_each(member.value, checks);
-            } else if (key == "locality" && member.value.get_if<Members>() != nullptr) {
-                for (const auto& one : *member.value.get_if<Members>())
-                    write_member<ServiceDefinition>(one);
-            } else if (key != "kind" || !(kind.empty() || kind == "typical")) {
-                write_member<ServiceDefinition>(member);
+            const auto* text = member.value.get_if<std::string>();
+            const auto place = key == "locality" ? as_block(member.value) : WrittenValue();
+            if (is_check_key(key)) {
+                for (const auto& one : definitions_in<CheckDefinition>(member.value))
+                    add_element(lists, "check", translate_check(one, false));
+            } else if (key == "ports") {
+                for (const auto& one : definitions_in<NamedPort>(member.value))
+                    add_element(lists, "ports", translate_noun<NamedPort>(one));
+            } else if (const auto* parts = place.get_if<Members>()) {
+                for (const auto& one : *parts) add_member<ServiceDefinition>(one, out);
+            } else if (key != "kind" || text == nullptr || !(text->empty() || *text == "typical")) {
+                add_member<ServiceDefinition>(member, out);
             }
         }
-        checks.insert(checks.end(), service.checks.begin(), service.checks.end());
-        for (const auto* check : checks) write_check(*check, "[[service.check]]");
+        out.insert(out.end(), lists.begin(), lists.end());
+        return {std::move(out), definition.line};
     }
 
-    void write_check(const WrittenValue& check, const std::string& header) {
-        const auto* members = check.get_if<Members>();
-        line(header, check.line);
-        if (members == nullptr) return line("check = " + toml_value(check), check.line);
-        const bool is_of_service = header != "[[check]]";
+    // `is_alone`: the check is not inside a service, so it may name one.
+    WrittenValue translate_check(const WrittenValue& definition, bool is_alone) {
+        const auto* members = definition.get_if<Members>();
+        if (members == nullptr) return definition;
+        Members out;
         for (const auto& member : *members) {
-            if (is_of_service && normalized(member.key) == "serviceid") continue;
-            write_member<CheckDefinition>(member);
+            if (normalized(member.key) != "serviceid")
+                add_member<CheckDefinition>(member, out);
+            else if (is_alone)
+                out.push_back({"service_id", member.value});
         }
+        return {std::move(out), definition.line};
     }
 
     const std::string& file_;
-    std::vector<FoundService> services_;
-    std::vector<const WrittenValue*> checks_;  // of the file, outside of services
-    std::vector<const WrittenValue*> node_checks_;
-    TranslatedServices out_;
+    std::vector<ConfigError>& warnings_;
 };
 
 }  // namespace
 
 TranslatedServices translate_services(const WrittenValue& root, const std::string& file) {
-    Translation translation(file);
-    translation.add_file(root);
-    return translation.take();
+    TranslatedServices out;
+    out.root = {Translation(file, out.warnings).translate_file(root), root.line};
+    return out;
 }
 
 }  // namespace agent::config

@@ -1,24 +1,22 @@
 #pragma once
-// Translates services in Consul's spelling into the TOML of services.d, line by line.
+// Gives services and checks in Consul's spelling the keys and the shape that they have in TOML.
 //
 // Fed by:  file.cpp, with what json_text and hcl_text have read.
 // Thread:  any; a pure function.
-// Holds:   unknown keys are kept, so that the reader of the TOML reports them.
-// Source:  Consul's service definitions: "service" and "services", snake_case or as in its API. A file
-//          may also hold one service without "service" around it, as the API takes it.
+// Holds:   unknown keys and wrong types are kept, so that read_services() reports them.
+// Source:  Consul's definitions: "service", "services", "check" and "checks", snake_case or as in its
+//          API. A file may also hold one service without "service" around it, as the API takes it.
 
-#include "agent/config/config.hpp"
+#include "agent/config/config_error.hpp"
 #include "agent/config/written_value.hpp"
 
-#include <cstddef>
 #include <string>
 #include <vector>
 
 namespace agent::config {
 
 struct TranslatedServices {
-    std::string toml;
-    std::vector<std::size_t> lines;     // of the file, for each line of `toml`
+    WrittenValue root;                  // has members
     std::vector<ConfigError> warnings;  // keys of Consul that have no effect here
 };
 

@@ -11,6 +11,7 @@
 #include "agent/config/services.hpp"
 #include "agent/config/sinks.hpp"
 #include "agent/config/table_reader.hpp"
+#include "agent/config/written_table.hpp"
 #include "agent/model/plain_name.hpp"
 #include "agent/net/endpoint.hpp"
 #include "agent/net/url.hpp"
@@ -287,49 +288,66 @@ Config read_config(TableReader& in) {
     return config;
 }
 
-// toml++ is used only here: its exception becomes an error with a line. `lines`: see TableReader.
+// Reads the tables, and sorts the errors by file and line.
 template <class T, class Read>
-Configured<T> parse_with(const std::vector<ConfigText>& files,
-                         Read read,
-                         const std::vector<std::size_t>& lines = {}) {
+Configured<T> read_tables(TableParts parts, Read read, const NodePlaces& places, Errors errors) {
+    std::map<std::string_view, std::size_t> order;  // of the files
+    for (const auto* part : parts)
+        if (part->source().path) order.emplace(*part->source().path, order.size());
+    const auto rank = [&](const ConfigError& error) {
+        const auto found = order.find(error.file);
+        return std::pair(found == order.end() ? 0 : found->second, error.line);
+    };
+    TableReader in(std::move(parts), "", errors, places);
+    T value = read(in);
+    if (errors.empty()) return value;
+    std::stable_sort(errors.begin(), errors.end(), [&](const auto& a, const auto& b) {
+        return rank(a) < rank(b);
+    });
+    return errors;
+}
+
+// The exception of toml++ becomes an error with a line.
+template <class T, class Read>
+Configured<T> parse_with(const std::vector<ConfigText>& files, Read read) {
     Errors errors;
     std::vector<toml::table> roots;
-    std::map<std::string_view, std::size_t> places;  // of the files, in their order
     for (const auto& [file, text] : files) {
-        places.emplace(file, places.size());
         try {
             roots.push_back(toml::parse(text, file));
         } catch (const toml::parse_error& wrong) {
-            const std::size_t line = wrong.source().begin.line;
-            errors.push_back({file,
-                              line == 0 || line > lines.size() ? line : lines[line - 1],
-                              std::string(wrong.description())});
+            errors.push_back({file, wrong.source().begin.line, std::string(wrong.description())});
         }
     }
     if (!errors.empty()) return errors;
     TableParts parts;
     for (const auto& root : roots) parts.push_back(&root);
-    TableReader in(std::move(parts), "", errors, lines);
-    T value = read(in);
-    if (errors.empty()) return value;
-    std::stable_sort(errors.begin(), errors.end(), [&](const auto& a, const auto& b) {
-        return std::pair(places[a.file], a.line) < std::pair(places[b.file], b.line);
-    });
-    return errors;
+    return read_tables<T>(std::move(parts), read, {}, {});
+}
+
+// Returns the first character after spaces and lines of comment; 0 if there is none.
+char first_sign(std::string_view text) {
+    for (;;) {
+        text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+        if (!text.starts_with('#') && !text.starts_with("//")) return text.empty() ? '\0' : text[0];
+        text.remove_prefix(std::min(text.find('\n'), text.size()));
+    }
 }
 
 // Any other file is in Consul's format. Without a known extension, a file that begins with `[` is
 // TOML.
 bool is_toml(std::string_view text, std::string_view file) {
     if (file.ends_with(".toml")) return true;
-    if (file.ends_with(".json") || file.ends_with(".hcl")) return false;
-    const auto first = text.find_first_not_of(" \t\r\n");
-    return first != std::string_view::npos && text[first] == '[';
+    return !file.ends_with(".json") && !file.ends_with(".hcl") && first_sign(text) == '[';
 }
 
-bool is_json(std::string_view text, std::string_view file) {
-    const auto first = text.find_first_not_of(" \t\r\n");
-    return file.ends_with(".json") || (first != std::string_view::npos && text[first] == '{');
+// A file with only comments declares nothing, also if it is named *.json.
+Configured<WrittenValue> parse_consul_file(std::string_view text, const std::string& file) {
+    auto hcl = parse_hcl(text, file);
+    const auto* value = std::get_if<WrittenValue>(&hcl);
+    if (value != nullptr && value->get_if<WrittenValue::Members>()->empty()) return hcl;
+    if (file.ends_with(".json") || first_sign(text) == '{') return parse_json(text, file);
+    return hcl;
 }
 
 }  // namespace
@@ -393,20 +411,21 @@ bool is_services_file(const std::filesystem::path& file) {
 Configured<ServicesFile> parse_services_file(std::string_view text,
                                              const std::string& file,
                                              Scripts scripts,
-                                             std::vector<ConfigError>* warnings) {
-    const auto read_all = [scripts](TableReader& in) {
+                                             std::vector<ConfigError>* warnings,
+                                             const std::vector<CommandConfig>* commands) {
+    const auto read_all = [&](TableReader& in) {
         ServicesFile declared;
-        read_services(in, declared, scripts);
+        read_services(in, declared, scripts, commands);
         in.finish();
         return declared;
     };
     if (is_toml(text, file)) return parse_with<ServicesFile>({{file, std::string(text)}}, read_all);
-    const auto read = is_json(text, file) ? parse_json(text, file) : parse_hcl(text, file);
+    const auto read = parse_consul_file(text, file);
     if (const auto* errors = std::get_if<Errors>(&read)) return *errors;
     auto translated = translate_services(std::get<WrittenValue>(read), file);
     if (warnings != nullptr) *warnings = std::move(translated.warnings);
-    return parse_with<ServicesFile>(
-        {{file, std::move(translated.toml)}}, read_all, translated.lines);
+    const WrittenTable table(translated.root, file);
+    return read_tables<ServicesFile>({&table.root()}, read_all, table.places(), table.errors());
 }
 
 Configured<Config> load_config(const std::filesystem::path& file) {
@@ -417,10 +436,12 @@ Configured<Config> load_config(const std::filesystem::path& file) {
 
 Configured<ServicesFile> load_services_file(const std::filesystem::path& file,
                                             Scripts scripts,
-                                            std::vector<ConfigError>* warnings) {
+                                            std::vector<ConfigError>* warnings,
+                                            const std::vector<CommandConfig>* commands) {
     const auto read = read_text(file);
     if (const auto* errors = std::get_if<Errors>(&read)) return *errors;
-    return parse_services_file(std::get<ConfigText>(read).text, file.string(), scripts, warnings);
+    return parse_services_file(
+        std::get<ConfigText>(read).text, file.string(), scripts, warnings, commands);
 }
 
 }  // namespace agent::config

@@ -26,14 +26,17 @@ Configured<Config> load_config(const std::filesystem::path& file);
 // files.
 bool is_services_file(const std::filesystem::path& file);
 // A file is TOML, or JSON or HCL as for Consul, according to its name, or else its first character.
-// `warnings` receives the keys that have no effect.
+// `warnings` receives the keys that have no effect. `commands`: those that `repair` may name; null:
+// they are not known.
 Configured<ServicesFile> parse_services_file(std::string_view text,
                                              const std::string& file,
                                              Scripts scripts = Scripts::allowed,
-                                             std::vector<ConfigError>* warnings = nullptr);
+                                             std::vector<ConfigError>* warnings = nullptr,
+                                             const std::vector<CommandConfig>* commands = nullptr);
 Configured<ServicesFile> load_services_file(const std::filesystem::path& file,
                                             Scripts scripts = Scripts::allowed,
-                                            std::vector<ConfigError>* warnings = nullptr);
+                                            std::vector<ConfigError>* warnings = nullptr,
+                                            const std::vector<CommandConfig>* commands = nullptr);
 
 // Fills in the defaults that depend on this machine: the node's name, its address and that of its
 // server. By default, rights are enforced, but only logged if other hosts can use the core without

@@ -225,16 +225,42 @@ ServiceDefinition read_service(TableReader& in, Scripts scripts, const RepairRea
     return service;
 }
 
-CheckDefinition read_node_check(TableReader& in, Scripts scripts, const RepairReader& repairs) {
+auto find_service_of(const CheckDefinition& check, auto& services) {
+    if (check.service_id.empty()) return services.end();
+    return std::find_if(services.begin(), services.end(), [&](const auto& one) {
+        return one.id == check.service_id;
+    });
+}
+
+// Reads a check that is not inside a service. It belongs to the node, unless it names a service.
+CheckDefinition read_lone_check(TableReader& in,
+                                Scripts scripts,
+                                const RepairReader& repairs,
+                                const std::vector<ServiceDefinition>& services) {
     const auto errors_before = in.error_count();
     const auto actions = repairs.take(in);
+    std::string service_id;
+    in.take("service_id", service_id, text());
     auto check = read_check(in);
-    if (check.name.empty()) check.name = check.id;
+    check.service_id = service_id;
+    const auto service = find_service_of(check, services);
     if (check.id.empty()) check.id = check.name;
+    if (check.name.empty()) check.name = check.id;
     if (in.error_count() != errors_before) return check;
-    repairs.add(in, {"", check.id, ""}, actions, check.systemd);
+    auto unit = check.systemd;
+    if (service != services.end()) {
+        auto whole = *service;
+        whole.checks.push_back(check);
+        complete(whole);
+        check = whole.checks.back();
+        unit = unit_to_restart(whole);
+    } else if (!service_id.empty() && !actions.empty()) {
+        in.report(R"(a check with "repair" must be in the file of its service)", "repair");
+        return check;
+    }
+    repairs.add(in, {service_id, check.id, ""}, actions, unit);
     if (check.id.empty()) {
-        in.report("a [[check]] of the node needs a name");
+        in.report("a check outside a service needs a name");
     } else if (const auto wrong = validate(check); !wrong.empty()) {
         in.report(wrong);
     } else if (check.kind == CheckKind::script && scripts == Scripts::refused) {
@@ -279,13 +305,24 @@ void read_services(TableReader& in,
         service_ids.declare(out.services.back().id, reader);
         for (const auto& check : out.services.back().checks) check_ids.declare(check.id, reader);
     }
+    std::map<std::string, std::size_t> counts;  // of checks, by service; "": of the node
+    for (const auto& service : out.services)
+        if (!service.id.empty()) counts[service.id] = service.checks.size();
     for (const auto* table : in.take_tables("check")) {
         auto reader = in.inner(*table, "check");
-        out.node_checks.push_back(read_node_check(reader, scripts, repairs));
-        check_ids.declare(out.node_checks.back().id, reader);
-        if (out.node_checks.size() == checks_per_service_max + 1)
-            reader.report("a node may have at most 64 checks");
+        auto check = read_lone_check(reader, scripts, repairs, out.services);
+        check_ids.declare(check.id, reader);
+        if (++counts[check.service_id] == checks_per_service_max + 1)
+            return reader.report(std::string(check.service_id.empty() ? "a node" : "a service") +
+                                 " may have at most 64 checks");
+        if (!attach_check(check, out.services)) out.node_checks.push_back(std::move(check));
     }
+}
+
+bool attach_check(const CheckDefinition& check, std::vector<ServiceDefinition>& services) {
+    const auto service = find_service_of(check, services);
+    if (service != services.end()) service->checks.push_back(check);
+    return service != services.end();
 }
 
 }  // namespace agent::config

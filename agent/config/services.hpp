@@ -15,6 +15,9 @@ void read_services(TableReader& in,
                    Scripts scripts,
                    const std::vector<CommandConfig>* commands = nullptr);
 
+// Adds the check to the service that it names. Returns false if that is not one of these.
+bool attach_check(const CheckDefinition& check, std::vector<ServiceDefinition>& services);
+
 // Returns why a repair cannot run the command of this name; empty: it can.
 std::string find_repair_fault(const std::string& name, const std::vector<CommandConfig>& commands);
 // Reports that as an error at `key`.

@@ -29,6 +29,9 @@ namespace agent::config {
 
 using TableParts = std::vector<const toml::table*>;  // of one table, in the order of their files
 
+// The place of each value that was made from JSON or HCL. Only toml++'s parser can give a node one.
+using NodePlaces = std::map<const toml::node*, toml::source_region>;
+
 // Describes a value for an error: `the string "8o"`, `the integer 5`, `a table`.
 inline std::string describe(const toml::node& node) {
     constexpr std::size_t shown_max = 40;
@@ -97,13 +100,12 @@ Kind<T> duration(std::chrono::milliseconds min, std::chrono::milliseconds max) {
 // Each `take` reads one key, if the table has it. finish() reports the keys that were not taken.
 class TableReader {
 public:
-    // `lines`: the line of the original file for each line of its translation to TOML; empty if the
-    // file is TOML. `errors` and `lines` must outlive the reader.
+    // `places` is empty if the files are TOML. `errors` and `places` must outlive the reader.
     TableReader(TableParts parts,
                 std::string name,
                 std::vector<ConfigError>& errors,
-                const std::vector<std::size_t>& lines)
-        : parts_(std::move(parts)), name_(std::move(name)), errors_(errors), lines_(lines) {}
+                const NodePlaces& places)
+        : parts_(std::move(parts)), name_(std::move(name)), errors_(errors), places_(places) {}
 
     template <class T>
     void take(std::string_view key, T& out, const Kind<T>& kind) {
@@ -182,7 +184,7 @@ public:
         return {std::move(parts),
                 name_.empty() ? std::string(key) : name_ + "." + std::string(key),
                 errors_,
-                lines_};
+                places_};
     }
     [[nodiscard]] TableReader inner(const toml::table& table, std::string_view key) const {
         return inner(TableParts{&table}, key);
@@ -191,7 +193,7 @@ public:
     // Reports an error at `key`, or at the table itself.
     void report(std::string message, std::string_view key = {}) {
         const auto* node = key.empty() ? nullptr : get(key);
-        add_error(node != nullptr ? node->source() : place(), std::move(message));
+        add_error(node != nullptr ? place_of(*node) : place(), std::move(message));
     }
 
     void finish() {
@@ -201,28 +203,29 @@ public:
                 if (std::find(known_.begin(), known_.end(), word) != known_.end()) continue;
                 const auto where = name_.empty() ? std::string() : " in [" + name_ + "]";
                 const bool has_place = key.source().begin.line != 0;
-                add_error(has_place ? key.source() : node.source(),
+                add_error(has_place ? key.source() : place_of(node),
                           "unknown key \"" + std::string(word) + "\"" + where +
                               suggestion(word, known_));
             }
         }
     }
 
-    [[nodiscard]] const toml::source_region& place() const { return parts_.front()->source(); }
-    [[nodiscard]] std::size_t line_of(const toml::source_region& place) const {
-        const std::size_t line = place.begin.line;
-        return line == 0 || line > lines_.size() ? line : lines_[line - 1];
-    }
+    [[nodiscard]] const toml::source_region& place() const { return place_of(*parts_.front()); }
     [[nodiscard]] std::size_t error_count() const { return errors_.size(); }
     // Adds the name of the service or check to the errors from `first` on, unless the file is TOML:
     // JSON may have everything in one line.
     void name_errors(std::size_t first, const std::string& noun, const std::string& name) {
-        if (lines_.empty() || name.empty()) return;
+        if (places_.empty() || name.empty()) return;
         for (auto i = first; i < errors_.size(); ++i)
             errors_[i].message += " (" + noun + " \"" + name + "\")";
     }
 
 private:
+    [[nodiscard]] const toml::source_region& place_of(const toml::node& node) const {
+        const auto found = places_.find(&node);
+        return found == places_.end() ? node.source() : found->second;
+    }
+
     [[nodiscard]] const toml::node* get(std::string_view key) const {
         for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
             if (const auto* node = (*part)->get(key)) return node;
@@ -249,12 +252,12 @@ private:
     }
 
     void mistyped(std::string_view key, const toml::node& node, const std::string& expected) {
-        add_error(node.source(),
+        add_error(place_of(node),
                   "\"" + std::string(key) + "\" must be " + expected + ", found " + describe(node));
     }
 
     void add_error(const toml::source_region& place, std::string message) {
-        errors_.push_back({*place.path, line_of(place), std::move(message)});
+        errors_.push_back({*place.path, place.begin.line, std::move(message)});
     }
 
     template <class T>
@@ -276,7 +279,7 @@ private:
     TableParts parts_;
     std::string name_;
     std::vector<ConfigError>& errors_;
-    const std::vector<std::size_t>& lines_;
+    const NodePlaces& places_;
     std::vector<std::string_view> known_;
 };
 
@@ -291,7 +294,7 @@ public:
         const auto& path = first->second.path;
         const bool is_here = *path == *at.place().path;
         at.report("duplicate " + noun_ + " id \"" + id + "\": first declared in " +
-                  (is_here ? "line " : *path + ":") + std::to_string(at.line_of(first->second)));
+                  (is_here ? "line " : *path + ":") + std::to_string(first->second.begin.line));
     }
 
 private:

@@ -73,6 +73,9 @@ coord::Task<std::string> DeclaredServices::apply() {
     services.insert(services.end(), in_files_.services.begin(), in_files_.services.end());
     auto checks = configured_.node_checks;
     checks.insert(checks.end(), in_files_.node_checks.begin(), in_files_.node_checks.end());
+    std::erase_if(checks, [&](const auto& check) { return config::attach_check(check, services); });
+    awaited_.clear();
+    for (const auto& check : checks) awaited_.insert(check.service_id);
     repairs_ = configured_.repairs;
     repairs_.insert(repairs_.end(), in_files_.repairs.begin(), in_files_.repairs.end());
     repairables_.clear();
@@ -147,6 +150,7 @@ coord::Task<void> DeclaredServices::register_unit(ServiceDefinition service) {
     if (!is_configured) {
         const auto refused =
             co_await registrar_.register_service(std::move(service), Source::unit, true);
+        if (!refused && awaited_.contains(id)) co_await apply();  // adds its checks from files
         if (!refused || refused->kind == registry::Rejection::Kind::unavailable) co_return;
         why = refused->message;
     }

@@ -75,6 +75,7 @@ private:
     std::vector<config::RepairRule> repairs_;      // of both
     std::vector<config::Repairable> repairables_;  // of both, but not of units
     std::set<std::string> unit_faults_;            // in the Repair= of loaded units
+    std::set<std::string> awaited_;  // services that checks name, but no file declares
     ServicesDir directory_;
     SystemdUnits units_;
 };

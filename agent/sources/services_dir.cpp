@@ -69,6 +69,11 @@ void take_new(const std::vector<T>& declared,
     }
 }
 
+std::size_t count_of_node(const std::vector<CheckDefinition>& checks) {
+    return static_cast<std::size_t>(std::count_if(
+        checks.begin(), checks.end(), [](const auto& check) { return check.service_id.empty(); }));
+}
+
 Combined combine(const Files& files) {
     Combined result;
     std::map<std::string, std::string> services;
@@ -79,8 +84,10 @@ Combined combine(const Files& files) {
         for (const auto& rule : repairs)
             if (!rule.service.empty() && services[rule.service] == file)
                 result.all.repairs.push_back(rule);
-        if (result.all.node_checks.size() + from_checks.size() > checks_per_service_max) {
-            result.complaints.push_back(file + ": its checks of the node are ignored: a node can " +
+        if (count_of_node(result.all.node_checks) + count_of_node(from_checks) >
+            checks_per_service_max) {
+            result.complaints.push_back(file +
+                                        ": its checks outside services are ignored: a node can " +
                                         "have at most 64, including those of earlier files");
             continue;
         }

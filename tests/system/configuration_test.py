@@ -2,12 +2,14 @@
 """roster.toml and services.d: strict parsing, watching and reloading, and the notifications to systemd."""
 
 import contextlib
+import http.server
 import pathlib
 import shutil
 import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import unittest
 
 from kazoo.client import KazooClient
@@ -103,6 +105,38 @@ class Configured(unittest.TestCase):
         wait_until("it is back", lambda: "db" in self.services(agent))
         (self.services_d / "db.toml").unlink()
         wait_until("a removal deregisters", lambda: "db" not in self.services(agent))
+
+    def test_a_file_of_consul_adds_checks_to_the_service_of_another(self):
+        class OnlyEncoded(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.send_response(200 if self.path == "/my%20caf%C3%A9" else 404)
+                self.end_headers()
+
+            def log_message(self, *_):
+                pass
+
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), OnlyEncoded)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        port = server.server_port
+        self.write("a.hcl", f'check "port" {{ service_id = "db", tcp = ":{port}", interval = "1s" }}\n'
+                            f'check "page" {{ service_id = "db", http = "http://:{port}/my caf\\u00e9", interval = "1s" }}\n')
+        self.write("db.hcl", 'service "db" { port = 5432 }\n')
+        agent = self.start()
+        self.roster(agent, "register", "--name", "cli", "--check-tcp", f":{port}", "--check-http", f":{port}/my café")
+
+        def checks(service):
+            return {id: check["Status"] for id, check in agent.get("/v1/agent/checks").json().items()
+                    if check["ServiceID"] == service}
+
+        wait_until("the file's checks pass", lambda: checks("db") == {"port": "passing", "page": "passing"})
+        wait_until("the command's checks pass", lambda: list(checks("cli").values()) == ["passing"] * 2)
+        self.write("a.hcl", "# no checks today\n")
+        wait_until("the checks go with their text", lambda: checks("db") == {})
+        self.assertIn("db", self.services(agent))
+        self.write("db.hcl", '/* service "db" { port = 5432 } */\n')
+        wait_until("a file of comments declares nothing", lambda: "db" not in self.services(agent))
 
     def test_the_configured_superuser_passes_every_acl(self):
         self.config.write_text(self.config.read_text().replace(

@@ -127,9 +127,91 @@ TEST(ConsulServices, may_be_several_with_checks_beside_them) {
     EXPECT_EQ(file.node_checks.at(0).name, "disk");
 }
 
+TEST(ConsulServices, may_be_only_checks_also_of_a_service_elsewhere) {
+    const auto one = services_in(R"({"check": {"name": "disk", "ttl": "1m"}})");
+    const auto two = services_in(R"(checks = [{ name = "a", service_id = "web", ttl = "1m" }]
+                                    check { id = "b", tcp = ":9001", interval = "1s" })",
+                                 "a.hcl");
+
+    EXPECT_TRUE(one.services.empty());
+    EXPECT_EQ(one.node_checks.at(0).id, "disk");
+    EXPECT_EQ(two.node_checks.at(0).service_id, "web");
+    EXPECT_EQ(two.node_checks.at(1).service_id, "");
+    EXPECT_EQ(
+        faults_of(R"({"check": {"name": "a", "ServiceID": "web", "ttl": "1m", "repair": "x"}})"),
+        Lines{"a.json:1: repair"});
+}
+
+TEST(ConsulServices, a_check_beside_its_service_has_its_name_as_id_if_it_has_one) {
+    const auto file = services_in(R"({"service": {"name": "a"}, "checks": [
+        {"service_id": "a", "ttl": "1m"}, {"service_id": "a", "name": "b", "ttl": "1m"},
+        {"service_id": "a", "ttl": "2m"}]})");
+
+    Lines ids;
+    for (const auto& check : file.services.at(0).checks) ids.push_back(check.id);
+    EXPECT_EQ(ids, (Lines{"service:a", "b", "service:a:3"}));
+}
+
+TEST(ConsulServices, with_only_comments_declare_nothing) {
+    for (const auto* name : {"a.hcl", "a.json", "standard input"}) {
+        for (const auto* text : {"", "\r\n", "# service {\n// }", "/* {\"name\": \"a\"} */", "{}"})
+            EXPECT_TRUE(services_in(text, name).services.empty()) << name << text;
+        EXPECT_FALSE(faults_of("/* service {}", name).empty()) << name;
+        EXPECT_FALSE(faults_of("{\"name\": \"a\"}\n/* b\n", name).empty()) << name;
+    }
+}
+
+TEST(ConsulServices, a_label_is_the_name_or_else_the_id) {
+    const auto file = services_in(R"(
+        service "proxy" { check "alive" { ttl = "1m" } }
+        service "web-1" {
+          name = "web"
+          tagged_addresses "lan" { address = "10.0.0.6" }
+          tagged_addresses "wan" { address = "10.0.0.7" }
+          ports "http" { port = 80, default = true }
+        }
+        service "meta" {}
+        check "disk" { ttl = "1m" })",
+                                  "a.hcl");
+
+    ASSERT_EQ(file.services.size(), 3U);
+    EXPECT_EQ(file.services[0].name + " " + file.services[0].checks.at(0).name, "proxy alive");
+    EXPECT_EQ(file.services[1].name + " " + file.services[1].id, "web web-1");
+    EXPECT_EQ(file.services[1].tagged_addresses.size(), 2U);
+    EXPECT_EQ(file.services[1].ports.at(0).name, "http");
+    EXPECT_EQ(file.services[2].name, "meta");
+    EXPECT_EQ(file.node_checks.at(0).id, "disk");
+    EXPECT_FALSE(faults_of("service { meta { port = \"80\" } }", "a.hcl").empty());
+}
+
+TEST(ConsulServices, in_json_that_was_made_from_hcl_have_lists_of_blocks) {
+    const auto file = services_in(R"({"service": [{"web": [{"port": 80, "meta": [{"a": "1"}],
+        "weights": [{"passing": 3}], "tagged_addresses": [{"lan": [{"address": "10.0.0.6"}]}],
+        "check": [{"http": "http://a/", "interval": "1s", "header": [{"A": ["b"]}]}]}]}]})");
+
+    const auto& web = file.services.at(0);
+    EXPECT_EQ(web.name + web.meta.at("a") + web.tagged_addresses.at("lan").address, "web110.0.0.6");
+    EXPECT_EQ(web.weights.passing, 3);
+    EXPECT_EQ(web.checks.at(0).header.size(), 1U);
+}
+
+TEST(ConsulServices, a_duration_needs_its_unit) {
+    for (const std::string number : {"30", "0.5", "30000", "86400000", "-1"}) {
+        for (const std::string key : {"ttl", "timeout", "deregister_critical_service_after"}) {
+            const auto faults = faults_of("check {\nname = \"a\"\n" + key + " = " + number + "\n" +
+                                              (key == "ttl" ? "}" : "ttl = \"1m\" }"),
+                                          "a.hcl");
+            EXPECT_TRUE(faults.size() == 1 && faults[0].starts_with("a.hcl:3:")) << key << number;
+        }
+        EXPECT_FALSE(faults_of(R"({"Name": "a", "Check": {"TTL": )" + number + "}}").empty());
+    }
+}
+
 TEST(ConsulServices, are_recognised_without_a_known_ending) {
     EXPECT_EQ(services_in("\n{\"name\": \"a\"}", "standard input").services.at(0).name, "a");
     EXPECT_EQ(services_in("# a\nname = \"a\"", "standard input").services.at(0).name, "a");
+    EXPECT_EQ(services_in("// a\n{\"name\": \"a\"}", "-").services.at(0).name, "a");
+    EXPECT_EQ(services_in("# a\n[[service]]\nname = \"a\"", "-").services.at(0).name, "a");
     EXPECT_EQ(services_in("[[service]]\nname = \"a\"", "standard input").services.at(0).name, "a");
 }
 
