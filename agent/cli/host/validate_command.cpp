@@ -1,9 +1,12 @@
 #include "agent/cli/commands.hpp"
+#include "agent/config/repairs.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace agent::cli {
@@ -52,82 +55,187 @@ void print_warnings(const Console& console,
     }
 }
 
-enum class FileKind { whole, services };
-
-bool validate_services(const Console& console, const std::string& file) {
-    std::vector<config::ConfigError> warnings;
-    const auto declared = config::load_services_file(file, config::Scripts::allowed, &warnings);
-    for (const auto& warning : warnings)
-        console.err << printable(warning.file) << ":" << warning.line
-                    << ": warning: " << printable(warning.message) << "\n";
-    return print(console, file, declared);
-}
-
-// A file in a directory named services.d declares only services and checks, and so does one in JSON or
-// HCL. In any other directory, roster.toml is a whole configuration.
-bool validate_file(const Choice& choice, const fs::path& file, FileKind kind) {
-    const auto& console = choice.console;
+// The agent goes by where a link is, not by where it leads.
+fs::path location_of(const fs::path& given) {
     std::error_code unknown;
-    const auto folder = fs::weakly_canonical(file, unknown).parent_path().filename();
-    const bool is_main = file.filename() == "roster.toml";
-    const bool is_foreign = file.extension() == ".json" || file.extension() == ".hcl";
-    if (folder == "services.d" || is_foreign || (kind == FileKind::services && !is_main))
-        return validate_services(console, file.string());
-    auto config = config::load_config(file);
-    add_faults(choice.find_faults, file.string(), config);
-    print_warnings(console, file.string(), config);
-    return print(console, file.string(), config);
+    const bool goes_up = std::find(given.begin(), given.end(), "..") != given.end();
+    auto path = fs::absolute(given, unknown);
+    const bool is_file = !fs::is_directory(path, unknown);
+    if (goes_up)
+        path = is_file ? fs::weakly_canonical(path.parent_path(), unknown) / path.filename()
+                       : fs::weakly_canonical(path, unknown);
+    path = path.lexically_normal();
+    return path.has_filename() ? path : path.parent_path();
 }
 
-bool validate_folder(const Choice& choice, const fs::path& folder) {
-    const auto& console = choice.console;
-    std::vector<fs::path> files;
-    std::error_code error;
+bool is_hidden_file(const fs::path& file) { return file.filename().string().starts_with('.'); }
+
+bool is_part_file(const fs::path& file) {
+    return file.extension() == ".toml" && !is_hidden_file(file);
+}
+
+constexpr const char* unread_part =
+    "the agent does not read it: files in roster.d must be named *.toml";
+constexpr const char* unread_services =
+    "the agent does not read it: files with services must be named *.toml, *.json or *.hcl";
+
+std::vector<fs::path> sorted_entries(const fs::path& folder, std::error_code& error) {
+    std::vector<fs::path> entries;
     for (fs::directory_iterator entry(folder, error), end; !error && entry != end;
-         entry.increment(error)) {
-        if (config::is_services_file(entry->path())) files.push_back(entry->path());
+         entry.increment(error))
+        entries.push_back(entry->path());
+    std::sort(entries.begin(), entries.end());
+    return entries;
+}
+
+// Returns the configuration beside a directory named services.d, if there is a valid one.
+std::optional<config::Config> find_config_of(const fs::path& folder) {
+    if (folder.filename() != "services.d") return std::nullopt;
+    auto read = config::load_config(folder.parent_path() / "roster.toml");
+    auto* config = std::get_if<config::Config>(&read);
+    return config == nullptr ? std::nullopt : std::optional(std::move(*config));
+}
+
+// Checks files that declare only services and checks, and what they say of each other.
+class ServicesValidation {
+public:
+    // `config` has the commands, and says whether scripts may run; null: it is not known.
+    ServicesValidation(const Console& console, const config::Config* config)
+        : console_(console), config_(config) {
+        if (config != nullptr) note("the configuration", {config->services, config->node_checks});
     }
+
+    bool validate(const std::string& file) {
+        const bool has_scripts = config_ == nullptr || config_->checks.enable_local_script_checks;
+        std::vector<config::ConfigError> warnings;
+        const auto read = config::load_services_file(
+            file,
+            has_scripts ? config::Scripts::allowed : config::Scripts::refused,
+            &warnings,
+            config_ == nullptr ? nullptr : &config_->commands);
+        for (const auto& warning : warnings)
+            warn(file + ":" + std::to_string(warning.line), warning.message);
+        if (const auto* declared = std::get_if<config::ServicesFile>(&read)) note(file, *declared);
+        return print(console_, file, read);
+    }
+
+    // Call it after all files of a directory.
+    void warn_of_missing_services() const {
+        for (const auto& [service, file] : named_) {
+            if (owners_.contains("service \"" + service + "\"")) continue;
+            warn(file,
+                 "a check names the service \"" + service + "\", which no valid file declares");
+        }
+    }
+
+    void warn(const std::string& place, const std::string& message) const {
+        console_.err << printable(place) << ": warning: " << printable(message) << "\n";
+    }
+
+private:
+    void note(const std::string& file, const config::ServicesFile& declared) {
+        const auto own = [&](const std::string& what) {
+            const auto [owner, is_new] = owners_.emplace(what, file);
+            if (!is_new) warn(file, what + " is also declared by " + owner->second);
+        };
+        for (const auto& service : declared.services) own("service \"" + service.id + "\"");
+        for (const auto& check : declared.node_checks) {
+            own("check \"" + check.id + "\"");
+            if (!check.service_id.empty()) named_.emplace(check.service_id, file);
+        }
+        for (const auto& rule : declared.repairs) {
+            if (config_ != nullptr || rule.action == config::restart_action) continue;
+            warn(file,
+                 "the repair command \"" + rule.action +
+                     "\" is not checked: that needs a valid roster.toml beside services.d");
+        }
+    }
+
+    const Console& console_;
+    const config::Config* config_;
+    std::map<std::string, std::string> owners_;  // the file of each service and check
+    std::map<std::string, std::string> named_;   // a file whose check names this service
+};
+
+bool validate_whole(const Choice& choice, const fs::path& file);
+
+// `config`: the configuration whose services.d this is. Without it, the directory must have files,
+// and one of them may be roster.toml.
+bool validate_folder(const Choice& choice, const fs::path& folder, const config::Config* config) {
+    const auto& console = choice.console;
+    std::error_code error;
+    const auto entries = sorted_entries(folder, error);
+    if (config != nullptr && error == std::errc::no_such_file_or_directory) return true;
     if (error) {
         console.err << printable(folder.string()) << ": " << error.message() << "\n";
         return false;
     }
-    if (files.empty()) {
+    if (config == nullptr &&
+        std::none_of(entries.begin(), entries.end(), config::is_services_file)) {
         console.err << printable(folder.string()) << ": contains no *.toml, *.json or *.hcl file\n";
         return false;
     }
-    std::sort(files.begin(), files.end());
+    const bool is_watched = config != nullptr || location_of(folder).filename() == "services.d";
+    const auto beside = config == nullptr ? find_config_of(location_of(folder)) : std::nullopt;
+    ServicesValidation services(console, beside ? &*beside : config);
     bool all = true;
-    for (const auto& file : files) {
-        all = validate_file(choice, file, FileKind::services) && all;
+    for (const auto& file : entries) {
+        if (!is_watched && file.filename() == "roster.toml")
+            all = validate_whole(choice, file) && all;
+        else if (config::is_services_file(file))
+            all = services.validate(file.string()) && all;
+        else if (is_watched && !is_hidden_file(file))
+            services.warn(file.string(), unread_services);
     }
+    services.warn_of_missing_services();
     return all;
 }
 
-// The files of roster.d are parts of the roster.toml beside it, so the whole configuration is checked.
-std::string whole_of(const std::string& given) {
-    std::error_code unknown;
-    const auto path = fs::weakly_canonical(given, unknown);
-    for (const auto& folder : {path, path.parent_path()}) {
-        if (folder.filename() == "roster.d") return folder.parent_path() / "roster.toml";
+// Checks all that an agent reads with this file: roster.d and services.d, too.
+bool validate_whole(const Choice& choice, const fs::path& file) {
+    const auto& console = choice.console;
+    auto read = config::load_config(file);
+    add_faults(choice.find_faults, file.string(), read);
+    print_warnings(console, file.string(), read);
+    std::error_code reported;
+    for (const auto& part : sorted_entries(file.parent_path() / "roster.d", reported)) {
+        if (is_part_file(part) || is_hidden_file(part)) continue;
+        console.err << printable(part.string()) << ": warning: " << unread_part << "\n";
     }
-    return given;
+    if (!print(console, file.string(), read)) return false;
+    const auto& config = std::get<config::Config>(read);
+    return validate_folder(choice, config.services_dir, &config);
+}
+
+// The files of roster.d are parts of the roster.toml beside it. A file in services.d declares only
+// services and checks, and so does one in JSON or HCL. Any other file is a whole configuration.
+bool validate_given(const Choice& choice, const std::string& given) {
+    const auto refuse = [&](const char* why) {
+        choice.console.err << printable(given) << ": " << why << "\n";
+        return false;
+    };
+    std::error_code unknown;
+    if (!fs::exists(given, unknown)) return refuse("no such file or directory");
+    const auto path = location_of(given);
+    const auto folder = path.parent_path();
+    if (path.filename() == "roster.d") return validate_whole(choice, folder / "roster.toml");
+    if (folder.filename() == "roster.d") {
+        if (!is_part_file(path)) return refuse(unread_part);
+        return validate_whole(choice, folder.parent_path() / "roster.toml");
+    }
+    if (fs::is_directory(path, unknown)) return validate_folder(choice, given, nullptr);
+    const bool is_watched = folder.filename() == "services.d";
+    if (!is_watched && path.extension() != ".json" && path.extension() != ".hcl")
+        return validate_whole(choice, given);
+    const auto config = find_config_of(folder);
+    ServicesValidation services(choice.console, config ? &*config : nullptr);
+    if (is_watched && !config::is_services_file(path)) services.warn(given, unread_services);
+    return services.validate(given);
 }
 
 int validate_all(const Choice& choice, const std::vector<std::string>& files) {
     bool all = true;
-    for (const auto& given : files) {
-        std::error_code unknown;
-        if (!fs::exists(given, unknown)) {
-            choice.console.err << printable(given) << ": no such file or directory\n";
-            all = false;
-            continue;
-        }
-        const auto file = whole_of(given);
-        const bool is_folder = fs::is_directory(file, unknown);
-        all = (is_folder ? validate_folder(choice, file)
-                         : validate_file(choice, file, FileKind::whole)) &&
-              all;
-    }
+    for (const auto& given : files) all = validate_given(choice, given) && all;
     return all ? exit_ok : exit_failed;
 }
 
@@ -139,7 +247,7 @@ void add_validate_command(CLI::App& app, Choice& choice) {
     const auto files = std::make_shared<std::vector<std::string>>();
     command
         ->add_option(
-            "files", *files, "roster.toml, files of a services.d, or a directory of such files")
+            "files", *files, "roster.toml with its directories, files of services, or a directory")
         ->type_name("FILE")
         ->required();
     command->callback([files, &choice] {

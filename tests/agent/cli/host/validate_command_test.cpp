@@ -131,6 +131,52 @@ TEST_F(ValidateCommand, a_part_in_roster_d_is_checked_with_the_whole) {
     EXPECT_NE(tests::run_command({"validate", main}).err.find(part + ":2: "), std::string::npos);
 }
 
+TEST_F(ValidateCommand, a_file_that_the_agent_skips_is_named) {
+    fs::create_directories(folder_ / "roster.d");
+    const auto main = write("roster.toml", "");
+    for (const auto* name : {"roster.d/a.conf", "roster.d/a.json", "roster.d/.a.toml"}) {
+        const auto ran = tests::run_command({"validate", write(name, "nonsense")});
+        EXPECT_EQ(ran.code, agent::cli::exit_failed) << name;
+        EXPECT_EQ(ran.out, "") << name;
+    }
+    const auto yaml = write("services.d/web.yml", "");
+
+    const auto ran = tests::run_command({"validate", main});
+
+    EXPECT_EQ(ran.code, agent::cli::exit_ok);
+    EXPECT_NE(ran.err.find("roster.d/a.conf: warning: "), std::string::npos) << ran.err;
+    EXPECT_NE(ran.err.find(yaml + ": warning: "), std::string::npos) << ran.err;
+    EXPECT_TRUE(tests::run_command({"validate", yaml}).err.starts_with(yaml + ": warning: "));
+}
+
+TEST_F(ValidateCommand, services_d_is_checked_against_the_configuration) {
+    const auto main =
+        write("roster.toml", "[[command]]\nname = \"flush\"\nrun = [\"/bin/true\"]\n");
+    const auto web = (folder_ / "services.d/web.toml").string();
+    fs::create_symlink(folder_ / "linked", web);
+    for (const auto& given : {main, web, (folder_ / "services.d/").string(), folder_.string()}) {
+        write("linked", "[[service]]\nname = \"web\"\nrepair = \"flush\"\n");
+        EXPECT_EQ(tests::run_command({"validate", given}).err, "") << given;
+        write("linked", "[[service]]\nname = \"web\"\nrepair = \"flsuh\"\n");
+        const auto ran = tests::run_command({"validate", given});
+        EXPECT_EQ(ran.code, agent::cli::exit_failed) << given;
+        EXPECT_TRUE(ran.err.starts_with(web + ":3: ")) << ran.err;
+    }
+    fs::remove(main);
+    EXPECT_TRUE(tests::run_command({"validate", web}).err.starts_with(web + ": warning: "));
+}
+
+TEST_F(ValidateCommand, files_that_do_not_fit_together_are_warned_of) {
+    write("services.d/a.hcl", "service \"web\" {}");
+    const auto twice = write("services.d/b.hcl", "service \"web\" {}");
+    const auto lost = write("services.d/c.hcl", R"(check "c" { service_id = "wbe" ttl = "1m" })");
+
+    const auto ran = tests::run_command({"validate", (folder_ / "services.d").string()});
+
+    EXPECT_NE(ran.err.find(twice + ": warning: "), std::string::npos) << ran.err;
+    EXPECT_NE(ran.err.find(lost + ": warning: "), std::string::npos) << ran.err;
+}
+
 TEST_F(ValidateCommand, the_packaged_configuration_is_right_also_when_uncommented) {
     const auto packaged = fs::path(__FILE__).parent_path() / "../../../../packaging/roster.toml";
     EXPECT_EQ(tests::run_command({"validate", packaged.string()}).code, agent::cli::exit_ok);
