@@ -107,6 +107,7 @@ constexpr Need operate{Resource::operations, Access::write};
 constexpr Inputs a_body{.has_body = true};
 constexpr Inputs waiting{.values = "index wait"};
 constexpr Inputs a_server{.values = "id address"};
+constexpr Inputs a_relay{.values = "server"};
 constexpr Inputs a_host{.values = "node"};
 constexpr Inputs a_drain{.values = "node reason until", .flags = "now"};
 constexpr Inputs a_replacement{.flags = "replace"};
@@ -245,7 +246,7 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/commands", .get = {show_commands, get_commands, waiting}},
     {.pattern = "/v1/roster/commands/", .put = {run_command, put_command, a_body}},
     {.pattern = "/v1/roster/core", .get = {read_agent, get_core}},
-    {.pattern = "/v1/roster/core/relay", .get = {use_sessions, get_core_relay}},
+    {.pattern = "/v1/roster/core/relay", .get = {use_sessions, get_core_relay, a_relay}},
 
     {.pattern = "/v1/roster/drain",
      .get = {read_services, get_drain, a_host},
