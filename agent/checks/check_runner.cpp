@@ -104,11 +104,10 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
                 next.insert(slots.extract(known));
                 continue;
             }
-            if (definition != check.definition)
+            const auto raised = describe_raised_times(check.definition);
+            if (!raised.empty())
                 coord::logger("agent.checks")
-                    .warn("check's times raised check={} why=\"{}\"",
-                          definition.id,
-                          describe_raised_times(check.definition));
+                    .warn("check's times raised check={} why=\"{}\"", definition.id, raised);
             CheckState begun(definition, check.status, Clock::now());
             const auto id = definition.id;
             auto slot = std::make_shared<Slot>(io, std::move(definition), std::move(begun));
