@@ -132,7 +132,7 @@ class FromAnotherHost(unittest.TestCase):
     def test_a_missing_right_is_not_shown_as_an_empty_list(self):
         token = make_token("hosts", 'node_prefix "" { policy = "read" }')
         self.sign_in(token, "hosts")
-        self.browser.wait_texts("tbody th", ["host1"])
+        self.browser.wait_text("tbody th", "host1")
 
         denied, partial = "Permission denied", "nothing here that you may read"
         for view, text in {"jobs": denied, "changes/web": partial, "files": denied, "search?q=web": partial, "services": denied,
@@ -145,7 +145,7 @@ class FromAnotherHost(unittest.TestCase):
             return subprocess.run([*THERE, "env", f"ROSTER_HTTP_TOKEN={secret}", BINARY, *words.split()],
                                   capture_output=True, text=True, timeout=60, check=False)
 
-        for words in "jobs", "jobs commands", "files status", "services":
+        for words in "jobs", "jobs commands", "files", "services":
             with self.subTest(words):
                 done = roster(words)
                 self.assertEqual((done.returncode, done.stdout), (1, ""))

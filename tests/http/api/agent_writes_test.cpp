@@ -303,8 +303,9 @@ TEST(CatalogWrites, leave_the_node_as_it_is_if_the_client_wants_so) {
     EXPECT_EQ(node.at("Meta").at("rack"), "a");
     put(R"({"Node":"db2","Address":"10.1.0.2","SkipNodeUpdate":true})");
     EXPECT_EQ(face.json("/v1/catalog/node/db2").at("Node").at("Address"), "10.1.0.2");
-    const auto here = put(R"({"Node":"host1","SkipNodeUpdate":true,"Check":{"Name":"up"}})");
-    EXPECT_FALSE(here.find("x-roster-warning").empty()) << "its agent keeps its checks";
+    const std::string here = R"({"Node":"host1","SkipNodeUpdate":true,"Check":{"Name":"up"})";
+    EXPECT_EQ(put(here + "}").status, 400) << "its agent keeps its checks";
+    EXPECT_FALSE(put(here + R"(,"Service":{"Service":"db"}})").find("x-roster-warning").empty());
 }
 
 TEST(CatalogWrites, refuse_to_change_what_an_agent_holds) {
