@@ -20,6 +20,18 @@ bool lies_in(const std::filesystem::path& path, const std::filesystem::path& fol
            folder.end();
 }
 
+// A key may be protected only by its folder, as in /etc/ssl/private. The folders that also contain
+// `pushed` do not count.
+bool is_open_to_all(const std::filesystem::path& file, const std::filesystem::path& pushed) {
+    using std::filesystem::perms;
+    auto needed = perms::others_read;
+    for (auto path = file; !lies_in(pushed, path); path = path.parent_path()) {
+        if ((std::filesystem::status(path).permissions() & needed) == perms::none) return false;
+        needed = perms::others_exec;
+    }
+    return true;
+}
+
 class LocalReader {
 public:
     // `name` is empty for the folder that is the whole set.
@@ -37,9 +49,7 @@ public:
             throw std::runtime_error(
                 path.string() +
                 " is a device, pipe or socket: a version holds only regular files and folders");
-        if ((found.permissions() & std::filesystem::perms::others_read) ==
-            std::filesystem::perms::none)
-            refuse_if_foreign(path);
+        refuse_if_foreign(path);
         const coord::File file(path, coord::File::Mode::read);
         bytes_ += file.size();
         if (bytes_ > files::version_bytes_max)
@@ -75,6 +85,7 @@ private:
         const auto is_shelf = [](const auto& part) { return is_kept_by_roster(part.string()); };
         if (lies_in(real, open_folders_.front()) || std::any_of(real.begin(), real.end(), is_shelf))
             return;
+        if (is_open_to_all(real, open_folders_.front())) return;
         throw std::runtime_error(
             file.string() + " leads out of its folder to " + real.string() +
             ", which not every user may read: if it is no secret, replace the link with a copy");

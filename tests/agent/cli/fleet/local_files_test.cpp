@@ -68,6 +68,19 @@ TEST_F(LocalFiles, links_in_loops_or_to_nothing_devices_and_secrets_are_refused_
     EXPECT_EQ(read({"site/link"}).error, "") << "it was named";
 }
 
+TEST_F(LocalFiles, a_link_into_a_private_folder_is_refused) {
+    using std::filesystem::perms;
+    std::filesystem::create_directory(folder / "keys");
+    std::ofstream(folder / "keys/key") << "secret";
+    permissions(folder / "keys/key", perms::owner_read | perms::others_read);
+    std::filesystem::create_symlink("../keys/key", folder / "site/link");
+
+    permissions(folder / "keys", perms::owner_all);
+    EXPECT_THAT(read({"site"}).error, testing::HasSubstr("not every user may read"));
+    permissions(folder / "keys", perms::owner_all | perms::others_exec);
+    EXPECT_EQ(read({"site"}).error, "");
+}
+
 TEST_F(LocalFiles, links_that_multiply_files_meet_the_limit) {
     for (int depth = 0; depth < 30; ++depth) {
         const auto here = folder / std::to_string(depth);
