@@ -19,17 +19,15 @@ namespace {
 }
 
 // Call it last: until then, the copy is closed to others.
-void copy_rights(int from, const std::filesystem::path& to) {
-    const coord::File copy(to, coord::File::Mode::read);
+void copy_rights(int from, int copy, const std::filesystem::path& to) {
     struct ::stat old {};
     struct ::stat own {};
-    if (::fstat(from, &old) != 0 || ::fstat(copy.descriptor(), &own) != 0) fail_to_copy(to);
+    if (::fstat(from, &old) != 0 || ::fstat(copy, &own) != 0) fail_to_copy(to);
     const bool is_same = old.st_uid == own.st_uid && old.st_gid == own.st_gid;
     // An agent without root may meet a file that root has replaced. The copy is then its own.
-    if (!is_same && ::fchown(copy.descriptor(), old.st_uid, old.st_gid) != 0 && ::geteuid() == 0)
+    if (!is_same && ::fchown(copy, old.st_uid, old.st_gid) != 0 && ::geteuid() == 0)
         fail_to_copy(to);
-    if (::fchmod(copy.descriptor(), old.st_mode & 0777U) != 0 || ::fsync(copy.descriptor()) != 0)
-        fail_to_copy(to);
+    if (::fchmod(copy, old.st_mode & 0777U) != 0 || ::fsync(copy) != 0) fail_to_copy(to);
 }
 
 void copy_content(int from, const std::filesystem::path& to) {
@@ -38,7 +36,7 @@ void copy_content(int from, const std::filesystem::path& to) {
     for (std::uint64_t offset = 0;;) {
         const auto count = ::read(from, piece.data(), piece.size());
         if (count < 0) fail_to_copy(to);
-        if (count == 0) return copy_rights(from, to);
+        if (count == 0) return copy_rights(from, copy.descriptor(), to);
         copy.write_at(offset, {piece.data(), static_cast<std::size_t>(count)});
         offset += static_cast<std::uint64_t>(count);
     }
@@ -62,11 +60,14 @@ void copy_entry(int folder, const char* name, const std::filesystem::path& to) {
         const std::unique_ptr<::DIR, int (*)(::DIR*)> list(
             opened < 0 ? nullptr : ::fdopendir(opened), ::closedir);
         if (!list || ::mkdir(to.c_str(), S_IRWXU) != 0) fail_to_copy(to);
+        const int copy = ::open(to.c_str(), O_RDONLY | O_NOFOLLOW | O_DIRECTORY | O_CLOEXEC);
+        if (copy < 0) fail_to_copy(to);
+        const std::shared_ptr<void> closer(nullptr, [copy](void*) { ::close(copy); });
         while (const auto* entry = ::readdir(list.get())) {
             const std::string own = entry->d_name;
             if (own != "." && own != "..") copy_entry(opened, own.c_str(), to / own);
         }
-        copy_rights(opened, to);
+        copy_rights(opened, copy, to);
     }
 }
 
