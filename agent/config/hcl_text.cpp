@@ -197,12 +197,14 @@ private:
     std::string read_heredoc(HclPlace begin) {
         const bool unindent = take("-");
         const auto end = take_word(U"");
+        take_bytes(rest().find_first_not_of(" \t"));
         if (end.empty() || !take("\n")) fail("a heredoc begins with <<WORD at the end of a line");
         std::vector<std::string_view> lines;
         while (!is_over()) {
             const auto line = take_line();
             const auto indent = line.substr(0, line.find_first_not_of(" \t"));
-            if (line.substr(indent.size()) == end)
+            const auto words = line.substr(indent.size());
+            if (words.substr(0, words.find_last_not_of(hcl_spaces) + 1) == end)
                 return checked(join_heredoc(lines, indent, unindent), begin);
             lines.push_back(line);
         }

@@ -7,8 +7,9 @@
 //          marked as a label. All strings are UTF-8.
 // Fails:   one ConfigError with the line, the column and the cause. Values may be nested 32 deep.
 // Source:  github.com/hashicorp/hcl v1.0.0. We also accept `key: value`, extra commas, comments in
-//          other encodings, and a heredoc that ends the file. We refuse a key without a value, escapes
-//          that are not characters, and a comment that hides text behind a lone carriage return.
+//          other encodings, and blanks or the end of the file after a heredoc's word. We refuse a key
+//          without a value, escapes that are not characters, a missing comma between lists, and a
+//          comment that hides text behind a lone carriage return.
 
 #include "agent/config/config_error.hpp"
 #include "agent/config/written_value.hpp"

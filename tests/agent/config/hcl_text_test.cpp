@@ -52,6 +52,7 @@ TEST(HclText, a_heredoc_loses_only_the_indentation_of_its_end) {
     EXPECT_EQ(hcl_string("<<END\n x\ny\nEND\nb = 1"), " x\ny\n");
     EXPECT_EQ(hcl_string("<<-END\n\tx\n\tEND\n"), "x\n");
     EXPECT_EQ(hcl_string("<<-END\n  if a:\n    b\n  END\n"), "if a:\n  b\n");
+    EXPECT_EQ(hcl_string("<<END \nx \nEND \nb = <<END\ny\nEND\n"), "x \n");
     EXPECT_EQ(hcl_string("<<-END\n x\n   y\n  END\n"), " x\n   y\n");
     EXPECT_EQ(hcl_string("<<END\r\n\\d # /*\r\nEND x\r\nEND\r\n"), "\\d # /*\nEND x\n");
 }
