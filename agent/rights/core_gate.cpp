@@ -85,7 +85,9 @@ coord::ClientRights CoreGate::meet(int socket, const coord::TlsPeer* certificate
 }
 
 coord::Ruling CoreGate::judge(Client& client, const coord::ZnodeUse& use) {
-    const auto access_control = permissions_->access_control();
+    // The agent of a relayed user may have access control on, whatever this server has.
+    const auto access_control =
+        client.is_relayed ? config::AccessControl::on : permissions_->access_control();
     if (access_control == config::AccessControl::off) return {};
     if (!client.is_relayed && client.from != permissions_) {
         client.from = permissions_;

@@ -34,7 +34,7 @@ TEST(CoreGate, a_certificate_with_a_role_makes_an_agent) {
 }
 
 TEST(CoreGate, a_relayed_user_may_lock_but_has_no_rights_of_its_host) {
-    CoreGate gate(permissions(config::AccessControl::on));
+    CoreGate gate(permissions(config::AccessControl::off));
     auto relayed = certificate("host1", "server");
     relayed.is_user = true;
     const auto rights = gate.meet(closed, &relayed);
