@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <ctime>
 #include <string>
 #include <utility>
@@ -13,6 +14,8 @@ namespace agent::net {
 namespace {
 
 constexpr std::size_t moment_bytes_max = 100;
+// As in std::tm. strptime() reads 24-12-26 as a day in the year 24.
+constexpr int year_min = 1000 - 1900;
 constexpr std::int64_t moment_seconds_max = 253'402'300'799;  // the end of the year 9999
 
 // The fields of a written time. Each `take` removes what it has read from `rest`.
@@ -26,12 +29,18 @@ struct WrittenTime {
         auto read = fields;
         const auto* const end = ::strptime(rest.c_str(), format, &read);
         if (end == nullptr) return false;
+        // strptime() reads 14:75 as 14:7, and leaves the 5.
+        const bool splits_number = end != rest.c_str() &&
+                                   std::isdigit(static_cast<unsigned char>(*end)) != 0 &&
+                                   std::isdigit(static_cast<unsigned char>(*(end - 1))) != 0;
+        if (splits_number) return false;
         fields = read;
         rest.erase(0, static_cast<std::size_t>(end - rest.c_str()));
         return true;
     }
 
     bool take_clock() {
+        if (take("%I:%M:%S %p") || take("%I:%M %p")) return true;
         if (!take("%H:%M")) return false;
         if (!take(":%S") || rest.find_first_of(".,") != 0) return true;
         const auto end = std::min(rest.find_first_not_of("0123456789", 1), rest.size());
@@ -146,17 +155,19 @@ bool may_be_moment(std::string_view text) {
 std::optional<std::int64_t> parse_date(std::string_view text) {
     if (!may_be_moment(text)) return std::nullopt;
     auto written = begin_on_day(text, 0);
-    written.take("%a ");  // as systemctl and date print it
-    const bool has_year_last = written.take("%b %d ");
-    if (!has_year_last) {
-        // strptime() would read 24-12-26 as a day in the year 24.
-        if (written.rest.find('-') != 4 || !written.take("%Y-%m-%d")) return std::nullopt;
-        if (written.rest.empty()) return written.resolve();
+    // As systemctl, date and date -R print it.
+    const bool is_of_mail = written.take("%a, %d %b %Y ");
+    if (!is_of_mail) written.take("%a ");
+    const bool has_year_last = !is_of_mail && (written.take("%b %d ") || written.take("%d %b "));
+    if (!is_of_mail && !has_year_last) {
+        if (!written.take("%Y-%m-%d")) return std::nullopt;
+        if (written.rest.empty() && written.fields.tm_year >= year_min) return written.resolve();
         if (!written.take("T")) written.take("t");
     }
     if (!written.take_clock()) return std::nullopt;
     written.take_zone();
     if (has_year_last && !written.take(" %Y")) return std::nullopt;
+    if (written.fields.tm_year < year_min) return std::nullopt;
     return written.resolve();
 }
 

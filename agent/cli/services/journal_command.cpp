@@ -145,6 +145,10 @@ int run_journal(const Console& console, const JournalOptions& options) {
                             {exit_usage,
                              "--since: \"" + options.since + "\" is not a time: write " +
                                  std::string(net::moment_examples)});
+        if (*from_ms > console.clock_ms())
+            return complain(console,
+                            "journal",
+                            {exit_usage, "--since: \"" + options.since + "\" is in the future"});
     }
     return options.follow ? follow_changes(console, options, from_ms)
                           : print_changes(console, options, from_ms);

@@ -59,6 +59,9 @@ TEST_F(Moments, are_read_as_programs_print_them) {
                              "Wed Dec 24 13:00:00 UTC 2025",         // date
                              "2025-12-24 13:00:00 +0000 UTC",        // Go
                              "2025-12-24T14:00:00,000000000+01:00",  // date -Ins
+                             "Wed Dec 24 02:00:00 PM CET 2025",
+                             "Wed 24 Dec 14:00:00 CET 2025",
+                             "Wed, 24 Dec 2025 14:00:00 +0100",
                              "@1766581200"})
         EXPECT_EQ(past(text), now) << text;
     EXPECT_EQ(past("2025-12-24T13:00:00.25Z"), now + 250);
@@ -82,6 +85,7 @@ TEST_F(Moments, other_texts_are_refused) {
                              "2025-02-30",
                              "2025-13-01",
                              "24-12-25",
+                             "Dec 24 14:75",
                              "2025-12-24T",
                              "2025-12-24 14:00 PST",
                              "2025-12-24T14:00:00+01:99",

@@ -38,6 +38,10 @@ TEST(JournalCommand, says_since_when_the_agent_knows) {
     EXPECT_EQ(ran.out, "");
 }
 
+TEST(JournalCommand, refuses_a_time_in_the_future) {
+    EXPECT_EQ(run_command({"journal", "--since", "tomorrow"}).code, agent::cli::exit_usage);
+}
+
 TEST(JournalCommand, refuses_a_wrong_time_and_names_the_right_ones) {
     const auto ran = run_command({"journal", "--since", "lately"});
 
