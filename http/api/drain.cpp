@@ -149,7 +149,7 @@ std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& 
 }
 
 json::object encode(const DrainTarget& target) {
-    return {{"Node", target.node}, {"ServiceID", target.service_id}};
+    return {{"Node", text(target.node)}, {"ServiceID", text(target.service_id)}};
 }
 
 // The sources that may still send new clients to the target.
