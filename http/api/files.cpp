@@ -27,9 +27,12 @@ struct PushFields {
 
 void read(const Value& in, PushedFile& out) {
     Members members(in);
-    members.take("Content", out.content);
+    const auto content = members.find("Content");
+    if (content) read(*content, out.content);
     members.take("Executable", out.is_executable);
     members.take("FromKey", out.from_key);
+    // A script whose variable was not set must not empty the file on all hosts.
+    if (!content && out.from_key.empty()) in.fail("an object with Content or FromKey");
 }
 
 void read(const Value& in, PushFields& out) {

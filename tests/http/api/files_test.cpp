@@ -24,18 +24,20 @@ TEST(FilesApi, refuses_what_is_no_version) {
 
     for (const auto* body : {"",
                              "{}",
-                             R"({"Files": {"../a": {}}})",
-                             R"({"Files": {"/a": {}}})",
-                             R"({"Files": {"a": {}, "a/b": {}}})",
+                             R"({"Files": {"a": {}}})",
+                             R"({"Files": {"a": {"Content": null}}})",
+                             R"({"Files": {"../a": {"Content": ""}}})",
+                             R"({"Files": {"/a": {"Content": ""}}})",
+                             R"({"Files": {"a": {"Content": ""}, "a/b": {"Content": ""}}})",
                              R"({"Files": {"a": {"Content": "!"}}})",
                              R"({"Files": {"a": {"Content": "aGk=", "FromKey": "k"}}})",
                              R"({"Files": {"a": {"Into": "/etc/passwd"}}})",
-                             R"({"Files": {"a": {}}, "Onn": ["host1"]})",
-                             R"({"Files": {"a": {}}, "On": []})",
-                             R"({"Files": {"a": {}}, "Rollback": 1})",
+                             R"({"Files": {"a": {"Content": ""}}, "Onn": ["host1"]})",
+                             R"({"Files": {"a": {"Content": ""}}, "On": []})",
+                             R"({"Files": {"a": {"Content": ""}}, "Rollback": 1})",
                              R"({"Rollback": -1})"})
         EXPECT_EQ(face.put("/v1/roster/files/web", body).status, 400) << body;
-    EXPECT_EQ(face.put("/v1/roster/files/a.b", R"({"Files": {"a": {}}})").status, 400);
+    EXPECT_EQ(face.put("/v1/roster/files/a.b", R"({"Files": {"a": {"Content": ""}}})").status, 400);
     EXPECT_EQ(face.get("/v1/roster/files/web?version=x").status, 400);
 }
 
