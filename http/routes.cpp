@@ -105,7 +105,7 @@ constexpr Need operate{Resource::operations, Access::write};
 
 // What Roster's own routes take.
 constexpr Inputs a_body{.has_body = true};
-constexpr Inputs waiting{.values = "index wait"};
+constexpr Inputs waiting{.values = "index wait max_stale", .flags = "consistent cached"};
 constexpr Inputs a_server{.values = "id address"};
 constexpr Inputs a_relay{.values = "server"};
 constexpr Inputs a_host{.values = "node"};
@@ -118,8 +118,9 @@ constexpr Inputs a_version{.values = "version"};
 constexpr Inputs a_count{.values = "count"};
 constexpr Inputs some_services{.lists = "service"};
 constexpr Inputs some_counts{.lists = "with"};
-constexpr Inputs job_query{.values = "index wait", .flags = "changes"};
-constexpr Inputs journal_query{.values = "name service limit since from to index wait"};
+constexpr Inputs job_query{.values = "index wait max_stale", .flags = "changes consistent cached"};
+constexpr Inputs journal_query{.values = "name service limit since from to index wait max_stale",
+                               .flags = "consistent cached"};
 constexpr Inputs overview_query{.values = "index wait max_stale", .flags = "consistent cached"};
 constexpr Inputs page_query{.values = "q trouble offset from host id key prefix",
                             .lists = "service"};

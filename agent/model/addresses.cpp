@@ -36,7 +36,8 @@ std::string find_tagged_fault(const std::string& tag, const std::string& address
     auto fault = find_fault(noun, address);
     if (!fault.empty() || address.empty() || (tag != "lan_ipv4" && tag != "lan_ipv6")) return fault;
     const bool is_v6 = address.find(':') != std::string::npos;
-    if (net::is_ip_address(address) && is_v6 == (tag == "lan_ipv6")) return {};
+    // Earlier releases took host names here. DNS leaves them out.
+    if (!net::is_ip_address(address) || is_v6 == (tag == "lan_ipv6")) return {};
     return "Invalid " + noun + ": \"" + address + "\" is not an IPv" + tag.back() + " address";
 }
 

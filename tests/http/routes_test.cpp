@@ -213,7 +213,9 @@ TEST_F(WhoDidIt, is_in_the_journal_for_every_write_to_what_others_have) {
         auto authors = authors_of(std::string(method) + " " + path, before);
         while (authors.empty() && std::chrono::steady_clock::now() < deadline)
             authors = authors_of(std::string(method) + " " + path, before);
-        ASSERT_EQ(authors.size(), 1U) << method << " " << path;
+        ASSERT_FALSE(authors.empty()) << method << " " << path;
+        // A transaction has an entry for each key.
+        EXPECT_TRUE(authors.size() == 1 || path == "/v1/txn") << method << " " << path;
         EXPECT_TRUE(authors[0].starts_with("user ")) << authors[0];
     }
 }
