@@ -103,6 +103,9 @@ private:
     [[nodiscard]] http::ServerOptions http_options();
     [[nodiscard]] http::Backend http_backend();
     [[nodiscard]] std::vector<std::string> dns_listen() const;
+    // Returns the configured addresses with the ports that were really bound.
+    static std::vector<std::string> with_ports(std::vector<std::string> listen,
+                                               const std::vector<std::uint16_t>& ports);
     [[nodiscard]] std::chrono::seconds longest_ttl(const std::string& service) const;
     [[nodiscard]] std::optional<catalog::CatalogIndex> exact_at() const;
     [[nodiscard]] catalog::Publication everything() const;

@@ -35,6 +35,10 @@ inline constexpr std::string_view recent_drain_key = "drained/";  // and a servi
 inline constexpr std::string_view node_key =
     "node";  // for the first release: see earlier_release.hpp
 
+inline std::string to_key(std::string_view kind, std::string_view id) {
+    return std::string(kind).append(id);
+}
+
 class RegistrationsFile {
 public:
     using Write = std::function<void(std::string_view key, std::string_view json)>;

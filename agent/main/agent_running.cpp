@@ -1,0 +1,195 @@
+// Runs, reloads and stops the Agent that agent.cpp has built.
+#include "agent/config/coord.hpp"
+#include "agent/main/agent.hpp"
+#include "agent/orders/allowed_command.hpp"
+#include "agent/sinks/root_sink.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/pfr/ops.hpp>
+#include <fmt/format.h>
+
+#include <cstdlib>
+#include <utility>
+
+namespace agent::main {
+namespace {
+
+using std::chrono_literals::operator""s;
+using std::chrono_literals::operator""ms;
+namespace asio = boost::asio;
+
+// EX_TEMPFAIL: the unit restarts the agent.
+constexpr int start_again_code = 75;
+
+}  // namespace
+
+Agent::End Agent::run() {
+    await_signals();
+    checks::Quarantine::watch_crashes();
+    membership_.start({client_,
+                       [this] { return core_.member(); },
+                       [this](const auto& why) { start_again(why); },
+                       [this] { return clock_.now_ms(); }});
+    parts_.start();
+    config_files_.keep();
+    status_.start();
+    try {
+        io_.run();
+    } catch (...) {  // A part that cannot start has thrown earlier: this is a crash.
+        coord::abort_on_escape("agent", std::current_exception());
+    }
+    // DNS stops last. After a restart, the next process answers the queries that arrived since.
+    disk_.join();
+    core_.end();
+    if (dns_) dns_->stop();
+    // Skip the destructors: freeing a large catalog would only delay the next process.
+    const bool is_service = sockets_ && !config_files_.is_dev();
+    if (is_service && !replaces_itself_) std::_Exit(end_ == End::exit ? 0 : start_again_code);
+    host::ServiceManager::forget_sockets(stored_sockets_);
+    return end_;
+}
+
+void Agent::on_session_state(coord::SessionState state) {
+    status_.on_session_state(state);
+    parts_.on_session_state(state);
+    catalog_.set_connected(status_.is_connected());
+}
+
+void Agent::became_ready() {
+    if (!status_.became_ready()) return;
+    const auto http = with_ports(config_.http.listen, http_.ports());
+    const auto dns = dns_ ? dns_listen() : std::vector<std::string>{"off"};
+    coord::logger("agent").info("ready node={} http={} dns={} coord={}",
+                                node_.name,
+                                fmt::join(http, ","),
+                                fmt::join(dns, ","),
+                                core_.address());
+}
+
+// Returns why it failed, or nothing.
+coord::Task<std::string> Agent::reload() {
+    status_.reloading();
+    // Certificates are reloaded from the known paths, even if the new configuration is refused.
+    client_.reload_tls();
+    core_.reload_tls();
+    const auto configured = config_files_.read();
+    std::string failure;
+    if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&configured)) {
+        for (const auto& error : *errors) {
+            coord::logger("agent").error("{}", config::format(error));
+            failure += config::format(error) + "\n";
+        }
+        coord::logger("agent").error("configuration not reloaded: the old one stays");
+    } else {
+        auto next = std::get<config::Config>(configured);
+        config::complete(next);
+        failure = co_await take(next);
+    }
+    status_.reloaded();
+    co_return failure;
+}
+
+coord::Task<std::string> Agent::take(const config::Config& next) {
+    config_files_.keep();
+    status_.set_refused({});
+    config_.access_control = next.access_control;
+    config_.grants = next.grants;
+    const auto rights = permissions(config_);
+    http_.publish(rights);
+    core_.reload(rights);
+    coord::set_log_levels(next.log.level, next.log.levels);
+    observation_.configure(next.alerts);
+    config_.commands = next.commands;
+    orders_.offer(orders::command_kind, commands_.offers());
+    files_.configure(next.files);
+    repairer_.configure(next.repair);
+    declared_.configure({next.services, next.node_checks, next.repairs}, next.commands);
+    declared_.reload();
+    auto failure = co_await take_sinks(next.sinks);
+    if (dns_) dns_->reload();
+    failure += co_await declared_.apply();
+    coord::logger("agent").info("services, checks, sinks, rights and log levels reloaded "
+                                "services={}",
+                                next.services.size());
+    if (const auto keys = config_files_.awaiting_restart(); !keys.empty())
+        coord::logger("agent").warn("changes await a restart keys={}", fmt::join(keys, ","));
+    co_return failure;
+}
+
+coord::Task<std::string> Agent::take_sinks(std::vector<config::SinkConfig> next) {
+    const auto is_same = [](const auto& a, const auto& b) { return boost::pfr::eq(a, b); };
+    const auto& now = config_.sinks;
+    if (std::equal(now.begin(), now.end(), next.begin(), next.end(), is_same)) {
+        sinks_.retry();
+        co_return std::string();
+    }
+    // A sink would take a service that has not been read for one without instances.
+    if (following_ && !co_await following_->read_for(now, next))
+        co_return "the sinks stay as they were: the core has not sent the new ones' services\n";
+    config_.sinks = next;
+    co_await sinks_.replace(std::move(next));
+    if (following_) following_->follow_sinks(config_.sinks);
+    sinks_.publish(everything());
+    co_return std::string();
+}
+
+// ---- stopping
+
+void Agent::await_signals() {
+    signals_.async_wait([this](const auto& error, int signal) {
+        if (error) return;
+        await_signals();
+        if (signal == SIGHUP && !config_files_.is_dev()) {
+            return coord::spawn(
+                io_, "reload", [this]() -> coord::Task<void> { co_await reload(); });
+        }
+        const auto* why = signal == SIGINT   ? "interrupted"
+                          : signal == SIGHUP ? "its terminal is closed"
+                                             : "terminated";
+        stop(why, ending());
+    });
+}
+
+host::Ending Agent::ending() const {
+    const bool leaves = config_.leave_on_terminate == config::Leave::unless_restarted
+                            ? !host::ServiceManager::is_restart()
+                            : config_.leave_on_terminate == config::Leave::always;
+    return leaves ? host::Ending::leaves : host::Ending::restarts;
+}
+
+// A second request ends the process at once, unless it comes within a second of the first:
+// timeout(1) and others signal the process and then its group, but mean one request.
+void Agent::stop(const std::string& why, host::Ending ending) {
+    const auto now = std::chrono::steady_clock::now();
+    if (stopping_since_ && now - *stopping_since_ < 1s) return;
+    if (stopping_since_) std::_Exit(128 + SIGTERM);
+    stopping_since_ = now;
+    coord::logger("agent").info(
+        "stopping why=\"{}\" leave={}", why, ending == host::Ending::leaves);
+    // Some units lack the settings of ours that restart the agent.
+    replaces_itself_ = end_ == End::start_again && sockets_ &&
+                       !host::ServiceManager::restarts_after(start_again_code);
+    if (replaces_itself_)
+        status_.reloading();
+    else
+        status_.stopping(ending);
+    coord::spawn(io_, "stop", take_down(ending));
+}
+
+// Waits a moment, so that the response that announces the restart is sent first.
+void Agent::start_again(const std::string& why) {
+    end_ = End::start_again;
+    restart_.expires_after(200ms);
+    restart_.async_wait([this, why](const auto& cancelled) {
+        if (!cancelled) stop("starting again: " + why, host::Ending::restarts);
+    });
+}
+
+coord::Task<void> Agent::take_down(host::Ending ending) {
+    co_await parts_.stop(ending);
+    status_.stop();
+    signals_.cancel();
+    io_.stop();
+}
+
+}  // namespace agent::main
