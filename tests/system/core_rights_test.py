@@ -149,7 +149,7 @@ class Strangers(BareHosts):
         owner = keep_running("lock", "backup")
         keep_running("share", "mail", "--parts", "2")
         wait_until("the lock names the node", lambda: "host2" in first.roster("locks").stdout)
-        wait_until("the share names the node", lambda: "host2" in first.roster("shares", "mail", fails=None).stdout)
+        wait_until("the share names the node", lambda: "host2" in first.roster("jobs").stdout)
         member.stop()
         member.start()
         self.assertNotEqual(first.roster("lock", "backup", "--wait", "0s", "--", "true", fails=True).returncode, 0)
