@@ -36,7 +36,7 @@ class Journal(unittest.TestCase):
         return done.stdout + done.stderr
 
     def entries(self, agent, name="", query=""):
-        return agent.get(f"/v1/roster/journal?limit=1000&name={name}{query}").json()
+        return agent.get(f"/v1/roster/journal?limit=5000&name={name}{query}").json()
 
     def shared(self, agent, name):
         return sorted([entry[key] for key in SHARED] for entry in self.entries(agent, name))
@@ -220,7 +220,7 @@ class Journal(unittest.TestCase):
         for number in range(1000):
             self.near.put(f"/v1/kv/many/{number}", "x")
         wait_until("all are known", lambda: sum(
-            entry["Key"].startswith("many/") for entry in self.entries(self.far, query="&limit=5000")) == 1000, 60)
+            entry["Key"].startswith("many/") for entry in self.entries(self.far)) == 1000, 60)
         self.far.terminate()
         file = next((self.folder / "far/journal").glob("*.entries"))
         file.write_bytes(file.read_bytes()[:-7])
