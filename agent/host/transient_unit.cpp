@@ -9,7 +9,6 @@
 #include <string_view>
 #include <systemd/sd-bus.h>
 #include <systemd/sd-journal.h>
-#include <thread>
 #include <utility>
 
 namespace agent::host {
@@ -256,14 +255,14 @@ std::string TransientUnit::stop() {
 // A daemon may fork while it is moved, and the scope starts a moment after the request.
 std::string TransientUnit::move_daemons() {
     constexpr std::chrono::seconds patience{20};
-    constexpr std::chrono::milliseconds pause{10};
+    constexpr std::uint64_t pause_us = 10'000;
     const auto deadline = std::chrono::steady_clock::now() + patience;
     while (std::chrono::steady_clock::now() < deadline) {
         const auto left = list_unit_processes(bus_.get(), name_);
         if (!left.value || left.value->empty()) return left.error;
         for (const auto process : *left.value)
             move_to_scope(bus_.get(), stem() + ".scope", process);
-        std::this_thread::sleep_for(pause);
+        ::sd_bus_wait(bus_.get(), pause_us);
     }
     return "cannot move the remaining processes out of " + name_ + ", so it stays";
 }

@@ -196,7 +196,7 @@ coord::Task<Verdict> Registrar::State::commit(Verdict refused, std::string path,
     apply();
     reconciler.compare(path);  // Even without a change, success means that the znode exists.
     if (auto failed = co_await keep()) co_return failed;
-    if (co_await reconciler.reached(path, options.patience)) co_return Verdict{};
+    if (co_await reconciler.reached(path, options.patience)) co_return std::nullopt;
     if (!reconciler.crowded_out().contains(path))
         co_return not_committed(what, reconciler.namesake());
     co_return Rejection{Rejection::Kind::unavailable,
