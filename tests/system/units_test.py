@@ -83,7 +83,7 @@ class Units(InstalledAgent):
                     "run": "run --name app --port 82", "watch": "watch app"}
         self.systemctl("start", "roster")
         for name, command in commands.items():
-            self.unit(f"{name}.service", f"/usr/bin/env roster {command} -- sh -c 'touch /run/{name}.runs; exec sleep 600'")
+            self.unit(f"{name}.service", f"{ROSTER} {command} -- sh -c 'touch /run/{name}.runs; exec sleep 600'")
             self.systemctl("start", name)
             wait_until(f"{name} runs", lambda name=name: self.host.run("test", "-e", f"/run/{name}.runs", check=False).returncode == 0)
             self.systemctl("stop", name)

@@ -163,7 +163,7 @@ TEST_F(Acl, mistakes_have_a_sentence) {
         refused("/v1/acl/policy", R"({"Name": "a b"})"),
         "Invalid Policy: invalid Name. Only alphanumeric characters, '-' and '_' are allowed");
     EXPECT_EQ(refused("/v1/acl/policy", R"({"Name": "a", "Rules": "key"})"),
-              "Failed to parse ACL rules: line 1: expected { after \"key\"");
+              R"(Failed to parse ACL rules: line 1: column 4: "=" or "{" is missing after "key")");
     EXPECT_EQ(refused("/v1/acl/token", R"({"Policies": [{"Name": "none"}]})"),
               "No such ACL policy with name \"none\"");
     EXPECT_EQ(refused("/v1/acl/token", R"({"SecretID": "easy"})"),
