@@ -79,7 +79,7 @@ class Units(InstalledAgent):
             self.expect({})
 
     def test_a_stopped_unit_of_a_command_has_not_failed(self):
-        commands = {"share": "share work --parts 1", "lock": "lock door", "elect": "elect --name boss --port 81",
+        commands = {"share": "share work --parts 1", "lock": "lock door", "elect": "elect boss --port 81",
                     "run": "run --name app --port 82", "watch": "watch app"}
         self.systemctl("start", "roster")
         for name, command in commands.items():
