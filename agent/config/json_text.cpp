@@ -145,7 +145,9 @@ Configured<WrittenValue> parse_json(std::string_view text, const std::string& fi
         at += read;
         ++parser.handler().line;
     }
-    if (text.empty()) error = json::error::incomplete;
+    // Boost 1.81 reports no error for some comments that are not closed.
+    const bool is_open = !parser.handler().open.empty() || !parser.handler().keys.empty();
+    if (text.empty() || (!error && is_open)) error = json::error::incomplete;
     if (!error) return std::move(parser.handler().root);
     auto cause = cause_of(text, at, error);
     return std::vector<ConfigError>{error_in(text, at, std::move(cause), file)};
