@@ -8,7 +8,7 @@
 // Holds:   no other thread waits for it. If it stalls, only queries for such names fail.
 // Fails:   SERVFAIL if no server answers in time, or if too many queries are held.
 
-#include "agent/following/following.hpp"
+#include "agent/discovery/following/following.hpp"
 #include "coord/base/metrics.hpp"
 #include "dns/answering/counters.hpp"
 #include "dns/answering/forwarded_query.hpp"

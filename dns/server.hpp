@@ -10,12 +10,12 @@
 // Fails:   the constructor throws std::runtime_error with one line, for example if a port is in use
 //          or a certificate cannot be read.
 
-#include "agent/catalog/catalog.hpp"
-#include "agent/config/config.hpp"
+#include "agent/base/config/settings/dns.hpp"
+#include "agent/base/net/kept_sockets.hpp"
 #include "agent/consul/records.hpp"
-#include "agent/dns_updates/names.hpp"
-#include "agent/dns_updates/store.hpp"
-#include "agent/net/kept_sockets.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/dns_updates/names.hpp"
+#include "agent/discovery/dns_updates/store.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -54,7 +54,7 @@ struct ServerOptions {
     std::optional<UpdateBackend> updates = {};  // If set, the server also waits for dynamic names.
     // Returns the transaction whose state all publications so far show exactly; nothing while more
     // are pending. If empty, each publication has its own value.
-    std::function<std::optional<agent::catalog::CatalogIndex>()> exact_at = {};
+    std::function<std::optional<agent::CatalogIndex>()> exact_at = {};
     // Keeps the sockets open during a restart. Null: they are closed.
     agent::net::KeptSockets* sockets = nullptr;
     // Where the names come from that the catalog does not follow. Null: the catalog has everything.

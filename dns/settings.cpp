@@ -1,6 +1,6 @@
 #include "dns/settings.hpp"
 
-#include "agent/net/endpoint.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "dns/forward/forwarder.hpp"
 #include "dns/update/update_policy.hpp"
 

@@ -6,7 +6,7 @@
 // Thread:  any.
 // Fails:   each function throws std::runtime_error with one line if a setting is invalid.
 
-#include "agent/config/config.hpp"
+#include "agent/base/config/settings/dns.hpp"
 #include "coord/base/tls_context.hpp"
 #include "dns/answering/responder.hpp"
 #include "dns/forward/forward_rules.hpp"

@@ -13,7 +13,7 @@
 //          many connections or unread bytes, the longest idle connection is closed. If one client
 //          has too many connections, its new ones are closed.
 
-#include "agent/net/kept_sockets.hpp"
+#include "agent/base/net/kept_sockets.hpp"
 #include "dns/answering/counters.hpp"
 #include "dns/answering/forwarded_query.hpp"
 #include "dns/answering/responder.hpp"

@@ -10,7 +10,7 @@
 // Fails:   the constructor throws std::system_error if it cannot bind the address. A reply that the
 //          kernel refuses is counted; the rest of the batch is still sent.
 
-#include "agent/net/kept_sockets.hpp"
+#include "agent/base/net/kept_sockets.hpp"
 #include "dns/answering/counters.hpp"
 #include "dns/answering/forwarded_query.hpp"
 #include "dns/answering/rate_limiter.hpp"

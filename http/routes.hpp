@@ -5,7 +5,7 @@
 // Read by: Server, which gives it to its Router.
 // Thread:  any; it is constant.
 
-#include "http/router.hpp"
+#include "http/server/router.hpp"
 
 #include <span>
 

@@ -1,7 +1,7 @@
 #include "agent/cli/api_client.hpp"
 
-#include "agent/net/short_duration.hpp"
-#include "agent/net/url.hpp"
+#include "agent/base/net/short_duration.hpp"
+#include "agent/base/net/url.hpp"
 
 #include <algorithm>
 #include <cassert>

@@ -5,8 +5,8 @@
 // Thread:  main's; call() runs an io_context until the response arrives.
 // Fails:   ApiFailure: the message to print and the exit code.
 
+#include "agent/base/net/http_client.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/net/http_client.hpp"
 #include "coord/base/async.hpp"
 
 #include <boost/asio/io_context.hpp>

@@ -1,13 +1,13 @@
 #include "agent/cli/command_line.hpp"
 
+#include "agent/base/config/spelling.hpp"
+#include "agent/base/net/decimal.hpp"
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/old_names.hpp"
 #include "agent/cli/table.hpp"
 #include "agent/cli/version.hpp"
-#include "agent/config/spelling.hpp"
-#include "agent/net/decimal.hpp"
-#include "agent/net/duration.hpp"
 #include "coord/recipe/lock_queue.hpp"
 
 #include <CLI/CLI.hpp>

@@ -6,8 +6,8 @@
 // Thread:  main's.
 // Fails:   a usage error prints one line and returns exit_usage.
 
+#include "agent/base/config/agent_arguments.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/config/agent_arguments.hpp"
 
 #include <string>
 #include <variant>

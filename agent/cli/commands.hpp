@@ -8,8 +8,8 @@
 // Read by: command_line, which runs the chosen command.
 // Thread:  main's.
 
+#include "agent/base/config/agent_arguments.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/config/agent_arguments.hpp"
 
 #include <functional>
 #include <optional>

@@ -1,6 +1,6 @@
 #include "agent/cli/console.hpp"
 
-#include "agent/net/short_duration.hpp"
+#include "agent/base/net/short_duration.hpp"
 
 #include <algorithm>
 #include <array>

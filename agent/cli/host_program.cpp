@@ -1,6 +1,6 @@
 #include "agent/cli/host_program.hpp"
 
-#include "agent/host/child_process.hpp"
+#include "agent/base/host/child_process.hpp"
 
 namespace agent::cli {
 

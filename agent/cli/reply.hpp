@@ -5,8 +5,8 @@
 // Thread:  any; pure functions.
 // Fails:   ApiFailure if there is no reply, or if it is not one that a Roster agent sends.
 
+#include "agent/base/model/field_reader.hpp"
 #include "agent/cli/api_client.hpp"
-#include "agent/model/field_reader.hpp"
 
 #include <boost/json.hpp>
 

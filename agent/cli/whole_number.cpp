@@ -1,6 +1,6 @@
 #include "agent/cli/whole_number.hpp"
 
-#include "agent/net/decimal.hpp"
+#include "agent/base/net/decimal.hpp"
 
 #include <string>
 

@@ -1,8 +1,8 @@
 #include "agent/consul/consul_store.hpp"
 
-#include "agent/catalog/kv_generations.hpp"
-#include "agent/model/field_json.hpp"
-#include "agent/net/duration.hpp"
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/net/duration.hpp"
+#include "agent/cluster/keys/kv_generations.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
@@ -22,11 +22,11 @@ using coord::Result;
 constexpr int races_max = 100;  // if others write the same znodes
 constexpr std::chrono::seconds records_patience{5};
 
-KvPlan written_at(catalog::CatalogIndex index, KvPlan planned) {
+KvPlan written_at(CatalogIndex index, KvPlan planned) {
     for (auto& result : planned.results) {
         if (!result.is_written) continue;
         result.entry.modify_index = index;
-        if (result.entry.create_index == catalog::CatalogIndex{}) result.entry.create_index = index;
+        if (result.entry.create_index == CatalogIndex{}) result.entry.create_index = index;
     }
     return planned;
 }
@@ -34,7 +34,7 @@ KvPlan written_at(catalog::CatalogIndex index, KvPlan planned) {
 }  // namespace
 
 struct ConsulStore::State {
-    State(coord::Client& of_agent, catalog::KvStore& keys)
+    State(coord::Client& of_agent, keys::KvStore& keys)
         : client(of_agent),
           kv(keys),
           cache(client,
@@ -50,7 +50,7 @@ struct ConsulStore::State {
     coord::Task<Result<void>> make_roots();
     coord::Task<Result<coord::Zxid>> commit(std::vector<coord::Op> ops);
     coord::Task<Result<KvPlan>> plan_guarded(const std::vector<KvOperation>& operations);
-    coord::Task<Result<catalog::Generations>> read_generations_of(const std::string& session);
+    coord::Task<Result<keys::Generations>> read_generations_of(const std::string& session);
 
     // Returns a number that no other event has.
     static std::int64_t random() {
@@ -60,7 +60,7 @@ struct ConsulStore::State {
     }
 
     coord::Client& client;
-    catalog::KvStore& kv;
+    keys::KvStore& kv;
     ConsulRecords records;
     coord::TreeCache cache;
     coord::Owner owner;
@@ -70,8 +70,7 @@ struct ConsulStore::State {
 };
 
 void ConsulStore::State::settled(coord::Zxid zxid) {
-    auto changes =
-        std::make_shared<ConsulPublication>(records.take_changes(catalog::to_index(zxid)));
+    auto changes = std::make_shared<ConsulPublication>(records.take_changes(to_index(zxid)));
     if (!std::exchange(is_published, true)) changes->events.clear();
     for (const auto& subscriber : subscribers) subscriber(changes);
 }
@@ -120,25 +119,24 @@ coord::Task<Result<coord::Zxid>> ConsulStore::State::commit(std::vector<coord::O
 coord::Task<Result<KvPlan>>
 ConsulStore::State::plan_guarded(const std::vector<KvOperation>& operations) {
     auto planned = plan(operations, kv.entries(), records);
-    auto paths = catalog::generations_in(planned.ops);
+    auto paths = keys::generations_in(planned.ops);
     if (paths.empty()) co_return planned;
-    const auto generations = co_await catalog::read_generations(client, std::move(paths));
+    const auto generations = co_await keys::read_generations(client, std::move(paths));
     if (!generations) co_return generations.error();
     if (const auto seen = co_await kv.reached(client.last_zxid()); !seen) co_return seen.error();
     planned = plan(operations, kv.entries(), records);
-    catalog::expect_generations(*generations, planned.ops);
+    keys::expect_generations(*generations, planned.ops);
     co_return planned;
 }
 
-coord::Task<Result<catalog::Generations>>
+coord::Task<Result<keys::Generations>>
 ConsulStore::State::read_generations_of(const std::string& session) {
     std::set<std::string> paths;
-    for (const auto& held : kv.locked_by(session))
-        paths.insert(catalog::generation_path(held->key));
-    return catalog::read_generations(client, std::move(paths));
+    for (const auto& held : kv.locked_by(session)) paths.insert(keys::generation_path(held->key));
+    return keys::read_generations(client, std::move(paths));
 }
 
-ConsulStore::ConsulStore(coord::Client& client, catalog::KvStore& kv)
+ConsulStore::ConsulStore(coord::Client& client, keys::KvStore& kv)
     : state_(std::make_shared<State>(client, kv)) {}
 ConsulStore::~ConsulStore() { stop(); }
 
@@ -203,7 +201,7 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
         const auto keys = state->kv.locked_by(id);
         auto end = plan_end(
             *ending, last ? std::optional(last->version) : std::nullopt, keys, state->records);
-        catalog::expect_generations(*generations, end.ops);
+        keys::expect_generations(*generations, end.ops);
         const auto done = co_await state->commit(std::move(end.ops));
         for (std::size_t i = 0; done && i < end.keys; ++i) state->key_ended(*ending, *keys[i]);
         if (done && end.is_complete) co_return Ending::gone;
@@ -232,7 +230,7 @@ coord::Task<Result<KvPlan>> ConsulStore::run(std::vector<KvOperation> operations
         if (planned.ops.empty()) co_return planned;
         if (wire_bytes(planned.ops) > multi_bytes_max) co_return Errc::quota_exceeded;
         const auto done = co_await state->commit(std::move(planned.ops));
-        if (done) co_return written_at(catalog::to_index(*done), std::move(planned));
+        if (done) co_return written_at(to_index(*done), std::move(planned));
         error = done.error();
         if (!coord::is_conflict(error)) break;
         is_current = true;
@@ -255,7 +253,7 @@ coord::Task<Result<UserEvent>> ConsulStore::fire(UserEvent event) {
     if (!made) co_return made.error();
     // So the caller finds its event in the list at once. The event is fired even if this times out.
     static_cast<void>(co_await state->reached(made->stat.czxid));
-    event.index = catalog::to_index(made->stat.czxid);
+    event.index = to_index(made->stat.czxid);
     co_return event;
 }
 

@@ -12,7 +12,7 @@
 // Fails:   coord::Errc; quota_exceeded if an owner has too many sessions or a transaction is too
 //          large. If Consul would reject the request, the result is an error message.
 
-#include "agent/catalog/kv.hpp"
+#include "agent/cluster/keys/kv.hpp"
 #include "agent/consul/records.hpp"
 #include "agent/consul/transaction.hpp"
 #include "coord/client/client.hpp"
@@ -31,7 +31,7 @@ namespace agent::consul {
 using ConsulSubscriber = std::function<void(const std::shared_ptr<const ConsulPublication>&)>;
 
 // Called for each key that this agent has removed or released, because its session ended.
-using KeyEnded = std::function<void(const Session&, const catalog::KvEntry&)>;
+using KeyEnded = std::function<void(const Session&, const keys::KvEntry&)>;
 
 enum class Ending { gone, renewed };
 
@@ -42,7 +42,7 @@ struct QueryVerdict {
 
 class ConsulStore {
 public:
-    ConsulStore(coord::Client& client, catalog::KvStore& kv);
+    ConsulStore(coord::Client& client, keys::KvStore& kv);
     ~ConsulStore();
     ConsulStore(const ConsulStore&) = delete;
     ConsulStore& operator=(const ConsulStore&) = delete;

@@ -1,6 +1,6 @@
 #include "agent/consul/event.hpp"
 
-#include "agent/model/pattern.hpp"
+#include "agent/base/model/pattern.hpp"
 
 #include <fmt/format.h>
 

@@ -8,8 +8,8 @@
 //          clients find the last event that they have seen.
 // Source:  Consul's agent/user_event.go, api/event.go.
 
-#include "agent/catalog/views.hpp"
-#include "agent/model/fields.hpp"
+#include "agent/base/model/fields.hpp"
+#include "agent/discovery/catalog/views.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -28,7 +28,7 @@ struct UserEvent {
     std::string service_filter;
     std::string tag_filter;
     std::int64_t salt = 0;  // random: makes its uuid unique
-    catalog::CatalogIndex index{};
+    CatalogIndex index{};
 
     [[nodiscard]] std::string uuid() const;
 };

@@ -1,8 +1,8 @@
 #include "agent/consul/query.hpp"
 
-#include "agent/catalog/any_case.hpp"
-#include "agent/model/pattern_groups.hpp"
-#include "agent/net/duration.hpp"
+#include "agent/base/model/pattern_groups.hpp"
+#include "agent/base/net/duration.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -6,8 +6,8 @@
 // Thread:  any; these are values.
 // Source:  Consul's agent/structs/prepared_query.go, agent/consul/prepared_query/template.go.
 
-#include "agent/catalog/views.hpp"
-#include "agent/model/fields.hpp"
+#include "agent/base/model/fields.hpp"
+#include "agent/discovery/catalog/views.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -57,8 +57,8 @@ struct PreparedQuery {
     std::string ttl;      // of DNS answers
     ServiceQuery service;
     QueryTemplate pattern;
-    catalog::CatalogIndex create_index{};
-    catalog::CatalogIndex modify_index{};
+    CatalogIndex create_index{};
+    CatalogIndex modify_index{};
 };
 
 // Whether the query wants this instance, by its tags, metadata and health.

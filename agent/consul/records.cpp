@@ -1,6 +1,6 @@
 #include "agent/consul/records.hpp"
 
-#include "agent/model/field_reader.hpp"
+#include "agent/base/model/field_reader.hpp"
 #include "coord/proto/path.hpp"
 
 #include <algorithm>
@@ -11,16 +11,14 @@ namespace agent::consul {
 namespace {
 
 void add_stat(const coord::Stat& stat, Session& session) {
-    session.create_index = catalog::to_index(stat.czxid);
+    session.create_index = to_index(stat.czxid);
     session.since_ms = stat.ctime;
 }
 void add_stat(const coord::Stat& stat, PreparedQuery& query) {
-    query.create_index = catalog::to_index(stat.czxid);
-    query.modify_index = catalog::to_index(stat.mzxid);
+    query.create_index = to_index(stat.czxid);
+    query.modify_index = to_index(stat.mzxid);
 }
-void add_stat(const coord::Stat& stat, UserEvent& event) {
-    event.index = catalog::to_index(stat.czxid);
-}
+void add_stat(const coord::Stat& stat, UserEvent& event) { event.index = to_index(stat.czxid); }
 
 std::optional<std::string> fault_of(Session& session) { return find_fault(session); }
 std::optional<std::string> fault_of(const PreparedQuery& query) { return find_fault(query, {}); }
@@ -79,7 +77,7 @@ bool ConsulRecords::has_room(const std::string& owner) const {
     return sessions().size() + own < most_sessions_;
 }
 
-ConsulPublication ConsulRecords::take_changes(catalog::CatalogIndex index) {
+ConsulPublication ConsulRecords::take_changes(CatalogIndex index) {
     ConsulPublication changes{index,
                               sessions_.take_changes(),
                               queries_.take_changes(),

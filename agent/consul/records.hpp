@@ -25,7 +25,7 @@
 namespace agent::consul {
 
 struct ConsulPublication {
-    catalog::CatalogIndex index{};
+    CatalogIndex index{};
     std::vector<coord::Change<Session>> sessions = {};
     std::vector<coord::Change<PreparedQuery>> queries = {};
     std::vector<std::shared_ptr<const UserEvent>> events = {};  // new ones, the oldest first
@@ -42,7 +42,7 @@ public:
     void put(const coord::CachedZnode& znode);
     void removed(std::string_view path);
     // Returns all changes since the last call.
-    ConsulPublication take_changes(catalog::CatalogIndex index);
+    ConsulPublication take_changes(CatalogIndex index);
 
     [[nodiscard]] const Records<Session>& sessions() const { return sessions_.entries(); }
     // Whether the owner may have one more session, as of the last changes taken.

@@ -1,6 +1,6 @@
 #include "agent/consul/session.hpp"
 
-#include "agent/net/duration.hpp"
+#include "agent/base/net/duration.hpp"
 
 #include <algorithm>
 

@@ -8,8 +8,8 @@
 //          its checks fails, or when a client ends it. So it outlives the agent that created it.
 // Source:  Consul's api/session.go, agent/consul/session_endpoint.go.
 
-#include "agent/catalog/views.hpp"
-#include "agent/model/fields.hpp"
+#include "agent/base/model/fields.hpp"
+#include "agent/discovery/catalog/views.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -38,7 +38,7 @@ struct Session {
     std::vector<std::string> node_checks;    // "serfHealth": the node's agent is alive
     std::vector<ServiceCheck> service_checks;
     std::string owner = {};  // its creator, as in "1000@host1"; empty: anyone's
-    catalog::CatalogIndex create_index{};
+    CatalogIndex create_index{};
     std::int64_t since_ms = 0;  // milliseconds since 1970
 
     [[nodiscard]] std::chrono::milliseconds time_to_live() const;

@@ -4,8 +4,8 @@
 // Fed by:  http, when a session is created; SessionKeeper.
 // Thread:  agent. Only reads the catalog.
 
-#include "agent/catalog/catalog.hpp"
 #include "agent/consul/session.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 
 #include <optional>
 #include <string>

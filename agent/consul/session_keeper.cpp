@@ -32,7 +32,7 @@ constexpr std::chrono::seconds tidy_every{60};  // locks whose session another c
 struct SessionKeeper::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent,
           catalog::Catalog& services,
-          catalog::KvStore& keys,
+          keys::KvStore& keys,
           ConsulStore& sessions,
           std::function<TimePoint()> clock)
         : client(of_agent),
@@ -63,7 +63,7 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
 
     coord::Client& client;
     catalog::Catalog& catalog;
-    catalog::KvStore& kv;
+    keys::KvStore& kv;
     ConsulStore& store;
     std::function<TimePoint()> now;
     // Exists only while this agent is the master. Check it after each wait: if it is gone, the
@@ -279,7 +279,7 @@ coord::Task<bool> SessionKeeper::State::trim_events() {
 
 SessionKeeper::SessionKeeper(coord::Client& client,
                              catalog::Catalog& catalog,
-                             catalog::KvStore& kv,
+                             keys::KvStore& kv,
                              ConsulStore& store,
                              std::function<TimePoint()> clock)
     : state_(std::make_shared<State>(client, catalog, kv, store, std::move(clock))) {}

@@ -10,8 +10,8 @@
 //          A renewal in time wins, because ending a session checks the renewal's version.
 // Fails:   writes that the core refuses are logged and retried after a second.
 
-#include "agent/catalog/catalog.hpp"
 #include "agent/consul/consul_store.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 #include "coord/client/client.hpp"
 
 #include <chrono>
@@ -27,7 +27,7 @@ public:
 
     SessionKeeper(coord::Client& client,
                   catalog::Catalog& catalog,
-                  catalog::KvStore& kv,
+                  keys::KvStore& kv,
                   ConsulStore& store,
                   std::function<TimePoint()> clock = std::chrono::steady_clock::now);
     ~SessionKeeper();

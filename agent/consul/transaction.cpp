@@ -1,7 +1,7 @@
 #include "agent/consul/transaction.hpp"
 
-#include "agent/catalog/kv_generations.hpp"
-#include "agent/model/field_json.hpp"
+#include "agent/base/model/field_json.hpp"
+#include "agent/cluster/keys/kv_generations.hpp"
 #include "coord/base/uuid.hpp"
 
 #include <algorithm>
@@ -25,7 +25,7 @@ void require_absent(const std::string& path, std::vector<coord::Op>& ops) {
     ops.emplace_back(coord::RemoveOp{path, -1});
 }
 
-bool is_same(const catalog::KvEntry& a, const catalog::KvEntry& b) {
+bool is_same(const keys::KvEntry& a, const keys::KvEntry& b) {
     return a.value == b.value && a.flags == b.flags && a.session == b.session &&
            a.lock_index == b.lock_index;
 }
@@ -33,7 +33,7 @@ bool is_same(const catalog::KvEntry& a, const catalog::KvEntry& b) {
 // One transaction: each operation sees what those before it have done.
 class KvPlanner {
 public:
-    KvPlanner(const catalog::KvEntries& keys, const ConsulRecords& records)
+    KvPlanner(const keys::KvEntries& keys, const ConsulRecords& records)
         : keys_(keys), records_(records) {}
 
     void add(const KvOperation& operation);
@@ -41,8 +41,8 @@ public:
 
 private:
     struct Draft {
-        const catalog::KvEntry* before = nullptr;  // null: it does not exist
-        std::optional<catalog::KvEntry> now;
+        const keys::KvEntry* before = nullptr;  // null: it does not exist
+        std::optional<keys::KvEntry> now;
         [[nodiscard]] bool is_written() const {
             return before == nullptr ? now.has_value() : !now || !is_same(*now, *before);
         }
@@ -61,7 +61,7 @@ private:
     bool has_session(const KvOperation& operation);
     void guard_keys();
 
-    const catalog::KvEntries& keys_;
+    const keys::KvEntries& keys_;
     const ConsulRecords& records_;
     std::size_t operation_ = 0;
     std::map<std::string, Draft> drafts_;
@@ -237,8 +237,8 @@ void KvPlanner::guard_keys() {
     bool is_first_lock = false;
     for (const auto& [key, draft] : drafts_) {
         const auto* before = draft.before;
-        if (before != nullptr) checked.insert(catalog::generation_path(key));
-        if (before == nullptr && draft.now) raised.insert(catalog::generation_path(key));
+        if (before != nullptr) checked.insert(keys::generation_path(key));
+        if (before == nullptr && draft.now) raised.insert(keys::generation_path(key));
         const bool was_locked = before != nullptr && before->lock_index > 0;
         is_first_lock = is_first_lock || (!was_locked && draft.now && draft.now->lock_index > 0);
     }
@@ -261,12 +261,12 @@ KvPlan KvPlanner::take() {
     for (const auto& key : locked_) require_absent(lock_delay_path(key), ops);
     for (const auto& session : ended_) require_absent(session_path(session), ops);
     for (const auto& [key, draft] : drafts_) {
-        const auto path = catalog::kv_path(key);
+        const auto path = keys::kv_path(key);
         const auto* before = draft.before;
         if (before == nullptr && !draft.now)
             require_absent(path, ops);
         else if (before == nullptr)
-            ops.emplace_back(coord::CreateOp{path, catalog::encode(*draft.now)});
+            ops.emplace_back(coord::CreateOp{path, keys::encode(*draft.now)});
         else if (!draft.is_written())
             ops.emplace_back(coord::CheckOp{path, before->version});
         else if (!draft.now)
@@ -281,7 +281,7 @@ KvPlan KvPlanner::take() {
 }  // namespace
 
 KvPlan plan(const std::vector<KvOperation>& operations,
-            const catalog::KvEntries& keys,
+            const keys::KvEntries& keys,
             const ConsulRecords& records) {
     KvPlanner planner(keys, records);
     for (const auto& operation : operations) planner.add(operation);
@@ -301,15 +301,15 @@ std::size_t wire_bytes(const std::vector<coord::Op>& ops) {
 
 SessionEnd plan_end(const Session& session,
                     std::optional<std::int32_t> renewal,
-                    const std::vector<std::shared_ptr<const catalog::KvEntry>>& keys,
+                    const std::vector<std::shared_ptr<const keys::KvEntry>>& keys,
                     const ConsulRecords& records) {
     SessionEnd end;
     std::size_t bytes = 0;
     if (renewal) end.ops.emplace_back(coord::RemoveOp{renewal_path(session.id), *renewal});
     for (const auto& held : keys) {
         std::vector<coord::Op> ops;
-        const auto path = catalog::kv_path(held->key);
-        ops.emplace_back(coord::CheckOp{catalog::generation_path(held->key), 0});
+        const auto path = keys::kv_path(held->key);
+        ops.emplace_back(coord::CheckOp{keys::generation_path(held->key), 0});
         auto released = *held;
         released.session.clear();
         if (session.deletes_keys())

@@ -10,7 +10,7 @@
 // Fails:   every failing operation is reported, with Consul's text.
 // Source:  Consul's agent/consul/state/txn.go, kvs.go.
 
-#include "agent/catalog/kv.hpp"
+#include "agent/cluster/keys/kv.hpp"
 #include "agent/consul/records.hpp"
 #include "coord/client/client.hpp"
 
@@ -70,7 +70,7 @@ struct KvFailure {
 };
 
 struct KvResult {
-    catalog::KvEntry entry;  // without its value, unless it was asked for
+    keys::KvEntry entry;  // without its value, unless it was asked for
     bool is_written = false;
 };
 
@@ -81,7 +81,7 @@ struct KvPlan {
 };
 
 KvPlan plan(const std::vector<KvOperation>& operations,
-            const catalog::KvEntries& keys,
+            const keys::KvEntries& keys,
             const ConsulRecords& records);
 
 // Returns the approximate size of a multi on the wire. Every server refuses more than 1 MiB.
@@ -99,7 +99,7 @@ struct SessionEnd {
 // cannot acquire more keys.
 SessionEnd plan_end(const Session& session,
                     std::optional<std::int32_t> renewal,
-                    const std::vector<std::shared_ptr<const catalog::KvEntry>>& keys,
+                    const std::vector<std::shared_ptr<const keys::KvEntry>>& keys,
                     const ConsulRecords& records);
 
 }  // namespace agent::consul

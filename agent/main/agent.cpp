@@ -1,19 +1,19 @@
 #include "agent/main/agent.hpp"
 
-#include "agent/catalog/cloned_host.hpp"
-#include "agent/catalog/selection.hpp"
-#include "agent/config/coord.hpp"
-#include "agent/dns_updates/lease_reaper.hpp"
-#include "agent/host/core_session.hpp"
-#include "agent/host/process.hpp"
-#include "agent/model/process_label.hpp"
-#include "agent/net/server_link.hpp"
-#include "agent/orders/allowed_command.hpp"
-#include "agent/orders/child_launcher.hpp"
-#include "agent/orders/unit_launcher.hpp"
-#include "agent/registry/member_znode.hpp"
-#include "agent/registry/shutdown_drain.hpp"
-#include "agent/sinks/root_sink.hpp"
+#include "agent/base/config/coord.hpp"
+#include "agent/base/host/core_session.hpp"
+#include "agent/base/host/process.hpp"
+#include "agent/base/model/process_label.hpp"
+#include "agent/base/net/server_link.hpp"
+#include "agent/discovery/catalog/cloned_host.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/dns_updates/lease_reaper.hpp"
+#include "agent/discovery/registry/member_znode.hpp"
+#include "agent/discovery/registry/shutdown_drain.hpp"
+#include "agent/discovery/sinks/root_sink.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
+#include "agent/fleet/jobs/child_launcher.hpp"
+#include "agent/fleet/jobs/unit_launcher.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
@@ -56,7 +56,7 @@ void warn_of_open_doors(const config::Config& config) {
             fmt::join(config.coord.listen, ","));
 }
 
-journal::Entry name_key_end(const consul::Session& session, const catalog::KvEntry& entry) {
+journal::Entry name_key_end(const consul::Session& session, const keys::KvEntry& entry) {
     return {.kind = journal::Subject::key,
             .key = entry.key,
             .what = session.deletes_keys() ? "removed" : "released",
@@ -90,8 +90,8 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
     warn_of_open_doors(config_);
     declared_.configure({config_.services, config_.node_checks, config_.repairs}, config_.commands);
     status_.set_refused(std::move(refused));
-    orders_.add(orders::command_kind, commands_);
-    orders_.offer(orders::command_kind, commands_.offers());
+    orders_.add(jobs::command_kind, commands_);
+    orders_.offer(jobs::command_kind, commands_.offers());
     list_parts();
     if (restored_) {
         http_.publish(restored_);
@@ -367,8 +367,8 @@ Surroundings Agent::surroundings() {
             }};
 }
 
-orders::OrdersOptions Agent::orders_options() {
-    orders::OrdersOptions options{
+jobs::OrdersOptions Agent::orders_options() {
+    jobs::OrdersOptions options{
         .node = node_.name,
         .is_server = core_.is_embedded(),
         .is_guarded = [this] { return config_.access_control == config::AccessControl::on; },
@@ -379,10 +379,10 @@ orders::OrdersOptions Agent::orders_options() {
 }
 
 // Only a service of systemd has a root helper.
-std::unique_ptr<orders::Launcher> Agent::make_launcher() {
+std::unique_ptr<jobs::Launcher> Agent::make_launcher() {
     if (sockets_ && !config_files_.is_dev())
-        return std::make_unique<orders::UnitLauncher>(io_, sinks::root_helper_socket);
-    return std::make_unique<orders::ChildLauncher>(io_, disk_, config_files_.path(), [this] {
+        return std::make_unique<jobs::UnitLauncher>(io_, sinks::root_helper_socket);
+    return std::make_unique<jobs::ChildLauncher>(io_, disk_, config_files_.path(), [this] {
         const auto listen = with_ports(config_.http.listen, http_.ports());
         return listen.empty() ? "" : listen.front();
     });
@@ -401,7 +401,7 @@ files::LibraryOptions Agent::library_options() {
             [this](auto entry) { return notes_.make(std::move(entry)); }};
 }
 
-sinks::NameLinkOptions Agent::link_options() const {
+nss::NameLinkOptions Agent::link_options() const {
     auto options = name_link_options(config_);
     if (config_files_.is_dev() && !options.wanted) options.wanted = false;
     return options;
@@ -486,7 +486,7 @@ std::chrono::seconds Agent::longest_ttl(const std::string& service) const {
 
 // Returns the transaction at which everything published is exact; nothing while a change is
 // pending.
-std::optional<catalog::CatalogIndex> Agent::exact_at() const {
+std::optional<CatalogIndex> Agent::exact_at() const {
     const auto catalog = catalog_.exact_at();
     const auto names = dynamic_names_.exact_at();
     if (!catalog || !names) return std::nullopt;

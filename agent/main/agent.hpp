@@ -10,47 +10,47 @@
 // Fails:   the constructor throws if a part cannot start. An exception that escapes later aborts
 //          the process.
 
-#include "agent/authority/host_membership.hpp"
-#include "agent/catalog/catalog.hpp"
-#include "agent/catalog/catalog_keeper.hpp"
-#include "agent/catalog/kv.hpp"
-#include "agent/checks/check_runner.hpp"
-#include "agent/checks/quarantine.hpp"
-#include "agent/config/config_files.hpp"
+#include "agent/base/config/config_files.hpp"
+#include "agent/base/host/agent_status.hpp"
+#include "agent/base/host/data_dir.hpp"
+#include "agent/base/net/kept_sockets.hpp"
+#include "agent/cluster/authority/host_membership.hpp"
+#include "agent/cluster/bulletins/bulletin_store.hpp"
+#include "agent/cluster/keys/kv.hpp"
+#include "agent/cluster/rights/acl_store.hpp"
 #include "agent/consul/consul_store.hpp"
 #include "agent/consul/session_keeper.hpp"
-#include "agent/coordination/coordination.hpp"
-#include "agent/dns_updates/names.hpp"
-#include "agent/dns_updates/store.hpp"
-#include "agent/files/keeper.hpp"
-#include "agent/files/library.hpp"
-#include "agent/following/following.hpp"
-#include "agent/host/agent_status.hpp"
-#include "agent/host/data_dir.hpp"
-#include "agent/journal/notes.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog_keeper.hpp"
+#include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/checks/quarantine.hpp"
+#include "agent/discovery/dns_updates/names.hpp"
+#include "agent/discovery/dns_updates/store.hpp"
+#include "agent/discovery/following/following.hpp"
+#include "agent/discovery/nss/name_links.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/sinks/polling_sinks.hpp"
+#include "agent/discovery/sinks/sink_reports.hpp"
+#include "agent/discovery/sinks/sinks.hpp"
+#include "agent/discovery/sources/declared_services.hpp"
+#include "agent/fleet/coordination/coordination.hpp"
+#include "agent/fleet/files/keeper.hpp"
+#include "agent/fleet/files/library.hpp"
+#include "agent/fleet/jobs/command_performer.hpp"
+#include "agent/fleet/jobs/orders.hpp"
 #include "agent/main/core.hpp"
 #include "agent/main/master.hpp"
 #include "agent/main/observation.hpp"
 #include "agent/main/options.hpp"
 #include "agent/main/parts.hpp"
 #include "agent/main/repairs.hpp"
-#include "agent/net/kept_sockets.hpp"
-#include "agent/orders/command_performer.hpp"
-#include "agent/orders/orders.hpp"
-#include "agent/overview/bulletin_store.hpp"
-#include "agent/overview/host_keeper.hpp"
-#include "agent/overview/stuck_master.hpp"
-#include "agent/registry/registrar.hpp"
-#include "agent/rights/acl_store.hpp"
-#include "agent/sinks/name_links.hpp"
-#include "agent/sinks/polling_sinks.hpp"
-#include "agent/sinks/sink_reports.hpp"
-#include "agent/sinks/sinks.hpp"
-#include "agent/sources/declared_services.hpp"
+#include "agent/status/journal/notes.hpp"
+#include "agent/status/overview/host_keeper.hpp"
+#include "agent/status/overview/stuck_master.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/ensemble_clock.hpp"
 #include "dns/server.hpp"
-#include "http/server.hpp"
+#include "http/server/server.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
@@ -93,12 +93,12 @@ private:
     [[nodiscard]] checks::CheckRunnerOptions runner_options();
     [[nodiscard]] checks::CheckReports check_reports();
     [[nodiscard]] Surroundings surroundings();
-    [[nodiscard]] orders::OrdersOptions orders_options();
-    [[nodiscard]] std::unique_ptr<orders::Launcher> make_launcher();
+    [[nodiscard]] jobs::OrdersOptions orders_options();
+    [[nodiscard]] std::unique_ptr<jobs::Launcher> make_launcher();
     [[nodiscard]] repair::Clinic clinic();
     [[nodiscard]] files::KeeperOptions files_options();
     [[nodiscard]] files::LibraryOptions library_options();
-    [[nodiscard]] sinks::NameLinkOptions link_options() const;
+    [[nodiscard]] nss::NameLinkOptions link_options() const;
     [[nodiscard]] host::AgentStatusOptions status_options();
     [[nodiscard]] http::ServerOptions http_options();
     [[nodiscard]] http::Backend http_backend();
@@ -107,7 +107,7 @@ private:
     static std::vector<std::string> with_ports(std::vector<std::string> listen,
                                                const std::vector<std::uint16_t>& ports);
     [[nodiscard]] std::chrono::seconds longest_ttl(const std::string& service) const;
-    [[nodiscard]] std::optional<catalog::CatalogIndex> exact_at() const;
+    [[nodiscard]] std::optional<CatalogIndex> exact_at() const;
     [[nodiscard]] catalog::Publication everything() const;
 
     void on_session_state(coord::SessionState state);
@@ -138,14 +138,14 @@ private:
     coord::EnsembleClock clock_{client_, "/roster/clock", wall_clock_ms, warn_of_clock};
     catalog::Catalog catalog_{client_, {.guard = config_.guard, .follows_all = follows_all()}};
     std::unique_ptr<following::Following> following_ = make_following();  // null: follows all
-    catalog::KvStore kv_{client_};
+    keys::KvStore kv_{client_};
     rights::AclStore acl_{client_, config_.datacenter};
     consul::ConsulStore consul_{client_, kv_};
     consul::SessionKeeper session_keeper_{client_, catalog_, kv_, consul_};
-    overview::BulletinStore bulletins_{client_, node_.name};
+    bulletins::BulletinStore bulletins_{client_, node_.name};
     overview::HostKeeper hosts_{client_, bulletins_, host_keeper_options()};
     Observation observation_{surroundings()};
-    orders::Orders orders_{client_, catalog_, orders_options()};
+    jobs::Orders orders_{client_, catalog_, orders_options()};
     Master master_{client_, node_.name, session_keeper_, bulletins_, hosts_, observation_, orders_};
     dns_updates::DynamicNames dynamic_names_{client_};
     dns_updates::DynamicEntries dynamic_entries_{client_, catalog_, dynamic_names_};
@@ -164,19 +164,18 @@ private:
     journal::Notes notes_{
         client_, journal_, {node_.name, [this] { return clock_.now_ms(); }, core_.is_embedded()}};
     coordination::Coordination coordination_{client_};
-    std::unique_ptr<orders::Launcher> launcher_ = make_launcher();
-    orders::CommandPerformer commands_{
+    std::unique_ptr<jobs::Launcher> launcher_ = make_launcher();
+    jobs::CommandPerformer commands_{
         io_,
         *launcher_,
-        {config_.commands, orders::OwnServices{node_.name, registrar_, runner_, catalog_}}};
+        {config_.commands, jobs::OwnServices{node_.name, registrar_, runner_, catalog_}}};
     files::Keeper files_{client_, orders_, registrar_, runner_, files_options()};
     files::Library library_{client_, orders_, library_options()};
     sinks::SinkReports sink_reports_{client_, node_.name};
     sinks::SinkOptions sink_options_;
     sinks::Sinks sinks_{io_, config_.sinks, sink_options_};
     sinks::PollingSinks polling_sinks_{io_, sink_options_.report};
-    sinks::NameLinks name_links_{
-        io_, link_options(), [this] { name_links_.publish(everything()); }};
+    nss::NameLinks name_links_{io_, link_options(), [this] { name_links_.publish(everything()); }};
     host::AgentStatus status_{io_, status_options()};
     repair::Repairer repairer_{client_, clinic(), config_.repair};
     http::Server http_{http_options(), http_backend()};

@@ -1,8 +1,9 @@
 // Runs, reloads and stops the Agent that agent.cpp has built.
-#include "agent/config/coord.hpp"
+#include "agent/base/config/coord.hpp"
+#include "agent/discovery/registry/retired_host.hpp"
+#include "agent/discovery/sinks/root_sink.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/main/agent.hpp"
-#include "agent/orders/allowed_command.hpp"
-#include "agent/sinks/root_sink.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/pfr/ops.hpp>
@@ -26,10 +27,12 @@ constexpr int start_again_code = 75;
 Agent::End Agent::run() {
     await_signals();
     checks::Quarantine::watch_crashes();
-    membership_.start({client_,
-                       [this] { return core_.member(); },
-                       [this](const auto& why) { start_again(why); },
-                       [this] { return clock_.now_ms(); }});
+    membership_.start(
+        {client_,
+         [this] { return core_.member(); },
+         [this](const auto& why) { start_again(why); },
+         [this] { return clock_.now_ms(); },
+         [this](std::string node) { return registry::retire_host(client_, std::move(node)); }});
     parts_.start();
     config_files_.keep();
     status_.start();
@@ -100,7 +103,7 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     coord::set_log_levels(next.log.level, next.log.levels);
     observation_.configure(next.alerts);
     config_.commands = next.commands;
-    orders_.offer(orders::command_kind, commands_.offers());
+    orders_.offer(jobs::command_kind, commands_.offers());
     files_.configure(next.files);
     repairer_.configure(next.repair);
     declared_.configure({next.services, next.node_checks, next.repairs}, next.commands);

@@ -1,7 +1,7 @@
 #include "agent/main/core.hpp"
 
+#include "agent/discovery/registry/retired_host.hpp"
 #include "agent/main/options.hpp"
-#include "agent/registry/retired_host.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/co_spawn.hpp>

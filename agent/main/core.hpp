@@ -6,14 +6,14 @@
 // Thread:  agent; door() and status() are for any thread.
 // Fails:   wait() throws what the embedded core threw at its start.
 
-#include "agent/authority/host_membership.hpp"
-#include "agent/catalog/views.hpp"
-#include "agent/config/config.hpp"
+#include "agent/base/config/config.hpp"
+#include "agent/base/net/ensemble.hpp"
+#include "agent/cluster/authority/host_membership.hpp"
+#include "agent/cluster/rights/core_gate.hpp"
+#include "agent/discovery/catalog/views.hpp"
 #include "agent/main/core_thread.hpp"
-#include "agent/net/ensemble.hpp"
-#include "agent/rights/core_gate.hpp"
 #include "coord/client/client.hpp"
-#include "http/options.hpp"
+#include "http/server/options.hpp"
 
 #include <boost/asio/io_context.hpp>
 

@@ -1,15 +1,15 @@
 // Runs a command, or configures this host's agent and runs it.
 
+#include "agent/base/config/config_files.hpp"
+#include "agent/base/host/data_dir.hpp"
+#include "agent/base/host/signals.hpp"
 #include "agent/cli/command_line.hpp"
-#include "agent/config/config_files.hpp"
-#include "agent/host/data_dir.hpp"
-#include "agent/host/signals.hpp"
 #include "agent/main/agent.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/journal.hpp"
 #include "coord/base/log.hpp"
 #include "dns/settings.hpp"
-#include "http/tls_sessions.hpp"
+#include "http/server/tls_sessions.hpp"
 
 #include <algorithm>
 #include <cerrno>

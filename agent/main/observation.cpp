@@ -1,7 +1,7 @@
 #include "agent/main/observation.hpp"
 
+#include "agent/base/model/field_json.hpp"
 #include "agent/main/options.hpp"
-#include "agent/model/field_json.hpp"
 
 #include <utility>
 
@@ -39,7 +39,7 @@ void Observation::publish(const catalog::Publication& publication) {
     investigation_.publish(publication);
 }
 
-void Observation::publish(const overview::Bulletins& bulletins) {
+void Observation::publish(const bulletins::Bulletins& bulletins) {
     witness_.publish(bulletins);
     investigation_.publish(bulletins);
 }
@@ -82,7 +82,7 @@ coord::Task<coord::Error> Observation::try_write() const {
     co_return written ? coord::Error() : written.error();
 }
 
-overview::WitnessOptions Observation::witness_options() {
+diagnosis::WitnessOptions Observation::witness_options() {
     return {.node = around_.node.name,
             .address = around_.node.address,
             .look_at_process = [this](const auto& id, auto& saw) { look_at_process(id, saw); },
@@ -93,7 +93,7 @@ overview::WitnessOptions Observation::witness_options() {
                 }};
 }
 
-overview::InvestigationOptions Observation::investigation_options() const {
+diagnosis::InvestigationOptions Observation::investigation_options() const {
     return {.node = around_.node.name,
             .clock_ms = [this] { return around_.clock.now_ms(); },
             .has_full_disk = [this] { return host_.has_full_disk(); },
@@ -117,7 +117,7 @@ overview::QuestionsOptions Observation::questions_options() {
     return options;
 }
 
-void Observation::look_at_process(const std::string& service_id, overview::Sighting& saw) const {
+void Observation::look_at_process(const std::string& service_id, diagnosis::Sighting& saw) const {
     const auto& services = around_.registrar.services();
     const auto service = services.find(service_id);
     if (service == services.end()) return;
@@ -128,10 +128,10 @@ void Observation::look_at_process(const std::string& service_id, overview::Sight
         const bool is_failed = check.status.health == Health::critical;
         saw.is_late = saw.is_late || (is_failed && around_.runner.timed_out(id));
     }
-    if (const auto* found = around_.declared.find_unit(unit)) overview::look_at(*found, saw);
+    if (const auto* found = around_.declared.find_unit(unit)) diagnosis::look_at(*found, saw);
 }
 
-coord::Task<overview::Sighting> Observation::examine(const std::string& service_id) {
+coord::Task<diagnosis::Sighting> Observation::examine(const std::string& service_id) {
     const auto& services = around_.registrar.services();
     const auto found = services.find(service_id);
     if (found == services.end()) return witness_.examine(service_id, {});

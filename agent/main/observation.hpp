@@ -5,23 +5,23 @@
 //          investigation is.
 // Read by: http, which asks hosts for their facts.
 // Thread:  agent. metrics() may be called from any thread.
-// Holds:   it decides nothing: see agent/overview.
+// Holds:   it decides nothing: see agent/status/overview.
 
-#include "agent/checks/check_runner.hpp"
-#include "agent/config/config.hpp"
-#include "agent/host/agent_status.hpp"
+#include "agent/base/config/config.hpp"
+#include "agent/base/host/agent_status.hpp"
+#include "agent/cluster/bulletins/bulletin_store.hpp"
+#include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/sinks/sinks.hpp"
+#include "agent/discovery/sources/declared_services.hpp"
+#include "agent/fleet/repair/repairer.hpp"
 #include "agent/main/core.hpp"
-#include "agent/overview/alerts.hpp"
-#include "agent/overview/bulletin_store.hpp"
-#include "agent/overview/host_watch.hpp"
-#include "agent/overview/ill_list.hpp"
-#include "agent/overview/investigation.hpp"
-#include "agent/overview/questions.hpp"
-#include "agent/overview/witness.hpp"
-#include "agent/registry/registrar.hpp"
-#include "agent/repair/repairer.hpp"
-#include "agent/sinks/sinks.hpp"
-#include "agent/sources/declared_services.hpp"
+#include "agent/status/alerts/alerts.hpp"
+#include "agent/status/diagnosis/ill_list.hpp"
+#include "agent/status/diagnosis/investigation.hpp"
+#include "agent/status/diagnosis/witness.hpp"
+#include "agent/status/overview/host_watch.hpp"
+#include "agent/status/overview/questions.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/ensemble_clock.hpp"
 
@@ -39,7 +39,7 @@ struct Surroundings {
     const std::string cluster;  // empty: none, so the host has no certificate
     const Core& core;
     const coord::EnsembleClock& clock;
-    overview::BulletinStore& bulletins;
+    bulletins::BulletinStore& bulletins;
     registry::Registrar& registrar;
     const checks::CheckRunner& runner;
     sources::DeclaredServices& declared;
@@ -58,7 +58,7 @@ public:
     void stop();
     void on_session_state(coord::SessionState state);
     void publish(const catalog::Publication& publication);
-    void publish(const overview::Bulletins& bulletins);
+    void publish(const bulletins::Bulletins& bulletins);
 
     void begin(coord::Zxid fence) { investigation_.begin(fence); }
     void end() { investigation_.end(); }
@@ -69,26 +69,26 @@ public:
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
     // For repair. An empty id stands for the host.
-    coord::Task<overview::Sighting> examine(const std::string& service_id);
+    coord::Task<diagnosis::Sighting> examine(const std::string& service_id);
     [[nodiscard]] bool has_full_disk() const { return host_.has_full_disk(); }
-    [[nodiscard]] const overview::IllList& ill() const { return ill_; }
+    [[nodiscard]] const diagnosis::IllList& ill() const { return ill_; }
 
 private:
     [[nodiscard]] overview::HostWatchOptions host_options() const;
-    [[nodiscard]] overview::WitnessOptions witness_options();
-    [[nodiscard]] overview::InvestigationOptions investigation_options() const;
+    [[nodiscard]] diagnosis::WitnessOptions witness_options();
+    [[nodiscard]] diagnosis::InvestigationOptions investigation_options() const;
     [[nodiscard]] overview::QuestionsOptions questions_options();
     [[nodiscard]] coord::Task<coord::Error> try_write() const;
-    void look_at_process(const std::string& service_id, overview::Sighting& saw) const;
+    void look_at_process(const std::string& service_id, diagnosis::Sighting& saw) const;
     [[nodiscard]] std::vector<std::string> failing_sinks() const;
     [[nodiscard]] std::string failed_repair() const;
 
     const Surroundings around_;
-    overview::IllList ill_;
+    diagnosis::IllList ill_;
     overview::HostWatch host_;
-    overview::Witness witness_;
-    overview::Alerts alerts_;
-    overview::Investigation investigation_;
+    diagnosis::Witness witness_;
+    alerts::Alerts alerts_;
+    diagnosis::Investigation investigation_;
     overview::Questions questions_;
 };
 

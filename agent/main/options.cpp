@@ -129,8 +129,8 @@ dns::ServerOptions dns_options(const config::Config& config) {
     return options;
 }
 
-sinks::NameLinkOptions name_link_options(const config::Config& config) {
-    sinks::NameLinkOptions options;
+nss::NameLinkOptions name_link_options(const config::Config& config) {
+    nss::NameLinkOptions options;
     options.rules.question = catalog::dns_question(config.dns, config.zone);
     options.rules.domain = config.domain;
     options.rules.seed = std::random_device()();

@@ -5,16 +5,16 @@
 // Read by: Agent, which adds the callbacks.
 // Thread:  main's; pure, except for the clock.
 
-#include "agent/authority/host_membership.hpp"
-#include "agent/checks/check_runner.hpp"
-#include "agent/config/config.hpp"
-#include "agent/model/service.hpp"
-#include "agent/registry/registrar.hpp"
-#include "agent/sinks/name_links.hpp"
+#include "agent/base/config/config.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/cluster/authority/host_membership.hpp"
+#include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/nss/name_links.hpp"
+#include "agent/discovery/registry/registrar.hpp"
 #include "coord/client/client.hpp"
 #include "coord/server/server.hpp"
 #include "dns/server.hpp"
-#include "http/options.hpp"
+#include "http/server/options.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -40,7 +40,7 @@ coord::ClientOptions client_options(const config::Config& config);
 registry::RegistrarOptions registrar_options(const config::Config& config, const NodeRecord& node);
 checks::CheckRunnerOptions check_runner_options(const config::Config& config);
 dns::ServerOptions dns_options(const config::Config& config);
-sinks::NameLinkOptions name_link_options(const config::Config& config);
+nss::NameLinkOptions name_link_options(const config::Config& config);
 std::shared_ptr<const rights::Permissions> permissions(const config::Config& config);
 http::ServerOptions http_options(const config::Config& config, const NodeRecord& node);
 

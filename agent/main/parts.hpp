@@ -13,14 +13,14 @@
 //            void subscribe(…);  // it publishes one of these: its publications reach all parts
 //          P is one of the types in Publications.
 
-#include "agent/catalog/kv.hpp"
-#include "agent/catalog/views.hpp"
+#include "agent/base/host/ending.hpp"
+#include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/cluster/keys/kv.hpp"
+#include "agent/cluster/rights/acl_table.hpp"
 #include "agent/consul/consul_store.hpp"
-#include "agent/dns_updates/names.hpp"
-#include "agent/host/ending.hpp"
-#include "agent/journal/journal.hpp"
-#include "agent/overview/bulletins.hpp"
-#include "agent/rights/acl_table.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/dns_updates/names.hpp"
+#include "agent/status/journal/journal.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/client/client.hpp"
@@ -115,11 +115,11 @@ private:
         std::vector<std::function<void(const std::shared_ptr<const Publication>&)>> all;
     };
     using Publications = std::tuple<Readers<catalog::Publication>,
-                                    Readers<catalog::KvPublication>,
+                                    Readers<keys::KvPublication>,
                                     Readers<consul::ConsulPublication>,
                                     Readers<dns_updates::DynamicPublication>,
                                     Readers<journal::News>,
-                                    Readers<overview::Bulletins>,
+                                    Readers<bulletins::Bulletins>,
                                     Readers<rights::AclTable>>;
 
     // Waits only for a part whose stop() is a coroutine.

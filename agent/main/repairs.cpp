@@ -1,6 +1,6 @@
 #include "agent/main/repairs.hpp"
 
-#include "agent/repair/restart.hpp"
+#include "agent/fleet/repair/restart.hpp"
 #include "coord/base/uuid.hpp"
 
 #include <set>
@@ -24,13 +24,13 @@ repair::Signs collect_signs(const Surroundings& around,
 }
 
 // A service may check the units of others, too. Only its own counts here.
-coord::Task<overview::Sighting> examine_patient(const sources::DeclaredServices& declared,
-                                                Observation& observation,
-                                                config::Repairable patient) {
+coord::Task<diagnosis::Sighting> examine_patient(const sources::DeclaredServices& declared,
+                                                 Observation& observation,
+                                                 config::Repairable patient) {
     auto saw = co_await observation.examine(patient.id);
-    saw.process = overview::Process::unknown;
+    saw.process = diagnosis::Process::unknown;
     saw.end.clear();
-    if (const auto* unit = declared.find_unit(patient.unit)) overview::look_at(*unit, saw);
+    if (const auto* unit = declared.find_unit(patient.unit)) diagnosis::look_at(*unit, saw);
     co_return saw;
 }
 
@@ -43,20 +43,20 @@ std::size_t count_hosts(const Surroundings& around, const Observation& observati
     return std::max(seen, told.known - absent);
 }
 
-std::string suspect_common_cause(const overview::IllList& ill, const overview::Bulletins& told) {
+std::string suspect_common_cause(const diagnosis::IllList& ill, const bulletins::Bulletins& told) {
     std::set<std::string_view> hosts;
     for (const auto& [patient, illness] : ill.all()) hosts.insert(patient.host);
-    if (hosts.size() > 1 && ill.all().size() >= overview::IllList::ill_max)
+    if (hosts.size() > 1 && ill.all().size() >= diagnosis::IllList::ill_max)
         return "too many instances are ill";
     return repair::find_common_cause(told.ill.findings, hosts.size(), ill.hosts().size());
 }
 
 coord::Task<std::string>
-run_repair(boost::asio::io_context& io, orders::Launcher& launcher, std::string command) {
-    const orders::RunRequest request{.id = "repair-" + coord::random_uuid(),
-                                     .command = std::move(command)};
-    auto status = co_await orders::run_to_end(io, launcher, request);
-    const bool has_run = status.state == orders::RunState::ended;
+run_repair(boost::asio::io_context& io, jobs::Launcher& launcher, std::string command) {
+    const jobs::RunRequest request{.id = "repair-" + coord::random_uuid(),
+                                   .command = std::move(command)};
+    auto status = co_await jobs::run_to_end(io, launcher, request);
+    const bool has_run = status.state == jobs::RunState::ended;
     co_return has_run || !status.error.empty() ? std::move(status.error) : "it has not run";
 }
 
@@ -65,7 +65,7 @@ run_repair(boost::asio::io_context& io, orders::Launcher& launcher, std::string 
 repair::Clinic make_clinic(const Surroundings& around,
                            Observation& observation,
                            journal::Notes& notes,
-                           orders::Launcher& launcher) {
+                           jobs::Launcher& launcher) {
     using config::Repairable;
     auto& io = around.client.io();
     return {.node = around.node.name,

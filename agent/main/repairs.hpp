@@ -3,12 +3,12 @@
 //
 // Fed by:  Agent.
 // Thread:  agent.
-// Holds:   it decides nothing: see agent/repair.
+// Holds:   it decides nothing: see agent/fleet/repair.
 
-#include "agent/journal/notes.hpp"
+#include "agent/fleet/jobs/launcher.hpp"
+#include "agent/fleet/repair/repairer.hpp"
 #include "agent/main/observation.hpp"
-#include "agent/orders/launcher.hpp"
-#include "agent/repair/repairer.hpp"
+#include "agent/status/journal/notes.hpp"
 
 namespace agent::main {
 
@@ -16,6 +16,6 @@ namespace agent::main {
 repair::Clinic make_clinic(const Surroundings& around,
                            Observation& observation,
                            journal::Notes& notes,
-                           orders::Launcher& launcher);
+                           jobs::Launcher& launcher);
 
 }  // namespace agent::main

@@ -1,7 +1,7 @@
 #pragma once
 // Access control for clients of the core, in addition to the znodes' ACLs.
 //
-// Fed by:  agent/rights, which has the rules.
+// Fed by:  agent/cluster/rights, which has the rules.
 // Read by: RequestProcessor, for each request of a client.
 // Thread:  coord.
 

@@ -2,7 +2,7 @@
 // Counters and gauges that carry their own name and help text.
 //
 // Fed by:  the owner of a Counter or Gauge, on its own thread.
-// Read by: http/api/metrics, which prints every sample; coord/server/live_figures (mntr).
+// Read by: http/consul/metrics, which prints every sample; coord/server/live_figures (mntr).
 // Thread:  one writer. Values may be read from any thread.
 // Holds:   a counter only grows. A MetricSet outlives the metrics declared in it: declare it first.
 //

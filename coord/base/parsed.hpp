@@ -10,7 +10,7 @@
 namespace coord {
 
 template <class T>
-struct Parsed {
+struct [[nodiscard]] Parsed {
     std::optional<T> value;
     std::string error;  // set if there is no value
 };

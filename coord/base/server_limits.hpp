@@ -1,7 +1,7 @@
 #pragma once
 // Limits of the embedded core, with ZooKeeper's defaults where it has one.
 //
-// Fed by:  agent/config, from [coord.limits]; tests.
+// Fed by:  agent/base/config, from [coord.limits]; tests.
 // Read by: coord/server, which counts every limit hit; docs/limits.md lists the counters.
 
 #include <chrono>

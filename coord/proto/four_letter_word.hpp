@@ -1,7 +1,7 @@
 #pragma once
 // The names of ZooKeeper's four-letter words, and those that are enabled by default.
 //
-// Read by: agent/config, which validates the configured list; coord/server, which answers them.
+// Read by: agent/base/config, which validates the configured list; coord/server, which answers them.
 // Source:  ZooKeeper 3.8 FourLetterCommands.
 
 #include <array>

@@ -1,6 +1,6 @@
 #include "dns/forward/forward_rules.hpp"
 
-#include "agent/net/endpoint.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "dns/wire/query.hpp"
 
 #include <algorithm>

@@ -9,7 +9,7 @@
 //          (RFC 6761).
 // Fails:   the constructor throws std::runtime_error with one line if there is no valid server.
 
-#include "agent/config/config.hpp"
+#include "agent/base/config/settings/dns.hpp"
 #include "dns/wire/ip_address.hpp"
 #include "dns/wire/name.hpp"
 

@@ -11,7 +11,6 @@
 // Fails:   the constructor throws std::system_error. If no server answers, the client gets
 //          SERVFAIL.
 
-#include "agent/config/config.hpp"
 #include "coord/base/metrics.hpp"
 #include "dns/answering/forwarded_query.hpp"
 #include "dns/answering/responder.hpp"

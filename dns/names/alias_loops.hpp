@@ -7,7 +7,7 @@
 // Holds:   the result does not depend on health, or on the order of registrations.
 // Fails:   a search gives up after alias_names_max names, and finds no loop then.
 
-#include "agent/catalog/views.hpp"
+#include "agent/discovery/catalog/views.hpp"
 #include "dns/names/answer_table.hpp"
 #include "dns/names/grammar.hpp"
 #include "dns/names/tag_sets.hpp"

@@ -45,7 +45,7 @@ void AnswerCompiler::apply(const agent::dns_updates::DynamicPublication& publica
     queries_.update(services_.review_loops(true));
     publish_pointers();
     knows_dynamic_names_ = true;
-    commit(agent::catalog::to_index(publication.zxid));
+    commit(agent::to_index(publication.zxid));
 }
 
 void AnswerCompiler::apply(const agent::consul::ConsulPublication& publication) {
@@ -69,7 +69,7 @@ void AnswerCompiler::publish_pointers() {
 
 // A publication of the catalog does not know whether dynamic names are still pending, and vice
 // versa. Options::exact_at knows both.
-void AnswerCompiler::commit(std::optional<agent::catalog::CatalogIndex> published) {
+void AnswerCompiler::commit(std::optional<agent::CatalogIndex> published) {
     const auto& ask = compilation_.options.exact_at;
     exact_at_ = ask ? ask() : published;
     const bool is_whole = !lacks_dynamic_names();

@@ -10,7 +10,7 @@
 // Fails:   names that DNS cannot represent (a service name with a dot, a label of more than 63
 //          octets) and records above a limit are left out and counted.
 
-#include "agent/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/names/dynamic_answers.hpp"
 #include "dns/names/node_names.hpp"
@@ -38,7 +38,7 @@ public:
         return queries_.service_of(key);
     }
     // The transaction whose state the table shows exactly. None while changes are pending.
-    [[nodiscard]] std::optional<agent::catalog::CatalogIndex> exact_at() const { return exact_at_; }
+    [[nodiscard]] std::optional<agent::CatalogIndex> exact_at() const { return exact_at_; }
     // While this is true, the table is unsynced, whatever the catalog says.
     [[nodiscard]] bool lacks_dynamic_names() const {
         return compilation_.options.awaits_dynamic_names && !knows_dynamic_names_;
@@ -47,7 +47,7 @@ public:
 
 private:
     void publish_pointers();
-    void commit(std::optional<agent::catalog::CatalogIndex> published);
+    void commit(std::optional<agent::CatalogIndex> published);
 
     Compilation compilation_;
     ReverseNames reverse_{compilation_};
@@ -58,8 +58,8 @@ private:
                             return dynamic_.has(key) ||
                                    compilation_.options.static_names.contains(key);
                         }};
-    std::optional<agent::catalog::CatalogIndex> exact_at_;
-    agent::catalog::CatalogIndex index_{};       // the newest exact_at_ so far
+    std::optional<agent::CatalogIndex> exact_at_;
+    agent::CatalogIndex index_{};                // the newest exact_at_ so far
     Freshness freshness_ = Freshness::unsynced;  // of the catalog
     bool knows_dynamic_names_ = false;
 };

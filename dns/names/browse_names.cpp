@@ -1,6 +1,6 @@
 #include "dns/names/browse_names.hpp"
 
-#include "agent/catalog/name_list.hpp"
+#include "agent/discovery/catalog/name_list.hpp"
 
 #include <algorithm>
 #include <map>

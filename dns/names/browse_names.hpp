@@ -14,7 +14,7 @@
 //          even if the instance is unhealthy. Only the configured services can be browsed.
 // Fails:   names that DNS cannot represent or that exceed a limit are left out and counted.
 
-#include "agent/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/names/name_records.hpp"
 #include "dns/names/selection.hpp"

@@ -41,7 +41,7 @@ struct CompilerOptions {
     bool awaits_dynamic_names = false;  // the table stays unsynced until they are known
     // The value for AnswerCompiler::exact_at() if there are dynamic names besides the catalog. If
     // empty, each publication has its own value.
-    std::function<std::optional<agent::catalog::CatalogIndex>()> exact_at = {};
+    std::function<std::optional<agent::CatalogIndex>()> exact_at = {};
     ZoneDraft* draft = nullptr;  // for zone transfers; null: there are none
 };
 

@@ -9,7 +9,7 @@
 //          Nodes are added before the services that wait, and removed after them. Only the last slice
 //          can turn `synced`, `connected` or `exact` on.
 
-#include "agent/catalog/views.hpp"
+#include "agent/discovery/catalog/views.hpp"
 
 #include <cstddef>
 #include <map>

@@ -9,7 +9,7 @@
 // Fails:   invalid names and records are left out, counted, and logged once per name. The other
 //          records of the name are still answered.
 
-#include "agent/dns_updates/names.hpp"
+#include "agent/discovery/dns_updates/names.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/names/reverse_names.hpp"
 

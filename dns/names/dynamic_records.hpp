@@ -8,7 +8,7 @@
 //          has one spelling.
 // Fails:   returns false or an empty optional.
 
-#include "agent/dns_updates/names.hpp"
+#include "agent/discovery/dns_updates/names.hpp"
 #include "dns/names/grammar.hpp"
 #include "dns/wire/name.hpp"
 

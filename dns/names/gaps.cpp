@@ -1,7 +1,7 @@
 #include "dns/names/gaps.hpp"
 
-#include "agent/following/coverage.hpp"
-#include "agent/following/subject.hpp"
+#include "agent/discovery/following/coverage.hpp"
+#include "agent/discovery/following/subject.hpp"
 #include "dns/names/dynamic_records.hpp"
 
 namespace dns {

@@ -7,7 +7,7 @@
 // Holds:   there are no duplicates (RFC 2181 §5). An answer fits into one message.
 // Fails:   records that DNS cannot represent or that exceed a limit are left out and counted.
 
-#include "agent/model/service.hpp"
+#include "agent/base/model/service.hpp"
 #include "dns/names/answer.hpp"
 #include "dns/names/binding.hpp"
 #include "dns/names/compilation.hpp"

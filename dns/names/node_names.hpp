@@ -6,7 +6,7 @@
 // Thread:  agent.
 // Fails:   names that DNS cannot represent are left out and counted.
 
-#include "agent/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/names/reverse_names.hpp"
 

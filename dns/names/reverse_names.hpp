@@ -7,7 +7,7 @@
 // Holds:   only addresses in the configured prefixes have reverse names. Records from DNS UPDATE
 //          take precedence over nodes, and nodes over services, as in Consul.
 
-#include "agent/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/wire/ip_address.hpp"
 

@@ -9,7 +9,7 @@
 //   dns-alpn = "h2,h3"         the protocols it speaks, for HTTPS and SVCB records (RFC 9460)
 //   dns-scheme = "https"       the scheme of these records; "https" if only dns-alpn is set
 
-#include "agent/catalog/selection.hpp"
+#include "agent/discovery/catalog/selection.hpp"
 
 #include <chrono>
 #include <cstddef>

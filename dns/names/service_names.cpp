@@ -1,6 +1,6 @@
 #include "dns/names/service_names.hpp"
 
-#include "agent/net/duration.hpp"
+#include "agent/base/net/duration.hpp"
 #include "coord/base/log.hpp"
 #include "dns/names/name_records.hpp"
 

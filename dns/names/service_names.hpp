@@ -8,8 +8,8 @@
 //          instance is healthy.
 // Fails:   names that DNS cannot represent or that exceed a limit are left out and counted.
 
-#include "agent/catalog/catalog.hpp"
 #include "agent/consul/query.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 #include "dns/names/alias_loops.hpp"
 #include "dns/names/browse_names.hpp"
 #include "dns/names/compilation.hpp"

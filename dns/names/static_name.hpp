@@ -8,7 +8,7 @@
 // Fails:   throws std::runtime_error with one line if a name is invalid or reserved for the
 //          catalog.
 
-#include "agent/config/config.hpp"
+#include "agent/base/config/settings/dns.hpp"
 #include "dns/names/answer_table.hpp"
 #include "dns/names/grammar.hpp"
 

@@ -5,7 +5,7 @@
 // Thread:  any; pure functions.
 // Fails:   returns an empty optional if the text is neither an address nor a hostname.
 
-#include "agent/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 #include "dns/names/grammar.hpp"
 #include "dns/wire/ip_address.hpp"
 

@@ -9,7 +9,7 @@
 //          misses eight of them in a row. It also survives a restore of our own core that loses
 //          less than 2^30 transactions.
 
-#include "agent/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 
 #include <cstdint>
 
@@ -18,7 +18,7 @@ namespace dns {
 // On Apache ZooKeeper, the upper half of an index is the election epoch. Each election resets the
 // lower half, so each epoch adds about 2^28 to keep the serial growing. Our own core adds 256 to
 // the upper half when its state is restored, which adds 2^30 to the serial.
-inline std::uint32_t serial_of(agent::catalog::CatalogIndex changed_at) {
+inline std::uint32_t serial_of(agent::CatalogIndex changed_at) {
     constexpr std::uint32_t step = (1U << 28U) + (1U << 22U);
     const auto index = static_cast<std::uint64_t>(changed_at);
     return static_cast<std::uint32_t>(index) + static_cast<std::uint32_t>(index >> 32U) * step;

@@ -7,7 +7,7 @@
 // Holds:   a key without a rule cannot change anything.
 // Fails:   the constructor throws std::runtime_error with one line if a rule names an unknown key.
 
-#include "agent/config/config.hpp"
+#include "agent/base/config/settings/dns.hpp"
 #include "dns/wire/ip_address.hpp"
 #include "dns/wire/name.hpp"
 #include "dns/wire/tsig.hpp"

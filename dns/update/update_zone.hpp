@@ -12,7 +12,7 @@
 // instance that DNS UPDATE created consists of its address and port, and also of its priority and
 // weight if these two are not unique.
 
-#include "agent/dns_updates/store.hpp"
+#include "agent/discovery/dns_updates/store.hpp"
 #include "dns/names/grammar.hpp"
 #include "dns/update/update_reader.hpp"
 #include "dns/wire/query.hpp"

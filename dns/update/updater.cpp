@@ -1,6 +1,6 @@
 #include "dns/update/updater.hpp"
 
-#include "agent/net/within.hpp"
+#include "agent/base/net/within.hpp"
 #include "coord/base/log.hpp"
 #include "dns/update/update_transaction.hpp"
 #include "dns/wire/octets.hpp"

@@ -11,7 +11,7 @@
 // Fails:   replies with an rcode. SERVFAIL means that the core did not confirm the change in time.
 //          The change may still have been made.
 
-#include "agent/dns_updates/store.hpp"
+#include "agent/discovery/dns_updates/store.hpp"
 #include "coord/base/metrics.hpp"
 #include "dns/names/grammar.hpp"
 #include "dns/update/update_policy.hpp"

@@ -7,7 +7,7 @@
 //          and algorithm, ignoring case. MACs are compared in constant time.
 // Fails:   returns a TsigVerdict with the rcode and TSIG error for the reply.
 
-#include "agent/config/config.hpp"
+#include "agent/base/config/settings/dns.hpp"
 #include "dns/wire/message.hpp"
 #include "dns/wire/name.hpp"
 #include "dns/wire/query.hpp"

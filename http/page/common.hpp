@@ -7,7 +7,7 @@
 // Holds:   a trait is common if all ill instances have it, and fewer than half of the healthy ones.
 //          Drained instances count as neither.
 
-#include "agent/catalog/views.hpp"
+#include "agent/discovery/catalog/views.hpp"
 
 #include <array>
 #include <cstddef>

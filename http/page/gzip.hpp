@@ -5,7 +5,7 @@
 // Thread:  any; pure functions.
 // Source:  RFC 1952; RFC 9110 §12.5.3.
 
-#include "http/message.hpp"
+#include "http/server/message.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,9 +1,9 @@
 #include "http/page/hosts.hpp"
 
-#include "agent/overview/conditions.hpp"
-#include "http/api/api.hpp"
-#include "http/api/json.hpp"
+#include "agent/status/overview/conditions.hpp"
 #include "http/page/listing.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
 
 #include <boost/json.hpp>
 
@@ -13,8 +13,8 @@
 namespace http::page {
 namespace {
 
-using agent::overview::Absence;
-using agent::overview::AbsentHost;
+using agent::bulletins::Absence;
+using agent::bulletins::AbsentHost;
 
 constexpr std::size_t named_services_max = 32;  // in a row
 
@@ -59,7 +59,7 @@ json::object encode_absent(const AbsentHost& host, const Counts& counts, const P
     return {{"Name", text(host.node)},
             {"Address", text(host.address)},
             {"Version", short_text(host.version)},
-            {"State", agent::overview::words(host.why).at(static_cast<std::size_t>(host.why))},
+            {"State", words(host.why).at(static_cast<std::size_t>(host.why))},
             {"SinceMs", host.since_ms},
             {"Services", encode_visible(host.services, who)},
             {"Counts", encode_counts(counts)}};

@@ -1,9 +1,9 @@
 #include "http/page/instances.hpp"
 
-#include "agent/model/field_json.hpp"
-#include "http/api/api.hpp"
-#include "http/api/json.hpp"
+#include "agent/base/model/field_json.hpp"
 #include "http/page/listing.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,9 +1,9 @@
 #include "http/page/keys.hpp"
 
-#include "agent/model/field_json.hpp"
-#include "http/api/api.hpp"
-#include "http/api/json.hpp"
+#include "agent/base/model/field_json.hpp"
 #include "http/page/listing.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
 
 #include <boost/json.hpp>
 
@@ -14,7 +14,7 @@ constexpr std::size_t value_bytes_max = 64U << 10U;
 
 struct KeyRow {
     std::string_view name;
-    const agent::catalog::KvEntry* entry = nullptr;  // null: a folder
+    const agent::keys::KvEntry* entry = nullptr;  // null: a folder
 };
 
 json::object encode_row(const KeyRow& row) {

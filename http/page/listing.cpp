@@ -1,11 +1,11 @@
 #include "http/page/listing.hpp"
 
-#include "agent/model/field_json.hpp"
-#include "agent/model/field_reader.hpp"
-#include "agent/net/decimal.hpp"
-#include "http/api/api.hpp"
-#include "http/api/json.hpp"
-#include "http/proxy.hpp"
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/base/net/decimal.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
+#include "http/server/proxy.hpp"
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>

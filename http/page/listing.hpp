@@ -9,9 +9,9 @@
 // Fails:   400 for a malformed parameter; 500 before the catalog is read; 404 if the page is off.
 
 #include "coord/base/async.hpp"
-#include "http/message.hpp"
 #include "http/page/common.hpp"
 #include "http/page/search.hpp"
+#include "http/server/message.hpp"
 
 #include <boost/json/object.hpp>
 

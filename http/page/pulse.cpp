@@ -1,12 +1,12 @@
 #include "http/page/pulse.hpp"
 
-#include "agent/model/field_json.hpp"
-#include "agent/net/duration.hpp"
-#include "http/api/api.hpp"
-#include "http/api/journal.hpp"
-#include "http/api/json.hpp"
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/net/duration.hpp"
 #include "http/page/gzip.hpp"
 #include "http/page/listing.hpp"
+#include "http/roster/journal.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
 
 #include <boost/json.hpp>
 

@@ -5,7 +5,7 @@
 // Fails:   404 if the page is off; 400 without a duration.
 
 #include "coord/base/async.hpp"
-#include "http/message.hpp"
+#include "http/server/message.hpp"
 
 namespace http {
 struct Api;

@@ -1,6 +1,6 @@
 #include "http/page/search.hpp"
 
-#include "agent/net/endpoint.hpp"
+#include "agent/base/net/endpoint.hpp"
 
 #include <algorithm>
 

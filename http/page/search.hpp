@@ -6,7 +6,7 @@
 // Holds:   case is ignored. The whole text may be any part of a name. A word of a longer text must
 //          be the whole name, so that a line of a log finds only what it mentions.
 
-#include "agent/catalog/any_case.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,8 +1,8 @@
 #include "http/page/services.hpp"
 
-#include "http/api/api.hpp"
-#include "http/api/json.hpp"
 #include "http/page/listing.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
 
 #include <boost/json.hpp>
 

@@ -6,7 +6,7 @@
 // Fails:   see listing.hpp.
 
 #include "coord/base/async.hpp"
-#include "http/message.hpp"
+#include "http/server/message.hpp"
 
 namespace http {
 struct Api;

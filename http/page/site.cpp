@@ -1,10 +1,10 @@
 #include "http/page/site.hpp"
 
-#include "http/api/api.hpp"
-#include "http/api/status.hpp"
+#include "http/consul/status.hpp"
 #include "http/page/assets.hpp"
 #include "http/page/gzip.hpp"
 #include "http/page/listing.hpp"
+#include "http/server/api.hpp"
 
 #include <algorithm>
 #include <map>

@@ -9,7 +9,7 @@
 // Fails:   404 for an unknown file, and with `http.page = false`; 403 for other hosts without TLS.
 
 #include "coord/base/async.hpp"
-#include "http/message.hpp"
+#include "http/server/message.hpp"
 
 #include <optional>
 

@@ -1,11 +1,11 @@
 #pragma once
 // A text of configuration that must be read, or must not.
 //
-// Fed by:  the tests of agent/config.
+// Fed by:  the tests of agent/base/config.
 // Thread:  any.
 // Fails:   a text that should be good fails the test with its errors.
 
-#include "agent/config/file.hpp"
+#include "agent/base/config/file.hpp"
 
 #include <gtest/gtest.h>
 

@@ -6,8 +6,8 @@
 // their check that has a number in it; one in ten changes is an instance that goes and comes back;
 // one in a hundred is a person's. They are written every two seconds, as the agent does.
 
-#include "agent/journal/changes.hpp"
-#include "agent/journal/segments.hpp"
+#include "agent/status/journal/changes.hpp"
+#include "agent/status/journal/segments.hpp"
 
 #include <fmt/format.h>
 
@@ -23,7 +23,7 @@
 
 namespace {
 
-using agent::catalog::CatalogIndex;
+using agent::CatalogIndex;
 using agent::catalog::InstanceView;
 using agent::catalog::NodeView;
 using agent::catalog::Publication;

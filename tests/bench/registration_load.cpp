@@ -9,7 +9,7 @@
 // queries. Prints ten lines of JSON with the agent's memory during the run, and the latencies, in
 // seconds, at the end.
 
-#include "agent/model/service.hpp"
+#include "agent/base/model/service.hpp"
 #include "tests/bench/arguments.hpp"
 #include "tests/bench/load_client.hpp"
 

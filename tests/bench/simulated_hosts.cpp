@@ -3,8 +3,8 @@
 //
 // usage: simulated_hosts CONNECT COUNT
 
-#include "agent/orders/allowed_command.hpp"
-#include "agent/orders/inbox.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
+#include "agent/fleet/jobs/inbox.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
@@ -16,16 +16,16 @@
 
 namespace {
 
-namespace orders = agent::orders;
+namespace jobs = agent::jobs;
 
-class Nothing : public orders::Performer {
+class Nothing : public jobs::Performer {
 public:
-    coord::Task<void> perform(std::shared_ptr<orders::Duty> duty) override {
+    coord::Task<void> perform(std::shared_ptr<jobs::Duty> duty) override {
         duty->turn.exit_code = 0;
-        duty->turn.state = orders::TurnState::done;
+        duty->turn.state = jobs::TurnState::done;
         co_return;
     }
-    coord::Task<void> resume(std::shared_ptr<orders::Duty> duty) override { return perform(duty); }
+    coord::Task<void> resume(std::shared_ptr<jobs::Duty> duty) override { return perform(duty); }
 };
 
 class SimulatedHost {
@@ -34,8 +34,8 @@ public:
         : client_(io,
                   {.connect = connect, .session_timeout = std::chrono::seconds(30), .resume = {}}),
           inbox_(client_, {name, [] { return true; }, [] { return ""; }}) {
-        inbox_.add(orders::command_kind, nothing_);
-        inbox_.offer(orders::command_kind, {{.name = "nothing"}});
+        inbox_.add(jobs::command_kind, nothing_);
+        inbox_.offer(jobs::command_kind, {{.name = "nothing"}});
         client_.start();
         coord::spawn(io, "join", join(name));
     }
@@ -54,7 +54,7 @@ private:
 
     coord::Client client_;
     Nothing nothing_;
-    orders::Inbox inbox_;
+    jobs::Inbox inbox_;
 };
 
 }  // namespace

@@ -3,12 +3,12 @@
 //
 // The input is text: the body of the registration, a line "---", what the server answers.
 
-#include "agent/checks/check_runner.hpp"
-#include "agent/net/endpoint.hpp"
-#include "agent/net/url.hpp"
-#include "agent/registry/local_services.hpp"
+#include "agent/base/net/endpoint.hpp"
+#include "agent/base/net/url.hpp"
+#include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/registry/local_services.hpp"
 #include "coord/base/async.hpp"
-#include "http/api/bodies.hpp"
+#include "http/consul/bodies.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <boost/asio/ip/tcp.hpp>

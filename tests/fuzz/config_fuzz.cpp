@@ -1,12 +1,12 @@
 // Configuration text: roster.toml, files of services.d, units, keys, and the small grammars in their
 // values.
 
-#include "agent/config/coord.hpp"
-#include "agent/config/file.hpp"
-#include "agent/config/tsig_keys.hpp"
-#include "agent/config/unit_file.hpp"
-#include "agent/model/check_rules.hpp"
-#include "agent/net/target.hpp"
+#include "agent/base/config/coord.hpp"
+#include "agent/base/config/file.hpp"
+#include "agent/base/config/tsig_keys.hpp"
+#include "agent/base/config/unit_file.hpp"
+#include "agent/base/model/check_rules.hpp"
+#include "agent/base/net/target.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>

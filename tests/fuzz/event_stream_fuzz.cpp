@@ -1,6 +1,6 @@
 // The stream of events that a command reads: any program may listen at the agent's address.
 
-#include "agent/net/event_reader.hpp"
+#include "agent/base/net/event_reader.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>

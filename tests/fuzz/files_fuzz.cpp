@@ -1,11 +1,11 @@
 // All outside input about sets of files: pushes, versions, decisions, histories,
 // reports, manifests, and requests to the root helper.
 
-#include "agent/files/install.hpp"
-#include "agent/files/manifest.hpp"
-#include "agent/files/rollout.hpp"
-#include "agent/model/field_reader.hpp"
-#include "http/api/files.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/fleet/files/install.hpp"
+#include "agent/fleet/files/manifest.hpp"
+#include "agent/fleet/files/rollout.hpp"
+#include "http/roster/files.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <filesystem>

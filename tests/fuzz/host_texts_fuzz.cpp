@@ -3,6 +3,10 @@
 //
 // The first octet selects the kind of text: see `host_text_readers`.
 
+#include "agent/base/host/callers.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/base/net/duration.hpp"
+#include "agent/base/net/moment.hpp"
 #include "agent/cli/fleet/job_tables.hpp"
 #include "agent/cli/fleet/set_tables.hpp"
 #include "agent/cli/fleet/share_tables.hpp"
@@ -14,14 +18,10 @@
 #include "agent/cli/services/changes.hpp"
 #include "agent/cli/services/stop_limit.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/host/callers.hpp"
-#include "agent/model/field_reader.hpp"
-#include "agent/net/duration.hpp"
-#include "agent/net/moment.hpp"
-#include "agent/overview/host_facts.hpp"
-#include "agent/sinks/haproxy.hpp"
-#include "agent/sinks/haproxy_inherited.hpp"
-#include "agent/sinks/template_text.hpp"
+#include "agent/discovery/sinks/haproxy.hpp"
+#include "agent/discovery/sinks/haproxy_inherited.hpp"
+#include "agent/discovery/sinks/template_text.hpp"
+#include "agent/status/overview/host_facts.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <array>

@@ -3,15 +3,15 @@
 //
 // The input is text: "PUT /v1/agent/service/register", a newline, the body.
 
-#include "agent/model/check_rules.hpp"
-#include "agent/net/url.hpp"
+#include "agent/base/model/check_rules.hpp"
+#include "agent/base/net/url.hpp"
 #include "coord/base/encoding.hpp"
-#include "http/api/acl_bodies.hpp"
-#include "http/api/api.hpp"
-#include "http/api/bodies.hpp"
-#include "http/api/json.hpp"
-#include "http/api/selection.hpp"
+#include "http/consul/acl_bodies.hpp"
+#include "http/consul/bodies.hpp"
+#include "http/consul/selection.hpp"
 #include "http/routes.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/publications.hpp"
 
@@ -53,7 +53,7 @@ agent::catalog::Publication catalog() {
 // One of each; the query asks for the service above.
 agent::consul::ConsulPublication sessions_and_queries() {
     agent::consul::ConsulPublication step;
-    step.index = agent::catalog::CatalogIndex{7};
+    step.index = agent::CatalogIndex{7};
     auto session = std::make_shared<agent::consul::Session>();
     session->id = "00000000-0000-0000-0000-00000000000a";
     session->node = "host1";
@@ -75,12 +75,12 @@ public:
     Face() {
         static const auto step = catalog();
         catalog_view_.apply(step, {});
-        agent::catalog::KvPublication kv;
+        agent::keys::KvPublication kv;
         kv.zxid = coord::Zxid{7};
-        agent::catalog::KvEntry entry;
+        agent::keys::KvEntry entry;
         entry.key = "a/b";
         entry.value = "value";
-        kv.changes = {{nullptr, std::make_shared<const agent::catalog::KvEntry>(std::move(entry))}};
+        kv.changes = {{nullptr, std::make_shared<const agent::keys::KvEntry>(std::move(entry))}};
         kv_view_.apply(kv);
         consul_view_.apply(sessions_and_queries());
     }
@@ -147,7 +147,7 @@ private:
     coord::Client client_{io_, unreachable()};
     agent::registry::Registrar registrar_{io_, client_, this_node()};
     agent::catalog::Catalog catalog_{client_};
-    agent::catalog::KvStore kv_{client_};
+    agent::keys::KvStore kv_{client_};
     agent::consul::ConsulStore consul_{client_, kv_};
     boost::asio::thread_pool disk_{1};
     agent::journal::Journal journal_{io_, disk_, {"", [] { return std::int64_t{0}; }}};

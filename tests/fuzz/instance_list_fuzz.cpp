@@ -1,8 +1,8 @@
 // The data of a service's own znode: any program may write there. The input is also tried as
 // one address that a person has written.
 
-#include "agent/catalog/instance_list.hpp"
-#include "agent/net/written_host.hpp"
+#include "agent/base/net/written_host.hpp"
+#include "agent/discovery/catalog/instance_list.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // What a host that wants to join sends, what it is answered, and the token that a person has copied.
 
-#include "agent/authority/join_messages.hpp"
-#include "agent/authority/join_token.hpp"
+#include "agent/cluster/authority/join_messages.hpp"
+#include "agent/cluster/authority/join_token.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>

@@ -2,11 +2,11 @@
 // helper. The master must be able to plan with it, and to read what it writes itself.
 // The input is also tried as the body of a request that chooses hosts.
 
-#include "agent/model/field_reader.hpp"
-#include "agent/orders/allowed_command.hpp"
-#include "agent/orders/host_choice.hpp"
-#include "agent/orders/planner.hpp"
-#include "agent/orders/unit_launcher.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
+#include "agent/fleet/jobs/host_choice.hpp"
+#include "agent/fleet/jobs/planner.hpp"
+#include "agent/fleet/jobs/unit_launcher.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/publications.hpp"
 
@@ -15,7 +15,7 @@
 
 namespace {
 
-void choose_hosts(const agent::orders::Targets& targets) {
+void choose_hosts(const agent::jobs::Targets& targets) {
     static const auto saved = [] {
         agent::NodeRecord record;
         record.zone = "a";
@@ -26,20 +26,20 @@ void choose_hosts(const agent::orders::Targets& targets) {
         return agent::catalog::collect(
             {support::make_service("web", {{.node = a, .tags = {"canary"}}, {.node = b}})}, {a, b});
     }();
-    const std::vector<agent::overview::AbsentHost> absent{{.node = "c", .services = {"web"}}};
-    const auto order = address({.steps = {"run"}}, targets, agent::orders::Fleet{saved, absent});
+    const std::vector<agent::bulletins::AbsentHost> absent{{.node = "c", .services = {"web"}}};
+    const auto order = address({.steps = {"run"}}, targets, agent::jobs::Fleet{saved, absent});
     if (!order.value) return;
     fuzz::expect(!order.value->hosts.empty() && order.value->hosts.size() <= 3);
-    fuzz::expect(agent::orders::decode_order(encode(*order.value)).value.has_value());
+    fuzz::expect(agent::jobs::decode_order(encode(*order.value)).value.has_value());
 }
 
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
-    namespace orders = agent::orders;
+    namespace jobs = agent::jobs;
     const std::string text(fuzz::Input(bytes, size).rest());
-    const orders::Order order{.steps = {"stage", "run"}, .hosts = {"a", "b"}, .batch = 1};
-    orders::Ledger ledger;
+    const jobs::Order order{.steps = {"stage", "run"}, .hosts = {"a", "b"}, .batch = 1};
+    jobs::Ledger ledger;
     ledger.put({"/roster/orders/1", encode(order), {}});
     for (const auto* path : {"/roster/orders/2",
                              "/roster/turns/a",
@@ -47,23 +47,23 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
                              "/roster/turns/a/2",
                              "/roster/progress/job%2F1@a"})
         ledger.put({path, text, {}});
-    orders::Planner planner(1, 0);
-    const auto away = [](const auto&) { return orders::Presence::away; };
+    jobs::Planner planner(1, 0);
+    const auto away = [](const auto&) { return jobs::Presence::away; };
     for (const auto hours : {0, 100}) {
         const auto now = std::chrono::steady_clock::time_point(std::chrono::hours(hours));
-        fuzz::expect(planner.plan({ledger, away, now, 0}).size() <= orders::transactions_max + 2);
+        fuzz::expect(planner.plan({ledger, away, now, 0}).size() <= jobs::transactions_max + 2);
     }
-    if (const auto turn = orders::decode_turn(text).value)
-        fuzz::expect(orders::decode_turn(encode(*turn)).value == turn);
-    if (const auto targets = agent::decode_fields<orders::Targets>(text).value)
+    if (const auto turn = jobs::decode_turn(text).value)
+        fuzz::expect(jobs::decode_turn(encode(*turn)).value == turn);
+    if (const auto targets = agent::decode_fields<jobs::Targets>(text).value)
         choose_hosts(*targets);
     choose_hosts({.on = {text}});
-    orders::read_progress_name(text);
+    jobs::read_progress_name(text);
 
     const agent::config::CommandConfig command{
         .name = "x", .run = {"/x", "{a}"}, .params = {{"a", "[a-z]*"}}};
-    const auto request = orders::decode_run_request(text).value;
-    const auto allowed = request ? orders::allow_command({command}, *request).value : std::nullopt;
+    const auto request = jobs::decode_run_request(text).value;
+    const auto allowed = request ? jobs::allow_command({command}, *request).value : std::nullopt;
     fuzz::expect(!allowed || allowed->run.at(1).find_first_not_of("abcdefghijklmnopqrstuvwxyz") ==
                                  std::string::npos);
     return 0;

@@ -1,6 +1,6 @@
 // The rules of a policy, which HTTP clients write: parsed, merged and asked for names of the same text.
 
-#include "agent/rights/policy.hpp"
+#include "agent/cluster/rights/policy.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>

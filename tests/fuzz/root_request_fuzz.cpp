@@ -1,10 +1,9 @@
 // What an agent that was taken over may send to the root helper: read, and put into the files that
 // the helper writes.
 
-#include "agent/config/config.hpp"
-#include "agent/sinks/haproxy.hpp"
-#include "agent/sinks/root_request.hpp"
-#include "agent/sinks/template.hpp"
+#include "agent/discovery/sinks/haproxy.hpp"
+#include "agent/discovery/sinks/root_request.hpp"
+#include "agent/discovery/sinks/template.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <boost/json.hpp>

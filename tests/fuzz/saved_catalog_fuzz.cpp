@@ -3,15 +3,15 @@
 //
 // The input is tried as each of them. In the catalog and a segment, it stands after the checksum.
 
-#include "agent/catalog/catalog_tree.hpp"
-#include "agent/catalog/name_list.hpp"
-#include "agent/following/coverage.hpp"
-#include "agent/following/interest.hpp"
-#include "agent/following/loans.hpp"
-#include "agent/journal/segments.hpp"
-#include "agent/registry/earlier_release.hpp"
-#include "agent/registry/local_service.hpp"
-#include "agent/rights/acl_table.hpp"
+#include "agent/cluster/rights/acl_table.hpp"
+#include "agent/discovery/catalog/catalog_tree.hpp"
+#include "agent/discovery/catalog/name_list.hpp"
+#include "agent/discovery/following/coverage.hpp"
+#include "agent/discovery/following/interest.hpp"
+#include "agent/discovery/following/loans.hpp"
+#include "agent/discovery/registry/earlier_release.hpp"
+#include "agent/discovery/registry/local_service.hpp"
+#include "agent/status/journal/segments.hpp"
 #include "tests/fuzz/fuzz_directory.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 

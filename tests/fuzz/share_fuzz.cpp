@@ -2,9 +2,9 @@
 //
 // The input is tried as each of them; its lines are the names of znodes.
 
-#include "agent/repair/turns.hpp"
-#include "agent/shares/records.hpp"
-#include "agent/shares/visit.hpp"
+#include "agent/fleet/repair/turns.hpp"
+#include "agent/fleet/shares/records.hpp"
+#include "agent/fleet/shares/visit.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <numeric>

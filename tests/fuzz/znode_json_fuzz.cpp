@@ -3,22 +3,22 @@
 // The first octet says which: an instance (0), a node (1), a key (2), a host's drains (3), bulletins
 // and reports (4), an order and its turns (5), the small records of other rooms (6).
 
-#include "agent/authority/founding.hpp"
-#include "agent/authority/invitation.hpp"
-#include "agent/catalog/kv.hpp"
-#include "agent/journal/changes.hpp"
-#include "agent/journal/packing.hpp"
-#include "agent/model/service.hpp"
-#include "agent/overview/findings.hpp"
-#include "agent/overview/host_book.hpp"
-#include "agent/overview/picture.hpp"
-#include "agent/overview/questions.hpp"
-#include "agent/registry/drained.hpp"
-#include "agent/registry/recent_drains.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/cluster/authority/founding.hpp"
+#include "agent/cluster/authority/invitation.hpp"
+#include "agent/cluster/keys/kv.hpp"
+#include "agent/discovery/registry/drained.hpp"
+#include "agent/discovery/registry/recent_drains.hpp"
+#include "agent/status/diagnosis/findings.hpp"
+#include "agent/status/journal/changes.hpp"
+#include "agent/status/journal/packing.hpp"
+#include "agent/status/overview/host_book.hpp"
+#include "agent/status/overview/picture.hpp"
+#include "agent/status/overview/questions.hpp"
 #include "dns/names/answer_compiler.hpp"
-#include "http/api/job_json.hpp"
-#include "http/api/json.hpp"
-#include "http/catalog_view.hpp"
+#include "http/roster/job_json.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/json.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/publications.hpp"
 
@@ -62,7 +62,7 @@ Record checked_again(const Record& record, Decode decode) {
 
 void show(agent::NodeRecord node_record, const agent::InstanceRecord& record) {
     const auto node = std::make_shared<const agent::catalog::NodeView>(agent::catalog::NodeView{
-        std::move(node_record), agent::catalog::CatalogIndex{3}, agent::catalog::CatalogIndex{4}});
+        std::move(node_record), agent::CatalogIndex{3}, agent::CatalogIndex{4}});
     const agent::catalog::InstanceView instance{.record = agent::PackedRecord(record),
                                                 .node = node,
                                                 .health = aggregate(record, &node->record),
@@ -76,7 +76,7 @@ void show(agent::NodeRecord node_record, const agent::InstanceRecord& record) {
     listeners.hear(step);
     step.nodes = {{.after = node}};
     const auto service = std::make_shared<const agent::catalog::ServiceView>(
-        agent::catalog::ServiceView{name, agent::catalog::CatalogIndex{7}, {instance}});
+        agent::catalog::ServiceView{name, agent::CatalogIndex{7}, {instance}});
     step.services = {{.after = service}};
     listeners.hear(step);
     for (const auto& entry : listeners.changes)
@@ -110,26 +110,27 @@ agent::InstanceRecord usual_instance() {
 void show_overview(std::string_view lines) {
     namespace overview = agent::overview;
     constexpr std::int64_t now_ms = 1'800'000'000'000;
-    overview::Bulletins bulletins;
-    overview::Reports reports;
+    agent::bulletins::Bulletins bulletins;
+    agent::diagnosis::Reports reports;
     overview::HostRecords records;
     for (std::size_t number = 0; !lines.empty(); ++number) {
         const auto line = lines.substr(0, lines.find('\n'));
         lines.remove_prefix(std::min(line.size() + 1, lines.size()));
         const auto host = "host" + std::to_string(number);
-        const auto part = std::array{overview::core_part, overview::hosts_part, overview::ill_part};
+        const auto part = std::array{
+            agent::bulletins::core_part, agent::bulletins::hosts_part, agent::bulletins::ill_part};
         if (number < part.size()) {
             take(part.at(number), line, bulletins);
-            overview::may_replace(line, 7, 5);
+            agent::bulletins::may_replace(line, 7, 5);
             continue;
         }
-        if (const auto report = overview::decode_report(line).value)
-            reports[host] = std::make_shared<const overview::Report>(*report);
+        if (const auto report = agent::diagnosis::decode_report(line).value)
+            reports[host] = std::make_shared<const agent::diagnosis::Report>(*report);
         if (const auto record = overview::decode_host(line).value) records[host] = *record;
     }
     overview::review(records, {}, {}, overview::Judged::all, now_ms);
     encode(overview::list_absent(records, {}));
-    overview::is_cut_off("host3", reports);
+    agent::diagnosis::is_cut_off("host3", reports);
 
     const auto node = support::make_node("host3", "10.0.0.3");
     auto web = *support::make_service("web", {{.node = node, .health = agent::Health::critical}});
@@ -146,21 +147,23 @@ void show_overview(std::string_view lines) {
     picture.apply(bulletins);
     expect(!picture.look().text.empty());
 
-    overview::IllList ill;
+    agent::diagnosis::IllList ill;
     ill.publish(step);
-    overview::Findings findings;
+    agent::diagnosis::Findings findings;
     findings.restore(bulletins.ill.findings);
-    overview::Inquiry inquiry{ill, reports, bulletins.hosts, now_ms, {}, bulletins.core.servers};
+    agent::diagnosis::Inquiry inquiry{
+        ill, reports, bulletins.hosts, now_ms, {}, bulletins.core.servers};
     findings.conclude(inquiry);
-    inquiry.now += overview::Findings::patience;
+    inquiry.now += agent::diagnosis::Findings::patience;
     // Every agent can read what the master writes.
-    const auto written = encode(overview::IllBulletin{.findings = findings.conclude(inquiry)});
-    expect(take(overview::ill_part, written, bulletins).empty());
+    const auto written =
+        encode(agent::bulletins::IllBulletin{.findings = findings.conclude(inquiry)});
+    expect(take(agent::bulletins::ill_part, written, bulletins).empty());
 }
 
 // The lines are an order, a host's turn in it, its offers, and its progress.
 void show_job(std::string_view lines) {
-    agent::orders::Ledger ledger;
+    agent::jobs::Ledger ledger;
     for (const auto* path : {"/roster/orders/1",
                              "/roster/turns/a/1",
                              "/roster/turns/a",
@@ -196,8 +199,8 @@ void read_small_records(std::string_view text) {
         agent::overview::describe_full(facts->disks);
     if (const auto questions = agent::overview::decode_questions(text).value)
         expect(agent::overview::decode_questions(encode(*questions)).value == questions);
-    agent::overview::decode_question(text);
-    agent::overview::decode_answers(text);
+    static_cast<void>(agent::overview::decode_question(text));
+    static_cast<void>(agent::overview::decode_answers(text));
 }
 
 void read_recent_drains(std::string_view lines) {
@@ -234,10 +237,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     } else if (kind == 6) {
         read_small_records(text);
     } else {
-        const auto parsed = agent::catalog::decode_kv(text);
+        const auto parsed = agent::keys::decode_kv(text);
         expect(parsed.value.has_value() == parsed.error.empty());
         if (parsed.value) {
-            checked_again(*parsed.value, agent::catalog::decode_kv);
+            checked_again(*parsed.value, agent::keys::decode_kv);
             boost::json::parse(serialize(http::encode_kv(*parsed.value)));
         }
     }

@@ -6,10 +6,10 @@
 // with all below it, "s" lets everybody see what there is, "u<message>" is an update with a good
 // signature.
 
-#include "agent/catalog/catalog_tree.hpp"
-#include "agent/catalog/kv.hpp"
-#include "agent/dns_updates/store.hpp"
-#include "agent/journal/changes.hpp"
+#include "agent/cluster/keys/kv.hpp"
+#include "agent/discovery/catalog/catalog_tree.hpp"
+#include "agent/discovery/dns_updates/store.hpp"
+#include "agent/status/journal/changes.hpp"
 #include "coord/proto/path.hpp"
 #include "dns/answering/responder.hpp"
 #include "dns/names/answer_compiler.hpp"
@@ -17,9 +17,9 @@
 #include "dns/names/zone_serial.hpp"
 #include "dns/transfer/transfer.hpp"
 #include "dns/update/update_transaction.hpp"
-#include "http/api/json.hpp"
-#include "http/catalog_view.hpp"
-#include "http/kv_view.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/json.hpp"
+#include "http/server/kv_view.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/dns_messages.hpp"
 
@@ -135,13 +135,13 @@ private:
 
     void put_kv(const coord::CachedZnode& znode) {
         const auto key = agent::read_component(coord::node_name(znode.path));
-        auto read = agent::catalog::decode_kv(znode.data);
+        auto read = agent::keys::decode_kv(znode.data);
         if (!key || !read.value) return;
         read.value->key = *key;
         check_json(http::encode_kv(*read.value));
-        agent::catalog::KvPublication step;
+        agent::keys::KvPublication step;
         step.changes = {
-            {nullptr, std::make_shared<const agent::catalog::KvEntry>(std::move(*read.value))}};
+            {nullptr, std::make_shared<const agent::keys::KvEntry>(std::move(*read.value))}};
         kv_.apply(step);
         expect(kv_.find(*key) != nullptr);
     }

@@ -4,8 +4,8 @@
 // Fed by:  tests.
 // Thread:  the test's; core, agent and server run on threads of their own.
 
-#include "agent/coordination/coordination.hpp"
-#include "http/server.hpp"
+#include "agent/fleet/coordination/coordination.hpp"
+#include "http/server/server.hpp"
 #include "tests/http/raw_client.hpp"
 #include "tests/support/running_agent.hpp"
 
@@ -139,7 +139,7 @@ private:
     coord::Client client_{io_, connect_to(core_)};
     agent::registry::Registrar registrar_{io_, client_, this_node()};
     agent::catalog::Catalog catalog_{client_};
-    agent::catalog::KvStore kv_{client_};
+    agent::keys::KvStore kv_{client_};
     agent::rights::AclStore acl_{client_, "dc1"};
     agent::consul::ConsulStore consul_{client_, kv_};
     agent::coordination::Coordination coordination_{client_};

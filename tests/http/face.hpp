@@ -4,7 +4,7 @@
 // Fed by:  tests, with publications made by hand.
 // Thread:  the test's; the agent's thread runs idle, the server has its own.
 
-#include "http/server.hpp"
+#include "http/server/server.hpp"
 #include "tests/http/raw_client.hpp"
 #include "tests/support/patience.hpp"
 #include "tests/support/publications.hpp"
@@ -66,12 +66,12 @@ public:
         server_->publish(std::make_shared<const agent::catalog::Publication>(
             last_published_.complete(std::move(publication))));
     }
-    void publish(agent::catalog::KvPublication publication) {
+    void publish(agent::keys::KvPublication publication) {
         server_->publish(
-            std::make_shared<const agent::catalog::KvPublication>(std::move(publication)));
+            std::make_shared<const agent::keys::KvPublication>(std::move(publication)));
     }
-    void publish(agent::overview::Bulletins bulletins) {
-        server_->publish(std::make_shared<const agent::overview::Bulletins>(std::move(bulletins)));
+    void publish(agent::bulletins::Bulletins bulletins) {
+        server_->publish(std::make_shared<const agent::bulletins::Bulletins>(std::move(bulletins)));
     }
     // Waits until that many blocking queries are parked.
     [[nodiscard]] bool parked(double wanted) const {
@@ -122,7 +122,7 @@ private:
     coord::Client client_{io_, unreachable()};
     agent::registry::Registrar registrar_{io_, client_, this_node()};
     agent::catalog::Catalog catalog_{client_};
-    agent::catalog::KvStore kv_{client_};
+    agent::keys::KvStore kv_{client_};
     agent::consul::ConsulStore consul_{client_, kv_};
     boost::asio::thread_pool disk_{1};
     agent::journal::Journal journal_{io_, disk_, {"", [] { return std::int64_t{0}; }}};
@@ -144,7 +144,7 @@ inline agent::catalog::Publication web_publication(std::uint64_t index,
     auto web = *support::make_service("web",
                                       {{.node = host1, .tags = {"primary", "v1"}},
                                        {.node = host2, .tags = {"v1"}, .health = second}});
-    web.index = agent::catalog::CatalogIndex{index};
+    web.index = agent::CatalogIndex{index};
     for (auto& instance : web.instances) {
         agent::Check check;
         check.definition.id = "service:" + std::string(instance.record.id());
@@ -153,7 +153,7 @@ inline agent::catalog::Publication web_publication(std::uint64_t index,
         check.definition.ttl = std::chrono::seconds(10);
         check.status = {instance.health, ""};
         support::change_record(instance, [&](auto& record) { record.checks = {check}; });
-        instance.modify_index = agent::catalog::CatalogIndex{index};
+        instance.modify_index = agent::CatalogIndex{index};
     }
     publication.services = {
         {.after = std::make_shared<const agent::catalog::ServiceView>(std::move(web))}};

@@ -1,7 +1,7 @@
 #pragma once
 // Stands in for systemd: the socket that services notify, and no system bus.
 //
-// Fed by:  ServiceManager, in tests of agent/host.
+// Fed by:  ServiceManager, in tests of agent/base/host.
 // Thread:  the test's.
 
 #include "tests/support/temporary_directory.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The DNS server of an agent that follows "web" and the node "host1". The service "db" exists, too.
 
-#include "agent/following/coverage.hpp"
+#include "agent/discovery/following/coverage.hpp"
 #include "dns/names/gaps.hpp"
 #include "tests/support/dns_face.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // Creates publications of nodes and services, like those of the catalog.
 
-#include "agent/catalog/catalog.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
 
 #include <cstdint>
 #include <map>
@@ -78,7 +78,7 @@ void change_record(agent::catalog::InstanceView& instance, Edit edit) {
 
 inline agent::catalog::Publication publication(std::uint64_t index) {
     agent::catalog::Publication result;
-    result.index = agent::catalog::CatalogIndex{index};
+    result.index = agent::CatalogIndex{index};
     result.synced = true;
     result.connected = true;
     result.exact = true;

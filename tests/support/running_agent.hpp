@@ -4,8 +4,8 @@
 //
 // Thread:  the test's, which runs the loop with run_until.
 
-#include "agent/catalog/catalog.hpp"
-#include "agent/registry/registrar.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/registry/registrar.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/running_core.hpp"
 

@@ -3,8 +3,8 @@
 //
 // Thread:  any; values.
 
-#include "agent/config/config.hpp"
-#include "agent/sinks/follower.hpp"
+#include "agent/base/config/settings/sinks.hpp"
+#include "agent/discovery/sinks/follower.hpp"
 
 #include <filesystem>
 #include <string>

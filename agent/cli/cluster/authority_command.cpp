@@ -1,10 +1,10 @@
-#include "agent/authority/credentials.hpp"
+#include "agent/base/host/data_dir.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/cluster/stored_text.hpp"
 #include "agent/cli/commands.hpp"
-#include "agent/host/data_dir.hpp"
-#include "agent/net/endpoint.hpp"
+#include "agent/cluster/authority/credentials.hpp"
 #include "coord/base/file.hpp"
 
 #include <CLI/CLI.hpp>

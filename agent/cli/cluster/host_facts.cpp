@@ -1,9 +1,9 @@
 #include "agent/cli/cluster/host_facts.hpp"
 
+#include "agent/base/net/short_duration.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/net/short_duration.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <fmt/format.h>

@@ -1,12 +1,12 @@
-#include "agent/authority/invitation.hpp"
-#include "agent/authority/join_token.hpp"
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/moment.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "agent/cli/whole_number.hpp"
-#include "agent/net/duration.hpp"
+#include "agent/cluster/authority/invitation.hpp"
+#include "agent/cluster/authority/join_token.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>

@@ -1,9 +1,9 @@
+#include "agent/base/net/short_duration.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/cluster/host_facts.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/net/short_duration.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>

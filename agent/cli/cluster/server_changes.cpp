@@ -1,8 +1,8 @@
+#include "agent/base/model/service.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
-#include "agent/model/service.hpp"
-#include "agent/net/endpoint.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/io_context.hpp>

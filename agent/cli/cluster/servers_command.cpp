@@ -1,7 +1,7 @@
+#include "agent/base/net/short_duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/net/short_duration.hpp"
 
 #include <CLI/CLI.hpp>
 #include <memory>

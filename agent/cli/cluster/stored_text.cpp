@@ -1,7 +1,7 @@
 #include "agent/cli/cluster/stored_text.hpp"
 
+#include "agent/base/config/agent_arguments.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/config/agent_arguments.hpp"
 
 #include <boost/json.hpp>
 #include <fmt/format.h>

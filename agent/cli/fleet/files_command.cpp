@@ -172,8 +172,8 @@ int push_set(const Console& console, const FilesOptions& options) {
         const auto equals = pair.find('=');
         if (equals == std::string::npos || equals + 1 == pair.size())
             return refuse(exit_usage, "--from-key must be NAME=KEY, such as color.txt=app/color");
-        if (auto fault = files::find_name_fault(pair.substr(0, equals)); !fault.empty())
-            return refuse(exit_usage, std::move(fault));
+        if (const auto checked = check_file_name(pair.substr(0, equals)); checked.failed())
+            return refuse(exit_usage, checked.why());
         if (!all.emplace(pair.substr(0, equals),
                          boost::json::object{{"FromKey", pair.substr(equals + 1)}})
                  .second)

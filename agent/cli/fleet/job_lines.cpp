@@ -10,9 +10,9 @@ namespace {
 std::string_view find_push_word(const ShownTurn& turn) {
     const bool is_vote = turn.step == "stage";
     if (!is_vote && turn.step != "activate") return {};
-    if (turn.state == orders::TurnState::running) return is_vote ? "staging" : "activating";
-    if (turn.state == orders::TurnState::done) return is_vote ? "staged" : "active";
-    return orders::word(turn.state);
+    if (turn.state == jobs::TurnState::running) return is_vote ? "staging" : "activating";
+    if (turn.state == jobs::TurnState::done) return is_vote ? "staged" : "active";
+    return jobs::word(turn.state);
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ std::string JobLines::take_output(const ShownTurn& turn, Printed& printed) {
     } else {
         news.remove_prefix(news.size() - static_cast<std::size_t>(unread));
     }
-    const bool is_whole = turn.state != orders::TurnState::running;
+    const bool is_whole = turn.state != jobs::TurnState::running;
     while (!news.empty() && (is_whole || news.find('\n') != std::string_view::npos)) {
         const auto line = news.substr(0, news.find('\n'));
         const auto bytes = std::min(line.size() + 1, news.size());
@@ -44,7 +44,7 @@ std::string JobLines::take_output(const ShownTurn& turn, Printed& printed) {
 std::string JobLines::take(const ShownJob& job) {
     std::string lines;
     for (const auto& turn : job.turns) {
-        using State = orders::TurnState;
+        using State = jobs::TurnState;
         // The summary counts these.
         if (turn.state == State::waiting || turn.state == State::ordered ||
             turn.state == State::skipped)
@@ -52,8 +52,7 @@ std::string JobLines::take(const ShownJob& job) {
         auto& printed = printed_[turn.node];
         if (printed.step != turn.step) printed = {turn.step, {}, 0};
         const auto of_push = find_push_word(turn);
-        auto state =
-            paint_job_state(console_, of_push.empty() ? orders::word(turn.state) : of_push);
+        auto state = paint_job_state(console_, of_push.empty() ? jobs::word(turn.state) : of_push);
         if (!turn.why.empty()) state += ": " + printable(turn.why);
         if (turn.percent && turn.why.empty())
             state += " " + format_progress(*turn.percent, printable(turn.text));

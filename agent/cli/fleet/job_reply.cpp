@@ -30,7 +30,7 @@ ShownTurn read_turn(const JsonReader& in) {
 std::string read_title(const JsonReader& in) {
     const auto kind = in.text("Kind");
     auto title = (kind == "command" ? "" : kind + " ") + in.text("Name");
-    orders::Params params;
+    jobs::Params params;
     if (const auto* given = in.find("Params")) read_value(in, "Params", *given, params);
     if (kind == "files")
         return title + " version=" + params["version"];  // The others are internal.
@@ -38,12 +38,12 @@ std::string read_title(const JsonReader& in) {
     return title;
 }
 
-std::map<orders::TurnState, std::int64_t> read_counts(const JsonReader& in) {
-    std::map<orders::TurnState, std::int64_t> counts;
-    constexpr auto states = words(orders::TurnState());
+std::map<jobs::TurnState, std::int64_t> read_counts(const JsonReader& in) {
+    std::map<jobs::TurnState, std::int64_t> counts;
+    constexpr auto states = words(jobs::TurnState());
     for (std::size_t i = 0; i < states.size(); ++i)
         if (in.has(states[i]))
-            counts[static_cast<orders::TurnState>(i)] = in.number(states[i], 0, count_max);
+            counts[static_cast<jobs::TurnState>(i)] = in.number(states[i], 0, count_max);
     return counts;
 }
 
@@ -93,9 +93,9 @@ std::string format_counts(const ShownJob& job) {
     std::string open;
     for (const auto& [state, count] : job.counts) {
         // "Done" would say that the files of a push are in use.
-        const bool is_staged = job.step == "stage" && state == orders::TurnState::done;
-        const auto part = fmt::format(", {} {}", count, is_staged ? "staged" : orders::word(state));
-        if (orders::is_over(state))
+        const bool is_staged = job.step == "stage" && state == jobs::TurnState::done;
+        const auto part = fmt::format(", {} {}", count, is_staged ? "staged" : jobs::word(state));
+        if (jobs::is_over(state))
             ended += part;
         else
             open.insert(0, part);
@@ -106,7 +106,7 @@ std::string format_counts(const ShownJob& job) {
 std::int64_t percent_of(const ShownJob& job) {
     std::int64_t over = 0;
     for (const auto& [state, count] : job.counts)
-        if (orders::is_over(state) && state != orders::TurnState::skipped) over += count;
+        if (jobs::is_over(state) && state != jobs::TurnState::skipped) over += count;
     return job.hosts == 0 ? 0 : over * whole_percent / job.hosts;
 }
 

@@ -4,9 +4,9 @@
 // Fed by:  the commands that show jobs or locks.
 // Thread:  any; pure functions.
 
+#include "agent/base/model/field_reader.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/model/field_reader.hpp"
-#include "agent/orders/order.hpp"
+#include "agent/fleet/jobs/order.hpp"
 
 #include <cstdint>
 #include <map>
@@ -28,7 +28,7 @@ struct ShownProgress {
 struct ShownTurn {
     std::string node;
     std::string step;
-    orders::TurnState state{};
+    jobs::TurnState state{};
     std::string why;
     std::string output;
     std::int64_t output_bytes = 0;
@@ -47,7 +47,7 @@ struct ShownJob {
     std::int64_t hosts = 0;
     std::int64_t batch = 0;
     std::int64_t created_ms = 0;
-    std::map<orders::TurnState, std::int64_t> counts;
+    std::map<jobs::TurnState, std::int64_t> counts;
     std::vector<std::string> nodes;  // only in the reply to a new order
     std::vector<std::string> away;
     std::vector<ShownTurn> turns;

@@ -76,9 +76,8 @@ std::string format_job(const Console& console, const ShownJob& job) {
         const auto node = printable(turn.node);
         const auto details =
             turn.percent && turn.why.empty() ? format_progress(*turn.percent, turn.text) : turn.why;
-        rows.push_back({node,
-                        paint_job_state(console, orders::word(turn.state)),
-                        or_dash(printable(details))});
+        rows.push_back(
+            {node, paint_job_state(console, jobs::word(turn.state)), or_dash(printable(details))});
         if (std::cmp_greater(turn.output_bytes, turn.output.size()))
             outputs +=
                 node + " | [only the end of " + std::to_string(turn.output_bytes) + " bytes]\n";

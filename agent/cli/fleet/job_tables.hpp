@@ -17,7 +17,7 @@ struct ShownJobs {
 };
 struct ShownCommand {
     std::string name;
-    orders::Params params;
+    jobs::Params params;
     std::vector<std::string> nodes;
 };
 

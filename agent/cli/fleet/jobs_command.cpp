@@ -1,3 +1,4 @@
+#include "agent/base/model/field_json.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/fleet/job_tables.hpp"
@@ -6,8 +7,7 @@
 #include "agent/cli/fleet/share_tables.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/whole_number.hpp"
-#include "agent/model/field_json.hpp"
-#include "agent/orders/allowed_command.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
@@ -82,7 +82,7 @@ int run_job(const Console& console, const JobsOptions& options) {
     };
     if (options.flags.targets.on.empty())
         return misused("say where with --on, such as --on service=web, --on host1 or --on all");
-    orders::Params params;
+    jobs::Params params;
     for (const auto& param : options.params) {
         const auto equals = param.find('=');
         if (equals == std::string::npos)
@@ -91,7 +91,7 @@ int run_job(const Console& console, const JobsOptions& options) {
             return misused("the parameter " + printable(param.substr(0, equals)) +
                            " is given twice");
     }
-    if (auto fault = orders::find_fault(params); !fault.empty()) return misused(std::move(fault));
+    if (auto fault = jobs::find_fault(params); !fault.empty()) return misused(std::move(fault));
     auto body = targets_json(options.flags.targets);
     body["Params"] = value_json(params, &Keys::consul);
     const auto placed =
@@ -149,7 +149,7 @@ void add_job_number(CLI::App& command, JobsOptions& options) {
     command.add_option("job", options.id, "Its number")
         ->type_name("JOB")
         ->required()
-        ->transform(whole_number(1, std::numeric_limits<orders::Number>::max()));
+        ->transform(whole_number(1, std::numeric_limits<jobs::Number>::max()));
 }
 
 void add_listing_flags(CLI::App& command, JobsOptions& options) {

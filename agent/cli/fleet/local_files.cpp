@@ -38,8 +38,9 @@ public:
     void add(const std::filesystem::path& path, const std::string& name) {
         if (std::filesystem::is_symlink(path)) follow(path);
         const auto found = std::filesystem::status(path);
-        if (const auto fault = files::find_name_fault(name); !name.empty() && !fault.empty())
-            throw std::runtime_error(fault + ": push from the folder with the files, or use -C");
+        if (const auto checked = check_file_name(name); !name.empty() && checked.failed())
+            throw std::runtime_error(checked.why() +
+                                     ": push from the folder with the files, or use -C");
         if (++entries_ > 2 * files::files_max)
             throw std::runtime_error("a version may have at most 1000 files");
         if (std::filesystem::is_directory(found)) return add_folder(path, name);

@@ -6,7 +6,7 @@
 //          may have. In a folder, it leaves out .git and what Roster keeps beside its real paths.
 // Fails:   an error message with the file and the cause.
 
-#include "agent/files/version.hpp"
+#include "agent/fleet/files/version.hpp"
 
 #include <filesystem>
 #include <string>

@@ -1,9 +1,9 @@
 #include "agent/cli/fleet/order_flags.hpp"
 
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/model/plain_name.hpp"
 #include "agent/cli/commands.hpp"
-#include "agent/model/field_json.hpp"
-#include "agent/model/plain_name.hpp"
-#include "agent/orders/selector.hpp"
+#include "agent/fleet/jobs/selector.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -18,13 +18,13 @@ void add_order_flags(CLI::App& command, OrderFlags& flags) {
             "The hosts: service=web, tag=canary, zone=a, meta.KEY=VALUE, host1,host2, web-* or "
             "all. a,b means either. Each further KEY=VALUE or --on narrows the choice")
         ->type_name("HOSTS")
-        ->check([](const std::string& word) { return orders::parse_selector({word}).error; })
+        ->check([](const std::string& word) { return jobs::parse_selector({word}).error; })
         ->allow_extra_args(false);
     command
         .add_option(
             "--batch", targets.batch, "How many hosts act at a time, such as 1 or 10% [all]")
         ->type_name("N")
-        ->check([](const std::string& text) { return orders::parse_batch(text).error; });
+        ->check([](const std::string& text) { return jobs::parse_batch(text).error; });
     command.add_flag("--stop-on-failure",
                      targets.stops_on_failure,
                      "Begin on no further host once one has failed");
@@ -43,10 +43,10 @@ std::string check_plain_name(const std::string& name) {
     return is_plain_name(name) ? "" : "a name has 1 to 64 letters, digits, hyphens and underscores";
 }
 
-boost::json::object targets_json(const orders::Targets& targets) {
+boost::json::object targets_json(const jobs::Targets& targets) {
     // A server of 0.3.0 would take the second term of a word for a value of the first.
     auto sent = targets;
-    const auto selector = orders::parse_selector(targets.on).value.value_or(orders::Selector());
+    const auto selector = jobs::parse_selector(targets.on).value.value_or(jobs::Selector());
     if (!selector.empty()) sent.on.clear();
     for (const auto& term : selector)
         sent.on.push_back(term.text == "all" ? "host=all" : term.text);

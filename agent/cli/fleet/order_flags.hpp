@@ -4,7 +4,7 @@
 // Fed by:  `roster jobs run`, `roster files push`.
 // Thread:  main's.
 
-#include "agent/orders/placement.hpp"
+#include "agent/fleet/jobs/placement.hpp"
 
 #include <boost/json/object.hpp>
 
@@ -17,7 +17,7 @@ class App;
 namespace agent::cli {
 
 struct OrderFlags {
-    orders::Targets targets;
+    jobs::Targets targets;
     std::string wait;  // a duration; empty: until the order has ended
     bool json = false;
     std::string http_addr;
@@ -29,6 +29,6 @@ void add_order_flags(CLI::App& command, OrderFlags& flags);
 std::string check_plain_name(const std::string& name);
 
 // The part of a request's body that has them.
-boost::json::object targets_json(const orders::Targets& targets);
+boost::json::object targets_json(const jobs::Targets& targets);
 
 }  // namespace agent::cli

@@ -1,9 +1,9 @@
 #include "agent/cli/fleet/progress_report.hpp"
 
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/net/decimal.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/whole_number.hpp"
-#include "agent/model/field_json.hpp"
-#include "agent/net/decimal.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>

@@ -1,11 +1,11 @@
 #include "agent/cli/fleet/push_follower.hpp"
 
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/fleet/order_follower.hpp"
 #include "agent/cli/fleet/set_tables.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/net/duration.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/steady_timer.hpp>

@@ -4,8 +4,8 @@
 // Fed by:  `roster files`, with the agent's replies.
 // Thread:  any; pure functions.
 
+#include "agent/base/model/field_reader.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/model/field_reader.hpp"
 
 #include <cstdint>
 #include <map>

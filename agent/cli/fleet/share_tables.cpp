@@ -3,7 +3,7 @@
 #include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/shares/records.hpp"
+#include "agent/fleet/shares/records.hpp"
 
 #include <algorithm>
 #include <map>

@@ -5,7 +5,7 @@
 // Thread:  any; pure functions.
 
 #include "agent/cli/fleet/job_reply.hpp"
-#include "agent/shares/plan.hpp"
+#include "agent/fleet/shares/plan.hpp"
 
 #include <cstddef>
 #include <cstdint>

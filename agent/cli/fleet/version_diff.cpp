@@ -1,6 +1,6 @@
 #include "agent/cli/fleet/version_diff.hpp"
 
-#include "agent/host/child_process.hpp"
+#include "agent/base/host/child_process.hpp"
 
 #include <cstring>
 #include <set>

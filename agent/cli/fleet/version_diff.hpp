@@ -5,7 +5,7 @@
 // Thread:  main's.
 // Fails:   an error message if diff(1) cannot run.
 
-#include "agent/files/version.hpp"
+#include "agent/fleet/files/version.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
+#include "agent/base/config/coord.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/commands.hpp"
-#include "agent/config/coord.hpp"
-#include "agent/model/service.hpp"
-#include "agent/net/endpoint.hpp"
 
 #include <CLI/CLI.hpp>
 #include <memory>

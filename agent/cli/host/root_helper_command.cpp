@@ -1,8 +1,8 @@
 #include "agent/cli/commands.hpp"
-#include "agent/files/root_install.hpp"
-#include "agent/orders/unit_launcher.hpp"
-#include "agent/repair/restart.hpp"
-#include "agent/sinks/root_helper.hpp"
+#include "agent/discovery/sinks/root_helper.hpp"
+#include "agent/fleet/files/root_install.hpp"
+#include "agent/fleet/jobs/unit_launcher.hpp"
+#include "agent/fleet/repair/restart.hpp"
 
 #include <CLI/CLI.hpp>
 #include <memory>
@@ -35,8 +35,8 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
     sinks::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
     asio::thread_pool pool(4);  // for duties that wait for systemd or a disk
     sinks::RootHelperOptions options{.config = arguments.config, .user = user->pw_uid};
-    options.duties[orders::command_duty_name] =
-        orders::make_command_duty(io, pool, arguments.config, arguments.user);
+    options.duties[jobs::command_duty_name] =
+        jobs::make_command_duty(io, pool, arguments.config, arguments.user);
     options.duties.emplace(repair::restart_duty, [&](std::string request) {
         return repair::restart_as_root(io, arguments.config, std::move(request));
     });

@@ -1,5 +1,5 @@
+#include "agent/base/config/repairs.hpp"
 #include "agent/cli/commands.hpp"
-#include "agent/config/repairs.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>

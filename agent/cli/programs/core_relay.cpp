@@ -1,9 +1,9 @@
 // Tested by: tests/system/core_rights_test.py
 #include "agent/cli/programs/core_relay.hpp"
 
-#include "agent/net/connect.hpp"
-#include "agent/net/core_access.hpp"
-#include "agent/net/url.hpp"
+#include "agent/base/net/connect.hpp"
+#include "agent/base/net/core_access.hpp"
+#include "agent/base/net/url.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/local/stream_protocol.hpp>

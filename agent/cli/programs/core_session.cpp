@@ -1,11 +1,11 @@
 #include "agent/cli/programs/core_session.hpp"
 
+#include "agent/base/host/signals.hpp"
+#include "agent/base/net/core_access.hpp"
+#include "agent/base/net/short_duration.hpp"
+#include "agent/base/net/within.hpp"
 #include "agent/cli/programs/core_relay.hpp"
 #include "agent/cli/reply.hpp"
-#include "agent/host/signals.hpp"
-#include "agent/net/core_access.hpp"
-#include "agent/net/short_duration.hpp"
-#include "agent/net/within.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/signal_set.hpp>

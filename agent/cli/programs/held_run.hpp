@@ -9,9 +9,9 @@
 //          process and its guard are killed at once.
 // Fails:   exit codes: exit_late, exit_no_core, exit_lost, exit_cannot_run, 128 + N for signal N.
 
+#include "agent/base/model/service.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/model/service.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,8 +1,8 @@
 #include "agent/cli/programs/kept_key.hpp"
 
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/stored_keys.hpp"
-#include "agent/net/duration.hpp"
 
 #include <utility>
 

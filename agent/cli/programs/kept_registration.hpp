@@ -7,8 +7,8 @@
 //          within 10 seconds.
 // Fails:   begin() returns a refusal if the id belongs to a service that no command keeps.
 
+#include "agent/base/model/service.hpp"
 #include "agent/cli/programs/kept_entry.hpp"
-#include "agent/model/service.hpp"
 
 #include <chrono>
 #include <string>

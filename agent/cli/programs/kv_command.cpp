@@ -1,10 +1,10 @@
+#include "agent/base/host/child_process.hpp"
+#include "agent/base/model/process_label.hpp"
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/stored_keys.hpp"
-#include "agent/host/child_process.hpp"
-#include "agent/model/process_label.hpp"
-#include "agent/net/duration.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/io_context.hpp>

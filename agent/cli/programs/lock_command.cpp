@@ -1,7 +1,7 @@
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/held_run.hpp"
 #include "agent/cli/whole_number.hpp"
-#include "agent/net/duration.hpp"
 #include "coord/recipe/lock_queue.hpp"
 
 #include <CLI/CLI.hpp>

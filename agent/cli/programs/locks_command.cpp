@@ -1,3 +1,5 @@
+#include "agent/base/model/process_label.hpp"
+#include "agent/base/net/short_duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/fleet/job_tables.hpp"
@@ -5,8 +7,6 @@
 #include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/model/process_label.hpp"
-#include "agent/net/short_duration.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>

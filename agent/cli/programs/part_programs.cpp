@@ -1,10 +1,10 @@
 #include "agent/cli/programs/part_programs.hpp"
 
+#include "agent/base/host/guarded_program.hpp"
+#include "agent/base/net/short_duration.hpp"
 #include "agent/cli/console.hpp"
 #include "agent/cli/fleet/progress_report.hpp"
-#include "agent/host/guarded_program.hpp"
-#include "agent/net/short_duration.hpp"
-#include "agent/shares/records.hpp"
+#include "agent/fleet/shares/records.hpp"
 
 #include <boost/asio/post.hpp>
 

@@ -7,8 +7,8 @@
 //          fails starts again after a pause. One that was told to stop is never done, and is killed
 //          after `stop_timeout`. Programs start one at a time, so that the session gets its turns.
 
-#include "agent/host/child_process.hpp"
-#include "agent/shares/plan.hpp"
+#include "agent/base/host/child_process.hpp"
+#include "agent/fleet/shares/plan.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 

@@ -1,7 +1,7 @@
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/core_session.hpp"
 #include "agent/cli/reply.hpp"
-#include "agent/net/duration.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/recipe/queue.hpp"
 

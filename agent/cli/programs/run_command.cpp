@@ -1,10 +1,10 @@
+#include "agent/base/host/runner.hpp"
+#include "agent/base/model/process_label.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/programs/kept_registration.hpp"
 #include "agent/cli/programs/key_environment.hpp"
 #include "agent/cli/services/service_flags.hpp"
-#include "agent/host/runner.hpp"
-#include "agent/model/process_label.hpp"
 
 #include <CLI/CLI.hpp>
 #include <memory>

@@ -1,13 +1,13 @@
+#include "agent/base/host/guarded_program.hpp"
+#include "agent/base/host/signals.hpp"
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/core_session.hpp"
 #include "agent/cli/programs/held_run.hpp"
 #include "agent/cli/programs/part_programs.hpp"
 #include "agent/cli/whole_number.hpp"
-#include "agent/host/guarded_program.hpp"
-#include "agent/host/signals.hpp"
-#include "agent/net/duration.hpp"
-#include "agent/shares/share_store.hpp"
-#include "agent/shares/worker.hpp"
+#include "agent/fleet/shares/share_store.hpp"
+#include "agent/fleet/shares/worker.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/signal_set.hpp>

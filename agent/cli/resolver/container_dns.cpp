@@ -1,10 +1,10 @@
 #include "agent/cli/resolver/container_dns.hpp"
 
+#include "agent/base/config/table_reader.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/resolver/host_resolver.hpp"
 #include "agent/cli/resolver/json_text.hpp"
 #include "agent/cli/resolver/resolver_plan.hpp"
-#include "agent/config/table_reader.hpp"
-#include "agent/net/endpoint.hpp"
 
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/network_v4.hpp>

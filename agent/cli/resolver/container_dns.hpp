@@ -8,8 +8,8 @@
 // Source:  dockerd(8), which reads `dns` only when it starts, and not if it has the flag --dns too;
 //          containers.conf(5), whose folder containers.conf.d Podman has read since 4.0.
 
-#include "agent/config/config.hpp"
-#include "agent/model/service.hpp"
+#include "agent/base/config/config.hpp"
+#include "agent/base/model/service.hpp"
 
 #include <filesystem>
 #include <string>

@@ -1,7 +1,7 @@
 #include "agent/cli/resolver/dns_lookup.hpp"
 
-#include "agent/net/connect.hpp"
-#include "agent/net/within.hpp"
+#include "agent/base/net/connect.hpp"
+#include "agent/base/net/within.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/udp.hpp>

@@ -7,8 +7,8 @@
 //          ldns writes and reads the messages.
 // Fails:   returns a sentence.
 
-#include "agent/model/service.hpp"
-#include "agent/net/endpoint.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/net/endpoint.hpp"
 
 #include <chrono>
 #include <cstddef>

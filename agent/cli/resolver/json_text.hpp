@@ -6,7 +6,7 @@
 // Holds:   order, indentation and line endings stay.
 // Fails:   returns a sentence with the line if the text is not a JSON object.
 
-#include "agent/model/service.hpp"
+#include "agent/base/model/service.hpp"
 
 #include <optional>
 #include <string>

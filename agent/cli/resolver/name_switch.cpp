@@ -1,6 +1,6 @@
 #include "agent/cli/resolver/name_switch.hpp"
 
-#include "agent/model/service.hpp"
+#include "agent/base/model/service.hpp"
 
 #include <algorithm>
 #include <array>

@@ -9,11 +9,11 @@
 // Source:  systemd.netdev(5), systemd.network(5), resolved.conf(5), resolvectl(1), dnsmasq(8),
 //          unbound.conf(5), NetworkManager.conf(5), resolv.conf(5).
 
+#include "agent/base/config/config.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/host_program.hpp"
 #include "agent/cli/resolver/host_resolver.hpp"
-#include "agent/config/config.hpp"
-#include "agent/model/service.hpp"
-#include "agent/net/endpoint.hpp"
 
 #include <filesystem>
 #include <string>

@@ -5,9 +5,9 @@
 // Thread:  main's, which waits for the answers.
 // Fails:   returns a sentence that says what to do; empty if all is well.
 
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/resolver/resolver_plan.hpp"
 #include "agent/cli/resolver/resolver_status.hpp"
-#include "agent/net/endpoint.hpp"
 
 #include <chrono>
 #include <string>

@@ -1,8 +1,8 @@
 #include "agent/cli/resolver/setup_steps.hpp"
 
+#include "agent/base/config/agent_arguments.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
-#include "agent/config/agent_arguments.hpp"
 
 #include <sstream>
 #include <stdexcept>

@@ -5,12 +5,12 @@
 // Thread:  main's.
 // Fails:   a file error throws std::runtime_error. with_files() prints it, with what to do.
 
+#include "agent/base/config/config.hpp"
 #include "agent/cli/console.hpp"
 #include "agent/cli/resolver/host_change.hpp"
 #include "agent/cli/resolver/host_resolver.hpp"
 #include "agent/cli/resolver/resolver_plan.hpp"
 #include "agent/cli/resolver/resolver_proof.hpp"
-#include "agent/config/config.hpp"
 
 #include <csignal>
 #include <filesystem>

@@ -1,8 +1,8 @@
 #include "agent/cli/services/api_watch.hpp"
 
+#include "agent/base/host/child_process.hpp"
+#include "agent/base/host/signals.hpp"
 #include "agent/cli/reply.hpp"
-#include "agent/host/child_process.hpp"
-#include "agent/host/signals.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/signal_set.hpp>

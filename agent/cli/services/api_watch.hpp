@@ -7,8 +7,8 @@
 // Holds:   programs run one at a time; the next one gets only the latest answer.
 // Fails:   ends if the first request fails. Later requests are retried.
 
+#include "agent/base/net/event_reader.hpp"
 #include "agent/cli/api_client.hpp"
-#include "agent/net/event_reader.hpp"
 
 #include <cstdint>
 #include <functional>

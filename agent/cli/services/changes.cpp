@@ -1,9 +1,9 @@
 #include "agent/cli/services/changes.hpp"
 
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/moment.hpp"
 #include "agent/cli/reply.hpp"
-#include "agent/journal/entry.hpp"
-#include "agent/net/endpoint.hpp"
+#include "agent/status/journal/entry.hpp"
 
 #include <algorithm>
 #include <tuple>

@@ -5,7 +5,7 @@
 // Thread:  any; pure functions.
 // Fails:   returns nothing for an unexpected response.
 
-#include "agent/model/field_reader.hpp"
+#include "agent/base/model/field_reader.hpp"
 
 #include <cstdint>
 #include <map>

@@ -1,10 +1,10 @@
+#include "agent/base/net/decimal.hpp"
+#include "agent/base/net/moment.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/moment.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/api_watch.hpp"
 #include "agent/cli/services/changes.hpp"
-#include "agent/net/decimal.hpp"
-#include "agent/net/moment.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>

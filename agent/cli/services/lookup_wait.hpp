@@ -5,8 +5,8 @@
 // Thread:  main's, which waits.
 // Fails:   ApiFailure with exit_late if the catalog does not follow in time.
 
+#include "agent/base/model/service.hpp"
 #include "agent/cli/api_client.hpp"
-#include "agent/model/service.hpp"
 
 #include <optional>
 #include <string>

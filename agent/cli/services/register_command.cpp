@@ -1,10 +1,10 @@
+#include "agent/base/model/field_json.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/lookup_wait.hpp"
 #include "agent/cli/services/registration.hpp"
 #include "agent/cli/services/service_flags.hpp"
 #include "agent/cli/services/unit_drop_in.hpp"
-#include "agent/model/field_json.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/json.hpp>

@@ -1,6 +1,6 @@
 #include "agent/cli/services/registration.hpp"
 
-#include "agent/model/field_json.hpp"
+#include "agent/base/model/field_json.hpp"
 
 namespace agent::cli {
 

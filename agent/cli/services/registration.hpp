@@ -5,7 +5,7 @@
 // Thread:  any; a pure function.
 // Source:  Consul's HTTP API. Fields that were not given are omitted.
 
-#include "agent/model/service.hpp"
+#include "agent/base/model/service.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 #include "agent/cli/services/service_flags.hpp"
 
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/whole_number.hpp"
-#include "agent/net/duration.hpp"
 
 #include <CLI/CLI.hpp>
 #include <utility>

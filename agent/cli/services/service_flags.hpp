@@ -5,8 +5,8 @@
 // Thread:  main's.
 // Fails:   wrong values are an ApiFailure with exit_usage.
 
+#include "agent/base/model/service.hpp"
 #include "agent/cli/api_client.hpp"
-#include "agent/model/service.hpp"
 
 #include <string>
 #include <variant>

@@ -1,7 +1,7 @@
+#include "agent/base/host/child_process.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/host/child_process.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/io_context.hpp>

@@ -1,7 +1,7 @@
 #include "agent/cli/services/stop_limit.hpp"
 
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/host_program.hpp"
-#include "agent/net/duration.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,10 +1,10 @@
 #include "agent/cli/services/unit_drop_in.hpp"
 
+#include "agent/base/config/unit_file.hpp"
+#include "agent/base/config/unit_syntax.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/host_program.hpp"
 #include "agent/cli/services/lookup_wait.hpp"
-#include "agent/config/unit_file.hpp"
-#include "agent/config/unit_syntax.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/parsed.hpp"
 

@@ -7,9 +7,9 @@
 // Holds:   both commands return once lookups on this host show the change.
 // Fails:   prints the reason, and returns the exit code.
 
+#include "agent/base/model/service.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/model/service.hpp"
 
 #include <filesystem>
 #include <string>

@@ -1,9 +1,9 @@
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/services/api_watch.hpp"
 #include "agent/cli/services/instances.hpp"
 #include "agent/cli/stored_keys.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/net/endpoint.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>

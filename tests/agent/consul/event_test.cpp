@@ -19,7 +19,7 @@ UserEvent event_for(const std::string& node, const std::string& service, const s
 TEST(UserEvent, has_an_id_whose_halves_make_its_index) {
     auto event = event_for("", "", "");
     event.salt = 0x0123456789abcdef;
-    event.index = catalog::CatalogIndex{0x10};
+    event.index = CatalogIndex{0x10};
 
     EXPECT_EQ(event.uuid(), "01234567-89ab-cdef-0123-456789abcdff");
     EXPECT_TRUE(coord::is_uuid(event.uuid()));

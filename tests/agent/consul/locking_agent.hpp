@@ -63,7 +63,7 @@ private:
 
 public:
     std::chrono::steady_clock::duration later{};  // how much the keeper's clock is ahead
-    catalog::KvStore kv{agent_.client()};
+    keys::KvStore kv{agent_.client()};
     ConsulStore store{agent_.client(), kv};
     SessionKeeper keeper{agent_.client(), agent_.catalog(), kv, store, [this] {
                              return std::chrono::steady_clock::now() + later;

@@ -3,9 +3,9 @@
 //
 // Fed by:  the tests of agent/consul.
 
+#include "agent/base/model/field_json.hpp"
 #include "agent/consul/records.hpp"
 #include "agent/consul/transaction.hpp"
-#include "agent/model/field_json.hpp"
 
 #include <string>
 

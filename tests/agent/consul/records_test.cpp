@@ -12,9 +12,9 @@ TEST(ConsulRecords, tell_what_has_changed_once) {
     records.put(znode_of(session_id('a'), test_session()));
     records.put({lock_delay_path("app/lock"), "15s", {}});
 
-    auto changes = records.take_changes(catalog::CatalogIndex{9});
+    auto changes = records.take_changes(CatalogIndex{9});
 
-    EXPECT_EQ(changes.index, catalog::CatalogIndex{9});
+    EXPECT_EQ(changes.index, CatalogIndex{9});
     ASSERT_EQ(changes.sessions.size(), 1U);
     EXPECT_EQ(changes.sessions.front().after->node, "host1");
     EXPECT_EQ(changes.delayed, std::vector<std::string>{"app/lock"});
@@ -22,12 +22,12 @@ TEST(ConsulRecords, tell_what_has_changed_once) {
 
     records.removed(session_path(session_id('a')));
     records.removed(lock_delay_path("app/lock"));
-    changes = records.take_changes(catalog::CatalogIndex{10});
+    changes = records.take_changes(CatalogIndex{10});
     ASSERT_EQ(changes.sessions.size(), 1U);
     EXPECT_EQ(changes.sessions.front().before->id, session_id('a'));
     EXPECT_FALSE(changes.sessions.front().after);
     EXPECT_TRUE(records.lock_delays().empty());
-    EXPECT_TRUE(records.take_changes(catalog::CatalogIndex{11}).sessions.empty());
+    EXPECT_TRUE(records.take_changes(CatalogIndex{11}).sessions.empty());
 }
 
 TEST(ConsulRecords, give_no_owner_more_sessions_than_are_still_free) {
@@ -36,7 +36,7 @@ TEST(ConsulRecords, give_no_owner_more_sessions_than_are_still_free) {
         auto session = test_session();
         session.owner = owner;
         records.put(znode_of(session_id(id), session));
-        records.take_changes(catalog::CatalogIndex{1});
+        records.take_changes(CatalogIndex{1});
     };
 
     for (const char id : {'1', '2', '3', '4'}) {
@@ -48,7 +48,7 @@ TEST(ConsulRecords, give_no_owner_more_sessions_than_are_still_free) {
     EXPECT_FALSE(records.has_room("1000@host1"));
     EXPECT_TRUE(records.has_room("0@host1"));
     records.removed(session_path(session_id('1')));
-    records.take_changes(catalog::CatalogIndex{2});
+    records.take_changes(CatalogIndex{2});
     EXPECT_TRUE(records.has_room("1000@host1"));
 }
 

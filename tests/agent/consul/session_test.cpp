@@ -62,7 +62,7 @@ TEST(ConsulSession, comes_back_from_its_znode) {
     EXPECT_EQ(back.lock_delay, session.lock_delay);
     EXPECT_EQ(back.node_checks, session.node_checks);
     EXPECT_EQ(back.service_checks, session.service_checks);
-    EXPECT_EQ(back.create_index, catalog::CatalogIndex{7});
+    EXPECT_EQ(back.create_index, CatalogIndex{7});
 }
 
 }  // namespace

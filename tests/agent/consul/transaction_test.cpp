@@ -1,6 +1,6 @@
 #include "agent/consul/transaction.hpp"
 
-#include "agent/catalog/kv_generations.hpp"
+#include "agent/cluster/keys/kv_generations.hpp"
 #include "tests/agent/consul/records.hpp"
 #include "tests/support/seed.hpp"
 
@@ -29,15 +29,15 @@ protected:
         for (const auto& id : {a, b}) records_.put(znode_of(id, test_session()));
     }
     void put(const std::string& key, std::uint64_t index, const std::string& session = "") {
-        catalog::KvEntry entry;
+        keys::KvEntry entry;
         entry.key = key;
         entry.value = "old";
         entry.lock_index = session.empty() ? 0 : 3;
         entry.session = session;
-        entry.create_index = catalog::CatalogIndex{1};
-        entry.modify_index = catalog::CatalogIndex{index};
+        entry.create_index = CatalogIndex{1};
+        entry.modify_index = CatalogIndex{index};
         entry.version = 5;
-        keys_[key] = std::make_shared<const catalog::KvEntry>(std::move(entry));
+        keys_[key] = std::make_shared<const keys::KvEntry>(std::move(entry));
     }
     KvPlan run(std::vector<KvOperation> operations) { return plan(operations, keys_, records_); }
     std::string failure(KvOperation operation) {
@@ -47,7 +47,7 @@ protected:
         return planned.failures.empty() ? "" : planned.failures.front().what;
     }
 
-    catalog::KvEntries keys_;
+    keys::KvEntries keys_;
     ConsulRecords records_;
 };
 
@@ -97,9 +97,9 @@ TEST_F(TransactionTest, reports_every_failure_and_writes_nothing_then) {
 }
 
 TEST_F(TransactionTest, stops_when_its_results_are_too_large) {
-    catalog::KvEntry entry;
+    keys::KvEntry entry;
     entry.value = std::string(std::size_t{1} << 20U, 'v');
-    keys_["large"] = std::make_shared<const catalog::KvEntry>(std::move(entry));
+    keys_["large"] = std::make_shared<const keys::KvEntry>(std::move(entry));
 
     const auto planned = run(std::vector<KvOperation>(100, {KvVerb::get_tree, ""}));
 
@@ -127,7 +127,7 @@ TEST_F(TransactionTest, sees_what_its_earlier_operations_did) {
     ASSERT_EQ(planned.ops.size(), 6U) << "three keys, and their generations";
     EXPECT_EQ(std::get<RemoveOp>(planned.ops[0]).version, 5);
     EXPECT_EQ(std::get<CheckOp>(planned.ops[1]).version, 5);
-    EXPECT_EQ(std::get<CreateOp>(planned.ops[2]).path, catalog::kv_path("tree/c"));
+    EXPECT_EQ(std::get<CreateOp>(planned.ops[2]).path, keys::kv_path("tree/c"));
 }
 
 TEST_F(TransactionTest, writes_nothing_if_it_only_reads_or_changes_nothing) {
@@ -143,8 +143,7 @@ TEST_F(TransactionTest, keeps_the_lock_of_a_key_that_is_set) {
 
     const auto planned = run({{KvVerb::set, "held", "new", 7}});
 
-    const auto written =
-        catalog::decode_kv(std::get<SetDataOp>(planned.ops.at(0)).data).value.value();
+    const auto written = keys::decode_kv(std::get<SetDataOp>(planned.ops.at(0)).data).value.value();
     EXPECT_EQ(written.session, a);
     EXPECT_EQ(written.lock_index, 3U);
     EXPECT_EQ(written.flags, 7U);
@@ -175,11 +174,11 @@ TEST(SessionEnd, releases_as_many_keys_as_fit_at_once) {
     auto session = test_session();
     session.id = a;
     session.lock_delay = std::chrono::seconds(15);
-    std::vector<std::shared_ptr<const catalog::KvEntry>> keys;
+    std::vector<std::shared_ptr<const keys::KvEntry>> keys;
     for (int i = 0; i < 3; ++i) {
-        catalog::KvEntry entry{"k" + std::to_string(i), std::string(400'000, 'v')};
+        keys::KvEntry entry{"k" + std::to_string(i), std::string(400'000, 'v')};
         entry.session = a;
-        keys.push_back(std::make_shared<const catalog::KvEntry>(std::move(entry)));
+        keys.push_back(std::make_shared<const keys::KvEntry>(std::move(entry)));
     }
 
     const auto first = plan_end(session, 8, keys, records);
@@ -208,7 +207,7 @@ public:
     using Tree = std::map<std::string, Znode>;
 
     ModelCore() {
-        for (const auto* key : {"x", "y", "z"}) tree_[catalog::generation_path(key)] = {};
+        for (const auto* key : {"x", "y", "z"}) tree_[keys::generation_path(key)] = {};
     }
     bool commit(const std::vector<coord::Op>& ops) {
         auto next = tree_;
@@ -249,25 +248,25 @@ struct ModelAgent {
     ModelCore::Tree of_keys;
     ModelCore::Tree of_records;
 
-    [[nodiscard]] catalog::KvEntries keys() const {
-        catalog::KvEntries keys;
+    [[nodiscard]] keys::KvEntries keys() const {
+        keys::KvEntries keys;
         for (const auto& [path, znode] : of_keys) {
             if (!path.starts_with(std::string(kv_root) + "/")) continue;
-            auto entry = catalog::decode_kv(znode.data).value.value();
+            auto entry = keys::decode_kv(znode.data).value.value();
             entry.key = path.substr(kv_root.size() + 1);
-            entry.modify_index = catalog::CatalogIndex{static_cast<std::uint64_t>(znode.mzxid)};
+            entry.modify_index = CatalogIndex{static_cast<std::uint64_t>(znode.mzxid)};
             entry.version = znode.version;
             const auto key = entry.key;
-            keys[key] = std::make_shared<const catalog::KvEntry>(std::move(entry));
+            keys[key] = std::make_shared<const keys::KvEntry>(std::move(entry));
         }
         return keys;
     }
     // As ConsulStore: the generations are not newer than the keys.
     [[nodiscard]] std::vector<coord::Op> guarded(std::vector<coord::Op> ops) const {
-        catalog::Generations generations;
+        keys::Generations generations;
         for (const auto& [path, znode] : of_keys)
-            if (path.starts_with(catalog::generations_root)) generations[path] = znode.version;
-        catalog::expect_generations(generations, ops);
+            if (path.starts_with(keys::generations_root)) generations[path] = znode.version;
+        keys::expect_generations(generations, ops);
         return ops;
     }
     void read(ConsulRecords& records) const {
@@ -360,7 +359,7 @@ private:
         ConsulRecords records;
         const ModelAgent agent{tree, tree};
         agent.read(records);
-        std::vector<std::shared_ptr<const catalog::KvEntry>> held;
+        std::vector<std::shared_ptr<const keys::KvEntry>> held;
         for (const auto& [key, each] : agent.keys()) {
             if (each->session == ended_id) held.push_back(each);
         }
@@ -370,14 +369,13 @@ private:
         ++ended;
     }
     // As KvStore: does not check the version of a key that was never locked.
-    void write_unlocked(const ModelAgent& agent,
-                        const catalog::KvEntries& keys,
-                        const std::string& key) {
+    void
+    write_unlocked(const ModelAgent& agent, const keys::KvEntries& keys, const std::string& key) {
         const auto held = keys.find(key);
         const auto root = agent.of_keys.find(std::string(kv_root));
         if (held == keys.end() || held->second->lock_index > 0) return;
         core_.commit({CheckOp{std::string(kv_root), root->second.version},
-                      SetDataOp{catalog::kv_path(key), encode(catalog::KvEntry{key, "blind"})}});
+                      SetDataOp{keys::kv_path(key), encode(keys::KvEntry{key, "blind"})}});
     }
 
     std::mt19937_64 random_;
@@ -407,7 +405,7 @@ TEST(SessionLocks, a_stale_view_changes_no_key_that_was_deleted_and_locked_again
         };
         ASSERT_TRUE(run({core.tree(), {}}, {KvVerb::lock, "x", "", 0, 0, a}));
         const ModelAgent stale{core.tree(), {}};
-        core.commit({RemoveOp{catalog::kv_path("x")}});
+        core.commit({RemoveOp{keys::kv_path("x")}});
         ASSERT_TRUE(run({core.tree(), {}}, {KvVerb::lock, "x", "", 0, 0, b}));
 
         EXPECT_FALSE(run(stale, {verb, "x", "new", 0, 0, a}));

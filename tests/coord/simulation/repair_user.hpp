@@ -6,7 +6,7 @@
 //          the share allows.
 // Fails:   throws Violation.
 
-#include "agent/repair/turns.hpp"
+#include "agent/fleet/repair/turns.hpp"
 #include "tests/coord/simulation/client_machine.hpp"
 #include "tests/coord/simulation/tree_model.hpp"
 

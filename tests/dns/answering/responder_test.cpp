@@ -150,7 +150,7 @@ TEST_F(AnsweringQueries, uses_the_index_as_serial_in_every_soa) {
     face.publish({});
 
     const std::string serial =
-        " " + std::to_string(serial_of(agent::catalog::CatalogIndex{0x1'FFFF'FFF1})) + " ";
+        " " + std::to_string(serial_of(agent::CatalogIndex{0x1'FFFF'FFF1})) + " ";
     EXPECT_NE(face.ask("roster.internal", rr::soa).data().at(0).find(serial), std::string::npos);
     EXPECT_NE(face.ask("x.roster.internal", rr::a).authorities.at(0).data.find(serial),
               std::string::npos);

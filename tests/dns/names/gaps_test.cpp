@@ -1,6 +1,6 @@
 #include "dns/names/gaps.hpp"
 
-#include "agent/following/subject.hpp"
+#include "agent/discovery/following/subject.hpp"
 #include "tests/support/partial_names.hpp"
 
 #include <gtest/gtest.h>

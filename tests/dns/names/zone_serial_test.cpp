@@ -7,7 +7,7 @@
 namespace dns {
 namespace {
 
-std::uint32_t serial(std::uint64_t index) { return serial_of(agent::catalog::CatalogIndex{index}); }
+std::uint32_t serial(std::uint64_t index) { return serial_of(agent::CatalogIndex{index}); }
 
 TEST(ZoneSerial, is_the_index_as_long_as_that_fits_in_32_bits) {
     EXPECT_EQ(serial(0), 0U);

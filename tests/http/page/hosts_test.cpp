@@ -10,7 +10,7 @@ namespace {
 TEST(PageHosts, lists_lost_hosts_first_then_those_with_failing_instances) {
     Face face;
     face.publish(shop_publication());
-    agent::overview::Bulletins bulletins;
+    agent::bulletins::Bulletins bulletins;
     bulletins.hosts.absent = {{.node = "host3", .address = "10.0.0.3"}, {.node = "host1"}};
     face.publish(bulletins);
 

@@ -7,11 +7,11 @@
 namespace http::page {
 namespace {
 
-agent::catalog::KvPublication keys_publication(const std::map<std::string, std::string>& values) {
-    agent::catalog::KvPublication publication;
+agent::keys::KvPublication keys_publication(const std::map<std::string, std::string>& values) {
+    agent::keys::KvPublication publication;
     for (const auto& [key, value] : values)
-        publication.changes.push_back({.after = std::make_shared<const agent::catalog::KvEntry>(
-                                           agent::catalog::KvEntry{key, value})});
+        publication.changes.push_back({.after = std::make_shared<const agent::keys::KvEntry>(
+                                           agent::keys::KvEntry{key, value})});
     return publication;
 }
 

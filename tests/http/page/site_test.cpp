@@ -1,6 +1,6 @@
 #include "http/page/site.hpp"
 
-#include "http/gate.hpp"
+#include "http/server/gate.hpp"
 #include "tests/http/face.hpp"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "agent/authority/credentials.hpp"
+#include "agent/cluster/authority/credentials.hpp"
 #include "tests/support/fake_agent.hpp"
 #include "tests/support/temporary_directory.hpp"
 

@@ -1,6 +1,6 @@
 #include "agent/cli/programs/held_run.hpp"
 
-#include "agent/model/process_label.hpp"
+#include "agent/base/model/process_label.hpp"
 #include "coord/client/client.hpp"
 #include "tests/support/agent_with_core.hpp"
 #include "tests/support/run_until.hpp"

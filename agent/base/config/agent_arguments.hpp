@@ -1,0 +1,48 @@
+#pragma once
+// The arguments of `roster agent`, and the configuration that they result in.
+//
+// Fed by:  the flags of the command line.
+// Read by: ConfigFiles, at the start and at each reload; commands that work on the agent's data.
+// Thread:  main's.
+// Fails:   see load_config().
+
+#include "agent/base/config/file.hpp"
+
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace agent::config {
+
+inline constexpr const char* default_config = "/etc/roster/roster.toml";
+
+// The flags of `roster agent`. A flag that is not given does not override the file.
+struct AgentArguments {
+    std::optional<std::filesystem::path> config;  // --config
+    bool dev = false;  // loopback only, an ephemeral data directory, no file unless --config
+    std::optional<std::filesystem::path> data_dir;
+    std::optional<std::filesystem::path> services_dir;
+    std::optional<std::string> node;
+    std::optional<std::string> domain;
+    std::optional<std::string> coord_connect;
+    std::optional<std::string> log_level;
+    std::optional<std::string> session_timeout;
+    std::vector<std::string> http_listen;
+    std::vector<std::string> dns_listen;
+    std::vector<std::string> coord_listen;
+};
+
+// Returns errors in a configuration, one line each, that only rooms above agent/ can find.
+using FindFaults = std::function<std::vector<std::string>(const Config&)>;
+
+// Reads --config, or /etc/roster/roster.toml if it exists, with the roster.d beside it. Without a
+// file, returns no texts.
+Configured<std::vector<ConfigText>> read_texts(const AgentArguments& arguments);
+// Parses the texts and applies the flags to the result. With --dev and without --data-dir, data_dir
+// is empty and main creates a temporary directory.
+Configured<Config> configure(const AgentArguments& arguments, const std::vector<ConfigText>& texts);
+Configured<Config> configure(const AgentArguments& arguments);  // both
+
+}  // namespace agent::config

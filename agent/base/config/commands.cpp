@@ -1,0 +1,131 @@
+#include "agent/base/config/commands.hpp"
+
+#include "agent/base/config/table_reader.hpp"
+#include "agent/base/model/pattern.hpp"
+#include "agent/base/model/plain_name.hpp"
+#include "agent/base/net/decimal.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <set>
+
+namespace agent::config {
+namespace {
+
+constexpr std::size_t commands_max = 200;
+constexpr std::size_t command_params_max = 16;
+
+// "512M", "2G": powers of 1024, as in systemd.
+Kind<std::uint64_t> memory_size() {
+    return {"a size such as \"512M\" or \"2G\"",
+            [](const toml::node& node) -> std::optional<std::uint64_t> {
+                constexpr std::string_view units = "KMGT";
+                const auto written = node.value_exact<std::string>().value_or(" ");
+                const auto unit = written.empty() ? std::string::npos : units.find(written.back());
+                if (unit == std::string::npos) return std::nullopt;
+                const auto number = net::parse_decimal(written.substr(0, written.size() - 1));
+                if (!number || *number < 1 || *number >= 1 << 20) return std::nullopt;
+                return static_cast<std::uint64_t>(*number) << (10 * (unit + 1));
+            }};
+}
+
+bool is_known_to_reboot(const std::vector<std::string>& run) {
+    const auto program = std::filesystem::path(run.front()).filename();
+    const auto has = [&run](std::string_view word) {
+        return std::find(run.begin(), run.end(), word) != run.end();
+    };
+    const auto has_verb = [&has](const std::string& verb) {
+        return has(verb) || has(verb + ".target");
+    };
+    if (program == "systemctl")
+        return has_verb("reboot") || has_verb("soft-reboot") || has_verb("kexec");
+    if (program == "init" || program == "telinit") return has("6");
+    return program == "reboot" || (program == "shutdown" && (has("-r") || has("--reboot")));
+}
+
+void check_params(TableReader& in, const CommandConfig& command) {
+    if (command.params.size() > command_params_max)
+        in.report("a command can have at most " + std::to_string(command_params_max) +
+                      " parameters",
+                  "params");
+    for (const auto& [name, pattern] : command.params) {
+        const auto mark = "{" + name + "}";
+        const auto uses = [&mark](const auto& word) {
+            return word.find(mark) != std::string::npos;
+        };
+        if (!is_plain_name(name))
+            in.report("the parameter \"" + name +
+                          "\" must have a name of letters, digits, hyphens and underscores",
+                      "params");
+        else if (const auto read = Pattern::compile(pattern); !read.value)
+            in.report("the pattern of \"" + name + "\" is not a regular expression: " + read.error,
+                      "params");
+        else if (const auto whole = Pattern::compile(as_a_whole(pattern)); !whole.value)
+            in.report("the pattern of \"" + name + "\" cannot match a whole text: " + whole.error,
+                      "params");
+        else if (uses(command.run.front()))
+            in.report("a parameter cannot choose the program: " + mark +
+                          " may stand in its arguments only",
+                      "run");
+        else if (std::none_of(command.run.begin(), command.run.end(), uses))
+            in.report("\"run\" does not use the parameter " + mark, "run");
+    }
+}
+
+CommandConfig read_command(TableReader& in) {
+    using std::chrono::hours;
+    using std::chrono::milliseconds;
+    const auto has_no_zero = [](const std::string& word) {
+        return word.find('\0') == std::string::npos;
+    };
+    CommandConfig command;
+    std::optional<bool> reboots;
+    in.take("name",
+            command.name,
+            text_that("a name of letters, digits, hyphens and underscores, such as \"restart-web\"",
+                      is_plain_name));
+    in.take_list("run", command.run, text_that("a string", has_no_zero));
+    in.take_map("params", command.params, text());
+    in.take("user", command.user, text_that("a user of this host", [&](const std::string& user) {
+                return !user.empty() && has_no_zero(user);
+            }));
+    in.take("timeout", command.timeout, duration(milliseconds(100), hours(12)));
+    in.take("recovery", command.recovery, duration(milliseconds(0), hours(12)));
+    in.take("reboots", reboots, boolean());
+    in.take("memory_max", command.memory_max, memory_size());
+    in.take("tasks_max", command.tasks_max, integer<std::uint64_t>(1, 1'000'000));
+    in.take("cpu_percent_max", command.cpu_percent_max, integer<unsigned>(1, 100'000));
+    in.finish();
+    if (!in.has("name")) in.report("a command needs a \"name\"");
+    if (command.run.empty() || !command.run.front().starts_with('/')) {
+        if (!in.is_text("run"))
+            in.report("a command needs \"run\": the absolute path of a program, then its arguments",
+                      "run");
+        return command;
+    }
+    command.reboots = reboots.value_or(is_known_to_reboot(command.run));
+    if (command.reboots && command.recovery.count() == 0)
+        in.report("a command that reboots needs time for it: \"recovery\" cannot be 0s",
+                  "recovery");
+    check_params(in, command);
+    return command;
+}
+
+}  // namespace
+
+std::string as_a_whole(const std::string& pattern) { return "\\A(?:" + pattern + ")\\z"; }
+
+void read_commands(TableReader& in, std::vector<CommandConfig>& commands) {
+    std::set<std::string> names;
+    for (const auto* table : in.take_tables("command")) {
+        auto reader = in.inner(*table, "command");
+        commands.push_back(read_command(reader));
+        const auto& name = commands.back().name;
+        if (!name.empty() && !names.insert(name).second)
+            reader.report("another command has the name \"" + name + "\"", "name");
+    }
+    if (commands.size() > commands_max)
+        in.report("at most " + std::to_string(commands_max) + " commands are possible", "command");
+}
+
+}  // namespace agent::config

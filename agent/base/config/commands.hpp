@@ -1,0 +1,21 @@
+#pragma once
+// Reads [[command]] of roster.toml.
+//
+// Fed by:  file.cpp.
+// Thread:  any; pure functions.
+// Fails:   see TableReader. A parameter that `run` does not use is an error, too.
+
+#include "agent/base/config/config.hpp"
+
+#include <string_view>
+#include <vector>
+
+namespace agent::config {
+
+class TableReader;
+void read_commands(TableReader& in, std::vector<CommandConfig>& commands);
+
+// Returns the pattern that matches only a whole text. `pattern` must be valid by itself.
+std::string as_a_whole(const std::string& pattern);
+
+}  // namespace agent::config

@@ -1,0 +1,30 @@
+#pragma once
+// Reads the text of configuration files: roster.toml, then roster.d/*.toml beside it by name.
+//
+// Fed by:  load_config(), load_services_file().
+// Read by: parse_config(), which merges them.
+// Thread:  any.
+// Fails:   a ConfigError for each file that cannot be read, and for more than 1,000 files or 16 MiB.
+
+#include "agent/base/config/config.hpp"
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace agent::config {
+
+struct ConfigText {
+    std::string file;
+    std::string text;
+};
+
+// Returns the text in UTF-8, without a byte order mark. Also accepts UTF-16, which Windows editors
+// and PowerShell write. Returns nothing if it is neither.
+std::optional<std::string> to_utf8(std::string text);
+
+Configured<ConfigText> read_text(const std::filesystem::path& file);
+Configured<std::vector<ConfigText>> read_texts(const std::filesystem::path& file);
+
+}  // namespace agent::config

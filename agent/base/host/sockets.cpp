@@ -1,0 +1,291 @@
+#include "agent/base/host/sockets.hpp"
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <functional>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <linux/sock_diag.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <optional>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/time.h>
+#include <unistd.h>
+#include <vector>
+
+namespace agent::host {
+namespace {
+
+using boost::asio::ip::tcp;
+
+constexpr std::size_t buffer_bytes = 64U << 10U;
+constexpr ::timeval patience{5, 0};  // for one answer of the kernel
+
+coord::Error last_error() { return {errno, boost::system::system_category()}; }
+
+struct Request {
+    ::nlmsghdr header;
+    ::inet_diag_req_v2 what;
+};
+
+Request make_request(std::uint16_t type, int flags, int family) {
+    Request request{};
+    request.header.nlmsg_len = sizeof request;
+    request.header.nlmsg_type = type;
+    request.header.nlmsg_flags = static_cast<std::uint16_t>(NLM_F_REQUEST | flags);
+    request.what.sdiag_family = static_cast<std::uint8_t>(family);
+    request.what.sdiag_protocol = IPPROTO_TCP;
+    request.what.idiag_states = 1U << TCP_ESTABLISHED;
+    return request;
+}
+
+// A socket for both families has IPv4 addresses in IPv6 form.
+tcp::endpoint as_ipv4(const tcp::endpoint& endpoint) {
+    namespace ip = boost::asio::ip;
+    const auto& address = endpoint.address();
+    if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return endpoint;
+    return {ip::make_address_v4(ip::v4_mapped, address.to_v6()), endpoint.port()};
+}
+
+// Where the connection goes.
+tcp::endpoint peer_of(const ::inet_diag_msg& socket) {
+    namespace ip = boost::asio::ip;
+    const auto port = ntohs(socket.id.idiag_dport);
+    if (socket.idiag_family == AF_INET) {
+        ip::address_v4::bytes_type octets{};
+        std::memcpy(octets.data(), socket.id.idiag_dst, octets.size());
+        return {ip::address_v4(octets), port};
+    }
+    ip::address_v6::bytes_type octets{};
+    std::memcpy(octets.data(), socket.id.idiag_dst, octets.size());
+    return as_ipv4({ip::address_v6(octets), port});
+}
+
+template <class T>
+const T& content_of(const ::nlmsghdr& message) {
+    return *reinterpret_cast<const T*>(reinterpret_cast<const char*>(&message) + NLMSG_HDRLEN);
+}
+
+class DiagSocket {
+public:
+    DiagSocket() : fd_(::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG)) {
+        if (fd_ >= 0) ::setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    }
+    ~DiagSocket() {
+        if (fd_ >= 0) ::close(fd_);
+    }
+    DiagSocket(const DiagSocket&) = delete;
+    DiagSocket& operator=(const DiagSocket&) = delete;
+
+    // Calls `found` for each message of the answer, until it returns false.
+    coord::Result<void> ask(const Request& request,
+                            const std::function<bool(const ::nlmsghdr&)>& found) {
+        if (fd_ < 0 || ::send(fd_, &request, sizeof request, 0) < 0) return last_error();
+        for (;;) {
+            const auto size = ::recv(fd_, buffer_.data(), buffer_.size(), 0);
+            if (size < 0) return last_error();
+            auto left = static_cast<unsigned>(size);
+            const auto* message = reinterpret_cast<const ::nlmsghdr*>(buffer_.data());
+            for (; NLMSG_OK(message, left); message = NLMSG_NEXT(message, left)) {
+                if (message->nlmsg_seq != request.header.nlmsg_seq) continue;  // A late answer.
+                if (message->nlmsg_type == NLMSG_DONE) return {};
+                if (message->nlmsg_type == NLMSG_ERROR) {
+                    const auto code = -content_of<::nlmsgerr>(*message).error;
+                    if (code == 0) return {};
+                    return coord::Error(code, boost::system::system_category());
+                }
+                if (message->nlmsg_len < NLMSG_LENGTH(sizeof(::inet_diag_msg))) continue;
+                if (!found(*message)) return {};
+            }
+        }
+    }
+
+private:
+    int fd_;
+    alignas(::nlmsghdr) std::array<char, buffer_bytes> buffer_{};
+};
+
+// The port that all endpoints have, in network byte order, as the kernel filters by it; or 0.
+std::uint16_t common_port(const ConnectionCounts& counts) {
+    const auto port = counts.begin()->first.port();
+    for (const auto& [endpoint, count] : counts)
+        if (endpoint.port() != port) return 0;
+    return htons(port);
+}
+
+using Connections = std::vector<::inet_diag_msg>;
+
+// Counts the connections, and also returns them if `keep` is set.
+coord::Result<Connections> list(ConnectionCounts& counts, bool keep) {
+    Connections kept;
+    std::size_t seen = 0;
+    for (auto& [endpoint, count] : counts) count = 0;
+    if (counts.empty()) return kept;
+    for (const int family : {AF_INET, AF_INET6}) {
+        auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
+        request.what.id.idiag_dport = common_port(counts);
+        const auto asked = DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
+            const auto& socket = content_of<::inet_diag_msg>(message);
+            const auto found = counts.find(peer_of(socket));
+            if (found != counts.end()) {
+                ++found->second;
+                if (keep) kept.push_back(socket);
+            }
+            return ++seen < connections_max;
+        });
+        if (!asked) return asked.error();
+    }
+    return kept;
+}
+
+// Writes the address as the kernel compares it.
+void write_address(const boost::asio::ip::address& address, ::__be32* to) {
+    const auto copy = [&](const auto& octets) { std::memcpy(to, octets.data(), octets.size()); };
+    if (address.is_v4())
+        copy(address.to_v4().to_bytes());
+    else
+        copy(address.to_v6().to_bytes());
+}
+
+// Returns a further attribute of a socket; nothing before Linux 5.10.
+template <class T>
+std::optional<T> attribute_of(const ::nlmsghdr& message, int type) {
+    auto size = message.nlmsg_len - NLMSG_LENGTH(sizeof(::inet_diag_msg));
+    const auto* attribute =
+        reinterpret_cast<const ::rtattr*>(&content_of<::inet_diag_msg>(message) + 1);
+    for (; RTA_OK(attribute, size); attribute = RTA_NEXT(attribute, size)) {
+        T value{};
+        if (attribute->rta_type != type || RTA_PAYLOAD(attribute) < sizeof value) continue;
+        std::memcpy(&value, RTA_DATA(attribute), sizeof value);
+        return value;
+    }
+    return std::nullopt;
+}
+
+// The control group that has opened the socket; 0: the kernel does not say.
+std::uint64_t group_of(const ::nlmsghdr& message) {
+    return attribute_of<std::uint64_t>(message, INET_DIAG_CGROUP_ID).value_or(0);
+}
+
+bool has_freebind(const ::nlmsghdr& message) {
+    const auto options = attribute_of<::inet_diag_sockopt>(message, INET_DIAG_SOCKOPT);
+    return options && options->freebind != 0;
+}
+
+}  // namespace
+
+coord::Result<void> count_connections(ConnectionCounts& counts) {
+    const auto listed = list(counts, false);
+    if (!listed) return listed.error();
+    return {};
+}
+
+coord::Result<void> close_connections(ConnectionCounts& counts) {
+    const auto listed = list(counts, true);
+    if (!listed) return listed.error();
+    DiagSocket kernel;
+    for (const auto& socket : *listed) {
+        auto request = make_request(SOCK_DESTROY, NLM_F_ACK, socket.idiag_family);
+        request.what.id =
+            socket.id;  // This includes the socket's cookie, so that no later connection is closed.
+        const auto closed = kernel.ask(request, [](const auto&) { return true; });
+        const bool is_gone =
+            !closed && closed.error() == boost::system::errc::no_such_file_or_directory;
+        if (!closed && !is_gone) return closed.error();
+    }
+    return {};
+}
+
+coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far) {
+    const auto server = as_ipv4(near);
+    const auto client = as_ipv4(far);
+    auto request =
+        make_request(SOCK_DIAG_BY_FAMILY, 0, client.address().is_v4() ? AF_INET : AF_INET6);
+    auto& id = request.what.id;
+    id.idiag_sport = htons(client.port());
+    id.idiag_dport = htons(server.port());
+    write_address(client.address(), id.idiag_src);
+    write_address(server.address(), id.idiag_dst);
+    id.idiag_cookie[0] = id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+    // The socket stays open, because opening one costs more than a request.
+    thread_local DiagSocket kernel;
+    thread_local std::uint32_t questions = 0;
+    request.header.nlmsg_seq = ++questions;
+    coord::Result<Opener> opener = coord::Error(ENOENT, boost::system::system_category());
+    const auto asked = kernel.ask(request, [&](const ::nlmsghdr& message) {
+        const auto& socket = content_of<::inet_diag_msg>(message);
+        // Without a connection, the kernel finds a listener at the client's port.
+        if (peer_of(socket) != server || ntohs(socket.id.idiag_sport) != client.port())
+            return false;
+        opener = Opener{
+            socket.idiag_inode != 0, socket.idiag_uid, group_of(message), has_freebind(message)};
+        return false;
+    });
+    if (!asked) return asked.error();
+    return opener;
+}
+
+std::uint64_t id_of_group(const std::string& control_group) {
+    for (const std::string root : {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"}) {
+        struct ::stat status {};
+        const bool is_version_2 = ::access((root + "/cgroup.controllers").c_str(), F_OK) == 0;
+        if (is_version_2 && ::stat((root + control_group).c_str(), &status) == 0)
+            return status.st_ino;
+    }
+    return 0;
+}
+
+std::set<std::uint16_t> open_ports() {
+    std::set<std::uint16_t> ports;
+    for (const int family : {AF_INET, AF_INET6}) {
+        for (const bool is_tcp : {true, false}) {
+            auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
+            request.what.sdiag_protocol = is_tcp ? IPPROTO_TCP : IPPROTO_UDP;
+            // A UDP socket without a peer has the state of a closed connection.
+            request.what.idiag_states = 1U << (is_tcp ? TCP_LISTEN : TCP_CLOSE);
+            static_cast<void>(DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
+                ports.insert(ntohs(content_of<::inet_diag_msg>(message).id.idiag_sport));
+                return true;
+            }));
+        }
+    }
+    return ports;
+}
+
+std::size_t waiting_connections(std::uint16_t port) {
+    std::size_t waiting = 0;
+    for (const int family : {AF_INET, AF_INET6}) {
+        auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
+        request.what.idiag_states = 1U << TCP_LISTEN;
+        request.what.id.idiag_sport = htons(port);
+        static_cast<void>(DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
+            const auto& socket = content_of<::inet_diag_msg>(message);
+            if (ntohs(socket.id.idiag_sport) == port) waiting += socket.idiag_rqueue;
+            return true;
+        }));
+    }
+    return waiting;
+}
+
+std::set<std::uint16_t> listening_ports(const std::string& control_group) {
+    std::set<std::uint16_t> ports;
+    const auto group = id_of_group(control_group);
+    if (group == 0) return ports;
+    for (const int family : {AF_INET, AF_INET6}) {
+        auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
+        request.what.idiag_states = 1U << TCP_LISTEN;
+        // If the kernel does not answer, there are no ports.
+        static_cast<void>(DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
+            const auto& socket = content_of<::inet_diag_msg>(message);
+            if (group_of(message) == group) ports.insert(ntohs(socket.id.idiag_sport));
+            return true;
+        }));
+    }
+    return ports;
+}
+
+}  // namespace agent::host

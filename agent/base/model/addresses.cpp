@@ -1,0 +1,70 @@
+#include "agent/base/model/addresses.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "agent/base/net/written_host.hpp"
+
+#include <utility>
+
+namespace agent {
+namespace {
+
+void mend(std::string& address, std::uint16_t& port) {
+    auto written = net::read_host(address);
+    const bool is_other_port = written.port != 0 && port != 0 && written.port != port;
+    if (!written.fault.empty() || is_other_port) return;
+    address = std::move(written.host);
+    if (written.port != 0) port = written.port;
+}
+
+// A node has no port.
+void mend(std::string& address) {
+    auto written = net::read_host(address);
+    if (written.fault.empty() && written.port == 0) address = std::move(written.host);
+}
+
+// `noun`: "service address"
+std::string find_fault(const std::string& noun, const std::string& address) {
+    constexpr std::size_t shown_max = 300;
+    const auto written = net::read_host(address);
+    if (written.fault.empty() && written.port == 0) return {};
+    return "Invalid " + noun + ": \"" + address.substr(0, shown_max) + "\" is " +
+           (written.fault.empty() ? "an address with another port" : written.fault);
+}
+
+std::string find_tagged_fault(const std::string& tag, const std::string& address) {
+    const auto noun = "address \"" + tag + "\"";
+    auto fault = find_fault(noun, address);
+    if (!fault.empty() || address.empty() || (tag != "lan_ipv4" && tag != "lan_ipv6")) return fault;
+    const bool is_v6 = address.find(':') != std::string::npos;
+    // Earlier releases took host names here. DNS leaves them out.
+    if (!net::is_ip_address(address) || is_v6 == (tag == "lan_ipv6")) return {};
+    return "Invalid " + noun + ": \"" + address + "\" is not an IPv" + tag.back() + " address";
+}
+
+}  // namespace
+
+void mend_addresses(ServiceDefinition& service) {
+    mend(service.address, service.port);
+    for (auto& [tag, tagged] : service.tagged_addresses) mend(tagged.address, tagged.port);
+}
+
+void mend_addresses(NodeRecord& node) {
+    mend(node.address);
+    for (auto& [tag, address] : node.tagged_addresses) mend(address);
+}
+
+std::string find_address_fault(const ServiceDefinition& service) {
+    auto fault = find_fault("service address", service.address);
+    for (const auto& [tag, tagged] : service.tagged_addresses)
+        if (fault.empty()) fault = find_tagged_fault(tag, tagged.address);
+    return fault;
+}
+
+std::string find_address_fault(const NodeRecord& node) {
+    auto fault = find_fault("node address", node.address);
+    for (const auto& [tag, address] : node.tagged_addresses)
+        if (fault.empty() && address != node.address) fault = find_tagged_fault(tag, address);
+    return fault;
+}
+
+}  // namespace agent

@@ -1,0 +1,24 @@
+#pragma once
+// Corrects and validates the addresses of services and nodes, so that DNS can publish them.
+//
+// Fed by:  files, units, the registrar and the HTTP API, with registrations; record_json, with
+//          znodes.
+// Thread:  any; pure functions.
+// Holds:   an invalid address is not changed.
+// Fails:   find_address_fault() returns an error message; empty if all addresses are valid.
+
+#include "agent/base/model/service.hpp"
+
+#include <string>
+
+namespace agent {
+
+// "[fd00::1]" becomes "fd00::1". "10.0.0.5:8080" also sets the port, unless the service has another
+// one.
+void mend_addresses(ServiceDefinition& service);
+void mend_addresses(NodeRecord& node);
+
+std::string find_address_fault(const ServiceDefinition& service);
+std::string find_address_fault(const NodeRecord& node);
+
+}  // namespace agent

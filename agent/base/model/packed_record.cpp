@@ -1,0 +1,459 @@
+#include "agent/base/model/packed_record.hpp"
+
+#include "agent/base/model/fields.hpp"
+
+#include <boost/pfr/core.hpp>
+
+#include <cassert>
+#include <chrono>
+#include <concepts>
+#include <cstring>
+#include <limits>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+// The octets: the health; the lengths of id and node, and "id@node"; the znode's name if it is
+// another; a bit for each of `packed_members` that is not blank; these, each after its length.
+// Numbers are in groups of seven bits, as in Protocol Buffers: most are small, and most texts short.
+
+namespace agent {
+namespace {
+
+// Fails if a new member has no row. These members need none: a check's kind, which follows from its
+// other fields, and its source, which only its agent knows; all `checks`; an instance's `service`;
+// and the abilities of a node's agent.
+template <class Noun>
+constexpr std::size_t rowless = boost::pfr::tuple_size_v<Noun> - field_count<Noun>;
+static_assert(rowless<CheckDefinition> == 2 && rowless<ServiceDefinition> == 1 &&
+              rowless<InstanceRecord> == 2 && rowless<NodeRecord> == 2 && rowless<Weights> == 0 &&
+              rowless<TaggedAddress> == 0 && rowless<NamedPort> == 0 && rowless<DnsOrigin> == 0);
+
+constexpr auto packed_members = std::tuple_cat(fields<ServiceDefinition>,
+                                               fields<InstanceRecord>,
+                                               std::tuple{Field{&InstanceRecord::checks, {}}});
+
+template <auto member>
+constexpr std::size_t index_of() {
+    std::size_t index = 0;
+    const auto is_found = [&](const auto& field) {
+        if constexpr (std::is_same_v<decltype(member), decltype(field.member)>) {
+            if (field.member == member) return true;
+        }
+        ++index;
+        return false;
+    };
+    std::apply([&](const auto&... field) { return (is_found(field) || ...); }, packed_members);
+    return index;
+}
+
+constexpr std::uint64_t bit_of(std::size_t index) { return std::uint64_t{1} << index; }
+constexpr auto in_name =
+    bit_of(index_of<&ServiceDefinition::id>()) | bit_of(index_of<&InstanceRecord::node>());
+
+// Calls visit(member, bit) for each member, in order.
+void each_member(auto& record, auto visit) {
+    std::uint64_t bit = 1;
+    const auto next = [&](const auto& field) {
+        if constexpr (requires { record.*field.member; })
+            visit(record.*field.member, bit);
+        else
+            visit(record.service.*field.member, bit);
+        bit <<= 1U;
+    };
+    std::apply([&](const auto&... field) { (next(field), ...); }, packed_members);
+}
+
+template <class T>
+concept Number = std::integral<T> || std::is_enum_v<T>;
+
+// A struct of the model: every member is packed, in order.
+template <class T>
+concept Structure = std::is_aggregate_v<T>;
+
+class Packer {
+public:
+    void put_number(std::uint64_t number) {
+        for (; number >= 0x80U; number >>= 7U) octets_ += static_cast<char>(number | 0x80U);
+        octets_ += static_cast<char>(number);
+    }
+    void put_octets(std::string_view octets) { octets_ += octets; }
+    void put(std::string_view text) {
+        put_number(text.size());
+        put_octets(text);
+    }
+    void put(const std::string& text) { put(std::string_view(text)); }
+    void put(Number auto number) { put_number(static_cast<std::uint64_t>(number)); }
+    void put(std::chrono::milliseconds duration) { put(duration.count()); }
+    template <class T>
+    void put(const std::optional<T>& value) {
+        put(value.has_value());
+        if (value) put(*value);
+    }
+    template <class First, class Second>
+    void put(const std::pair<First, Second>& pair) {
+        put(pair.first);
+        put(pair.second);
+    }
+    template <class T>
+    void put(const std::vector<T>& list) {
+        put_number(list.size());
+        for (const auto& each : list) put(each);
+    }
+    template <class T>
+    void put(const std::map<std::string, T>& map) {
+        put_number(map.size());
+        for (const auto& each : map) put(each);
+    }
+    void put(const Structure auto& value) {
+        boost::pfr::for_each_field(value, [this](const auto& field) { put(field); });
+    }
+
+    [[nodiscard]] const std::string& octets() const { return octets_; }
+
+private:
+    std::string octets_;
+};
+
+// Reads the output of a Packer.
+class Unpacker {
+public:
+    explicit Unpacker(const char* begin) : at_(begin) {}
+
+    std::uint64_t number() {
+        std::uint64_t number = 0;
+        for (unsigned shift = 0;; shift += 7) {
+            const auto octet = static_cast<unsigned char>(*at_++);
+            number |= std::uint64_t{octet & 0x7fU} << shift;
+            if (octet < 0x80U) return number;
+        }
+    }
+    std::string_view octets(std::size_t size) { return {std::exchange(at_, at_ + size), size}; }
+    std::string_view text() { return octets(number()); }
+    [[nodiscard]] const char* at() const { return at_; }
+
+    void get(std::string_view& text_of) { text_of = text(); }
+    void get(std::string& text_of) { text_of = text(); }
+    template <Number T>
+    void get(T& number_of) {
+        number_of = static_cast<T>(number());
+    }
+    void get(std::chrono::milliseconds& duration) {
+        duration = std::chrono::milliseconds(static_cast<std::int64_t>(number()));
+    }
+    template <class T>
+    void get(std::optional<T>& value) {
+        if (number() != 0) get(value.emplace());
+    }
+    template <class First, class Second>
+    void get(std::pair<First, Second>& pair) {
+        get(pair.first);
+        get(pair.second);
+    }
+    template <class T>
+    void get(std::vector<T>& list) {
+        list.resize(number());
+        for (auto& each : list) get(each);
+    }
+    template <class T>
+    void get(std::map<std::string, T>& map) {
+        for (auto left = number(); left > 0; --left) {
+            std::pair<std::string, T> each;
+            get(each);
+            map.insert(map.end(), std::move(each));
+        }
+    }
+    void get(Structure auto& value) {
+        boost::pfr::for_each_field(value, [this](auto& field) { get(field); });
+    }
+
+private:
+    const char* at_;
+};
+
+// The greatest value of each type that an Unpacker can return safely.
+template <class T>
+constexpr std::uint64_t number_max = std::numeric_limits<std::uint64_t>::max();
+template <>
+constexpr std::uint64_t number_max<bool> = 1;
+template <>
+constexpr std::uint64_t number_max<Health> = static_cast<std::uint64_t>(Health::critical);
+template <>
+constexpr std::uint64_t number_max<CheckKind> = check_kind_names.size() - 1;
+template <>
+constexpr std::uint64_t number_max<Source> = static_cast<std::uint64_t>(Source::unit);
+
+// Checks octets that may not come from a Packer, in the order in which an Unpacker reads them. Each
+// check() skips a value of its type, and returns whether it is valid.
+class Inspector {
+public:
+    explicit Inspector(std::string_view octets) : left_(octets) {}
+
+    std::optional<std::uint64_t> number() {
+        std::uint64_t number = 0;
+        for (unsigned shift = 0; shift < 64 && !left_.empty(); shift += 7) {
+            const auto octet = static_cast<unsigned char>(left_.front());
+            left_.remove_prefix(1);
+            number |= std::uint64_t{octet & 0x7fU} << shift;
+            if (octet < 0x80U) return number;
+        }
+        return std::nullopt;
+    }
+    std::optional<std::string_view> octets(std::uint64_t size) {
+        if (size > left_.size()) return std::nullopt;
+        const auto found = left_.substr(0, size);
+        left_.remove_prefix(size);
+        return found;
+    }
+    std::optional<std::string_view> text() {
+        const auto size = number();
+        return size ? octets(*size) : std::nullopt;
+    }
+    [[nodiscard]] bool is_done() const { return left_.empty(); }
+
+    bool check(const std::string* /*type*/) { return text().has_value(); }
+    template <Number T>
+    bool check(const T* /*type*/) {
+        const auto value = number();
+        return value && *value <= number_max<T>;
+    }
+    bool check(const std::chrono::milliseconds* /*type*/) { return number().has_value(); }
+    template <class T>
+    bool check(const std::optional<T>* /*type*/) {
+        const auto has_value = number();
+        return has_value && (*has_value == 0 || check(static_cast<const T*>(nullptr)));
+    }
+    template <class First, class Second>
+    bool check(const std::pair<First, Second>* /*type*/) {
+        return check(static_cast<const First*>(nullptr)) &&
+               check(static_cast<const Second*>(nullptr));
+    }
+    template <class T>
+    bool check(const std::vector<T>* /*type*/) {
+        return check_each<T>();
+    }
+    template <class T>
+    bool check(const std::map<std::string, T>* /*type*/) {
+        return check_each<std::pair<std::string, T>>();
+    }
+    template <Structure T>
+    bool check(const T* /*type*/) {
+        bool good = true;
+        boost::pfr::for_each_field(T{}, [&](const auto& field) { good = good && check(&field); });
+        return good;
+    }
+
+private:
+    template <class T>
+    bool check_each() {
+        const auto count = number();
+        bool good = count.has_value();
+        for (std::uint64_t i = 0; good && i < *count; ++i)
+            good = check(static_cast<const T*>(nullptr));
+        return good;
+    }
+
+    std::string_view left_;
+};
+
+// Whether a Layout can read the octets.
+bool is_packed(std::string_view octets) {
+    Inspector in(octets);
+    const auto health = in.number();
+    const auto id_bytes = in.number();
+    const auto node_bytes = in.number();
+    if (!health || *health > number_max<Health> || !id_bytes || !node_bytes) return false;
+    if (*id_bytes >= octets.size() || *node_bytes >= octets.size()) return false;
+    const auto name = in.octets(*id_bytes + 1 + *node_bytes);
+    const auto znode = in.text();
+    const auto present = in.number();
+    if (!name || !znode || !present || (*present & in_name) != 0) return false;
+    bool good = *present < bit_of(std::tuple_size_v<decltype(packed_members)>);
+    InstanceRecord types;
+    each_member(types, [&]<class T>(const T& type, std::uint64_t bit) {
+        if (!good || (*present & bit) == 0) return;
+        const auto value = in.text();
+        if constexpr (!std::is_same_v<T, std::string>) {
+            Inspector inside(value.value_or(std::string_view()));
+            good = inside.check(&type) && inside.is_done();
+        }
+        good = good && value;
+    });
+    return good && in.is_done();
+}
+
+std::string pack(const InstanceRecord& record, std::string_view znode) {
+    const auto& service = record.service;
+    assert(service.checks.empty());
+    std::uint64_t present = 0;
+    Packer values;
+    each_member(record, [&]<class T>(const T& value, std::uint64_t bit) {
+        if ((in_name & bit) != 0 || value == T{}) return;
+        present |= bit;
+        if constexpr (std::is_same_v<T, std::string>) return values.put(value);
+        Packer packer;
+        packer.put(value);
+        values.put(packer.octets());
+    });
+
+    const auto name = service.id + "@" + record.node;
+    Packer packer;
+    packer.put(aggregate(record, nullptr));
+    packer.put(service.id.size());
+    packer.put(record.node.size());
+    packer.put_octets(name);
+    packer.put(znode == name ? std::string_view() : znode);
+    packer.put(present);
+    packer.put_octets(values.octets());
+    return packer.octets();
+}
+
+// Finds the values in the octets of a record.
+class Layout {
+public:
+    explicit Layout(const char* octets) : unpacker_(octets) {
+        unpacker_.get(health);
+        const auto id_bytes = unpacker_.number();
+        const auto node_bytes = unpacker_.number();
+        name = unpacker_.octets(id_bytes + 1 + node_bytes);
+        id = name.substr(0, id_bytes);
+        node = name.substr(id_bytes + 1);
+        znode = unpacker_.text();
+        present_ = unpacker_.number();
+    }
+
+    template <auto member, class T>
+    [[nodiscard]] T get() const {
+        constexpr auto bit = bit_of(index_of<member>());
+        auto unpacker = unpacker_;
+        for (auto before = present_ & (bit - 1); before != 0; before &= before - 1) unpacker.text();
+        T value{};
+        get_next(unpacker, bit, value);
+        return value;
+    }
+    [[nodiscard]] std::string_view all(const char* begin) const {
+        auto unpacker = unpacker_;
+        for (auto left = present_; left != 0; left &= left - 1) unpacker.text();
+        return {begin, static_cast<std::size_t>(unpacker.at() - begin)};
+    }
+    void get_all(InstanceRecord& record) const {
+        auto unpacker = unpacker_;
+        each_member(record, [&](auto& value, auto bit) { get_next(unpacker, bit, value); });
+        record.service.id = id;
+        record.node = node;
+    }
+
+    Health health = Health::passing;
+    std::string_view name;
+    std::string_view id;
+    std::string_view node;
+    std::string_view znode;
+
+private:
+    template <class T>
+    void get_next(Unpacker& unpacker, std::uint64_t bit, T& value) const {
+        if ((present_ & bit) == 0) return;
+        const auto octets = unpacker.text();
+        if constexpr (std::is_convertible_v<T, std::string_view>)
+            value = octets;
+        else
+            Unpacker(octets.data()).get(value);
+    }
+
+    Unpacker unpacker_;  // before the members
+    std::uint64_t present_ = 0;
+};
+
+}  // namespace
+
+PackedRecord::PackedRecord(const InstanceRecord& record)
+    : PackedRecord(record, instance_name(record.service.id, record.node)) {}
+
+PackedRecord::PackedRecord(const InstanceRecord& record, std::string_view znode)
+    : PackedRecord(std::string_view(pack(record, znode))) {}
+
+PackedRecord::PackedRecord(std::string_view packed) {
+    auto octets = std::make_shared_for_overwrite<char[]>(packed.size());  // NOLINT(*-c-arrays)
+    std::memcpy(octets.get(), packed.data(), packed.size());
+    octets_ = std::move(octets);
+}
+
+std::optional<PackedRecord> PackedRecord::parse(std::string_view octets) {
+    return is_packed(octets) ? std::optional(PackedRecord(octets)) : std::nullopt;
+}
+
+std::string_view PackedRecord::octets() const { return Layout(octets_.get()).all(octets_.get()); }
+
+InstanceRecord PackedRecord::unpack() const {
+    InstanceRecord record;
+    Layout(octets_.get()).get_all(record);
+    return record;
+}
+
+std::string_view PackedRecord::id() const { return Layout(octets_.get()).id; }
+
+std::string_view PackedRecord::node() const { return Layout(octets_.get()).node; }
+
+std::string_view PackedRecord::znode() const {
+    const Layout layout(octets_.get());
+    return layout.znode.empty() ? layout.name : layout.znode;
+}
+
+Health PackedRecord::health() const { return Layout(octets_.get()).health; }
+
+template <auto member, class T>
+T PackedRecord::get() const {
+    return Layout(octets_.get()).get<member, T>();
+}
+
+std::string_view PackedRecord::service() const {
+    return get<&ServiceDefinition::name, std::string_view>();
+}
+
+std::string_view PackedRecord::address() const {
+    return get<&ServiceDefinition::address, std::string_view>();
+}
+
+std::string_view PackedRecord::zone() const {
+    return get<&ServiceDefinition::zone, std::string_view>();
+}
+
+std::string_view PackedRecord::node_address() const {
+    return get<&InstanceRecord::node_address, std::string_view>();
+}
+
+std::string_view PackedRecord::datacenter() const {
+    return get<&InstanceRecord::datacenter, std::string_view>();
+}
+
+std::uint16_t PackedRecord::port() const { return get<&ServiceDefinition::port, std::uint16_t>(); }
+
+Weights PackedRecord::weights() const { return get<&ServiceDefinition::weights, Weights>(); }
+
+bool PackedRecord::external() const { return get<&InstanceRecord::external, bool>(); }
+
+std::vector<std::string_view> PackedRecord::tags() const {
+    return get<&ServiceDefinition::tags, std::vector<std::string_view>>();
+}
+
+std::map<std::string, std::string> PackedRecord::meta() const {
+    return get<&ServiceDefinition::meta, std::map<std::string, std::string>>();
+}
+
+std::map<std::string, TaggedAddress> PackedRecord::tagged_addresses() const {
+    return get<&ServiceDefinition::tagged_addresses, std::map<std::string, TaggedAddress>>();
+}
+
+std::optional<DnsOrigin> PackedRecord::dns() const {
+    return get<&InstanceRecord::dns, std::optional<DnsOrigin>>();
+}
+
+std::optional<Drain> PackedRecord::drain() const {
+    return get<&InstanceRecord::drain, std::optional<Drain>>();
+}
+
+std::vector<Check> PackedRecord::checks() const {
+    return get<&InstanceRecord::checks, std::vector<Check>>();
+}
+
+}  // namespace agent

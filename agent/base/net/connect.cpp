@@ -1,0 +1,104 @@
+#include "agent/base/net/connect.hpp"
+
+#include <boost/asio/error.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <tuple>
+#include <vector>
+
+namespace agent::net {
+namespace {
+
+namespace asio = boost::asio;
+using asio::ip::tcp;
+
+// Returns the IPv4 address that an IPv6 address contains: RFC 4291 §2.5.5.2, RFC 6052 §2.1.
+asio::ip::address unmapped(const asio::ip::address& address) {
+    if (!address.is_v6()) return address;
+    const auto octets = address.to_v6().to_bytes();
+    constexpr std::array<unsigned char, 12> mapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF};
+    constexpr std::array<unsigned char, 12> translated{0, 0x64, 0xFF, 0x9B};
+    const auto starts_with = [&](const auto& prefix) {
+        return std::equal(prefix.begin(), prefix.end(), octets.begin());
+    };
+    if (!starts_with(mapped) && !starts_with(translated)) return address;
+    return asio::ip::address_v4({octets[12], octets[13], octets[14], octets[15]});
+}
+
+void reopen(tcp::socket& socket, tcp protocol, Reach reach, boost::system::error_code& error) {
+    socket.close(error);
+    socket.open(protocol, error);
+    constexpr int on = 1;
+    if (error || reach == Reach::all) return;
+    if (::setsockopt(socket.native_handle(), IPPROTO_IP, IP_FREEBIND, &on, sizeof on) != 0)
+        error.assign(errno, boost::system::system_category());
+}
+
+struct Resolved {
+    std::vector<tcp::endpoint> endpoints;
+    std::string error;
+};
+
+coord::Task<Resolved> resolve(tcp::socket::executor_type executor, const HostPort& to) {
+    boost::system::error_code no_address;
+    const auto address = asio::ip::make_address(to.host, no_address);
+    if (!no_address) co_return Resolved{{{address, to.port}}, {}};
+    if (to.host == "localhost") {
+        co_return Resolved{{{asio::ip::address_v4::loopback(), to.port},
+                            {asio::ip::address_v6::loopback(), to.port}},
+                           {}};
+    }
+    tcp::resolver resolver(executor);
+    const auto [error, found] =
+        co_await resolver.async_resolve(to.host, std::to_string(to.port), coord::use_tuple);
+    if (error) co_return Resolved{{}, "cannot resolve " + to.host + ": " + sentence(error)};
+    co_return Resolved{{found.begin(), found.end()}, {}};
+}
+
+}  // namespace
+
+bool trusts_this_host(const asio::ip::address& given) {
+    const auto address = unmapped(given);
+    if (address.is_v4()) return (address.to_v4().to_uint() >> 16U) == 0xA9FE;  // 169.254.0.0/16
+    static const auto of_aws = asio::ip::make_address_v6("fd00:ec2::254");
+    static const auto of_google = asio::ip::make_address_v6("fd20:ce::254");
+    auto v6 = address.to_v6();
+    v6.scope_id(0);
+    return v6.is_link_local() || v6 == of_aws || v6 == of_google;
+}
+
+std::string sentence(const boost::system::error_code& error) {
+    if (error == asio::error::eof) return "the peer closed the connection";
+    auto text = error.message();
+    if (const auto origin = text.find(" [system:"); origin != std::string::npos)
+        text.resize(origin);
+    const bool is_word = text.size() > 1 && text[1] >= 'a' && text[1] <= 'z';
+    if (is_word && text[0] >= 'A' && text[0] <= 'Z')
+        text[0] = static_cast<char>(text[0] - 'A' + 'a');
+    return text;
+}
+
+coord::Task<std::string> connect(tcp::socket& socket, HostPort to, Reach reach) {
+    const auto resolved = co_await resolve(socket.get_executor(), to);
+    if (!resolved.error.empty()) co_return resolved.error;
+    std::string why = "it has no address";
+    for (const auto& endpoint : resolved.endpoints) {
+        if (reach == Reach::outsiders && trusts_this_host(endpoint.address())) {
+            why = endpoint.address().to_string() + " is only for checks in this host's files";
+            continue;
+        }
+        boost::system::error_code failed;
+        reopen(socket, endpoint.protocol(), reach, failed);
+        if (!failed) std::tie(failed) = co_await socket.async_connect(endpoint, coord::use_tuple);
+        if (!failed) co_return std::string();
+        why = sentence(failed);
+        if (failed == asio::error::operation_aborted) break;  // The caller has given up.
+    }
+    co_return why;
+}
+
+}  // namespace agent::net

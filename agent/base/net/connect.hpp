@@ -1,0 +1,40 @@
+#pragma once
+// Opens a TCP connection to a name or an address. Tries each address of a name in turn.
+//
+// Fed by:  http_client, checks/tcp_check.
+// Thread:  the one that runs `socket`.
+// Holds:   `localhost` is loopback by definition (RFC 6761 §6.3), without a resolver. Outsiders
+//          cannot reach addresses that trust this host, whatever name leads there: link-local ones,
+//          and the metadata services of clouds, which hold a machine's secrets. A connection on
+//          behalf of others has the socket option IP_FREEBIND, which has no other effect on it. By
+//          this option, an agent sees that a connection comes from a check, and not from the
+//          agent's user.
+// Fails:   an error message: "connection refused", "cannot resolve web.local: …".
+
+#include "agent/base/net/endpoint.hpp"
+#include "coord/base/async.hpp"
+
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/system/error_code.hpp>
+
+#include <string>
+
+namespace agent::net {
+
+// Returns the error message in lower case, without its category: "connection refused".
+std::string sentence(const boost::system::error_code& error);
+
+// On whose behalf to connect: for the user who started this program, for a file of this host, or
+// for anyone.
+enum class Reach { all, files, outsiders };
+
+// Whether what listens at the address trusts this host: a link-local address, or the metadata service of
+// a cloud. Outsiders cannot reach it.
+bool trusts_this_host(const boost::asio::ip::address& address);
+
+// Returns an error message; empty if connected. Closing the socket ends the attempt.
+coord::Task<std::string>
+connect(boost::asio::ip::tcp::socket& socket, HostPort to, Reach reach = Reach::all);
+
+}  // namespace agent::net

@@ -1,0 +1,494 @@
+#include "agent/cluster/authority/admissions.hpp"
+
+#include "agent/base/model/record_json.hpp"
+#include "agent/base/net/endpoint.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/json.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cassert>
+#include <charconv>
+#include <limits>
+#include <utility>
+
+namespace agent::authority {
+
+namespace json = boost::json;
+using coord::Errc;
+
+namespace {
+
+constexpr std::size_t invitations_max = 1000;  // open ones
+constexpr std::size_t addresses_max = 1000;    // with failed attempts
+constexpr std::string_view no_answer = "the cluster did not answer in time: try again";
+constexpr std::string_view not_admitted =
+    "the cluster has not admitted this host, or has revoked it: "
+    "'roster invite' on a server prints a new token for 'roster join'";
+
+// The znode that reserves a name for one host.
+std::string claim_of(const std::string& node) {
+    return "names/" + escape_component(fold_case(node));
+}
+
+HostRole read_role(const JsonReader& in) {
+    return in.text("role") == "server" ? HostRole::server : HostRole::agent;
+}
+
+std::string encode(const CurrentAuthority& current) {
+    return json::serialize(json::object{{"key", current.key}, {"until", current.until_ms}});
+}
+
+coord::CreateOp create(std::string path, std::string data) {
+    return {std::move(path),
+            std::move(data),
+            coord::CreateMode::persistent,
+            {{coord::perm::all, coord::server_agent}}};
+}
+
+std::int64_t in_ms(std::chrono::milliseconds time) { return time.count(); }
+
+}  // namespace
+
+struct Admissions::Listed {
+    CertifiedHost host;
+    std::int64_t until_ms = 0;  // when its certificate expires
+    std::string authority;      // the key that has signed it
+    std::string key = {};       // its own: the znode's name
+    std::int32_t version = 0;   // of the znode
+
+    [[nodiscard]] std::string encode() const {
+        return json::serialize(json::object{{"node", host.node},
+                                            {"role", json::string(format(host.role))},
+                                            {"member", fmt::format("{:016x}", host.member)},
+                                            {"address", host.addresses.front()},
+                                            {"until", until_ms},
+                                            {"authority", authority}});
+    }
+    static Listed decode(std::string_view text) {
+        boost::system::error_code malformed;
+        const auto value = json::parse(text, malformed);
+        std::string error;
+        const JsonReader in(value, error);
+        const auto member = in.text("member");
+        Listed listed{{in.text("node"), read_role(in), 0, {in.text("address")}},
+                      in.number("until"),
+                      in.text("authority")};
+        std::from_chars(member.data(), member.data() + member.size(), listed.host.member, 16);
+        return listed;
+    }
+};
+
+std::string authority_path(const std::string& cluster) { return "/roster/authority/" + cluster; }
+
+std::string current_authority_path(const std::string& cluster) {
+    return authority_path(cluster) + "/current";
+}
+
+CurrentAuthority decode_current_authority(std::string_view text) {
+    boost::system::error_code malformed;
+    const auto value = json::parse(text, malformed);
+    std::string error;
+    const JsonReader in(value, error);
+    return {in.text("key"), in.number("until")};
+}
+
+bool is_certifiable(std::string_view node) {
+    const auto is_plain = [](char c) { return c > ' ' && c < 127; };
+    return !node.empty() && node.size() <= host_name_bytes_max &&
+           std::all_of(node.begin(), node.end(), is_plain);
+}
+
+bool Admissions::describes(std::string_view listed, const coord::TlsPeer& certificate) {
+    const auto host = Listed::decode(listed).host;
+    const auto& uris = certificate.uris;
+    const auto role = "roster:role:" + std::string(format(host.role));
+    return certificate.common_name == host.node &&
+           std::find(uris.begin(), uris.end(), role) != uris.end();
+}
+
+Admissions::Admissions(coord::Client& client,
+                       const Credentials& credentials,
+                       std::function<std::int64_t()> clock_ms)
+    : client_(client),
+      credentials_(credentials),
+      clock_ms_(std::move(clock_ms)),
+      root_(authority_path(credentials.authority_name())) {}
+
+std::string Admissions::path(std::string_view below) const {
+    return fmt::format("{}/{}", root_, below);
+}
+
+// The root's name comes from a new key, so no other client can have created it.
+coord::Task<std::variant<std::monostate, Refusal>> Admissions::found(CertifiedHost self) {
+    const auto key = key_of(credentials_.certificate);
+    const auto parent = co_await client_.ensure_path("/roster/authority");
+    if (!parent) co_return Refusal{std::string(no_answer)};
+    std::vector<coord::Op> ops{create(root_, ""),
+                               create(path("invitations"), ""),
+                               create(path("names"), ""),
+                               create(path("keys"), "")};
+    auto made = co_await client_.multi(std::move(ops));
+    if (!made) co_return Refusal{std::string(no_answer)};
+    const auto authority = key_of(credentials_.authority.certificate);
+    auto current = create(path("current"), encode(CurrentAuthority{authority}));
+    current.acl.push_back({coord::perm::read, {"world", "anyone"}});
+    ops = {std::move(current)};
+    made = co_await client_.multi(std::move(ops));
+    if (!made) co_return Refusal{std::string(no_answer)};
+    const Listed listed{std::move(self), clock_ms_() + in_ms(certificate_lasts), authority, key};
+    ops = {create(path(claim_of(listed.host.node)), key),
+           create(path("keys/" + key), listed.encode())};
+    made = co_await client_.multi(std::move(ops));
+    if (!made) co_return Refusal{std::string(no_answer)};
+    if (made->first_error() != Errc::node_exists) co_return std::monostate();
+    const auto known = co_await client_.get_data(path("keys/" + key));
+    const auto before = known ? Listed::decode(known->data) : listed;
+    if (before.authority != authority || before.host.addresses != listed.host.addresses)
+        static_cast<void>(
+            co_await client_.set_data(path("keys/" + key), listed.encode(), known->stat.version));
+    co_return std::monostate();
+}
+
+coord::Task<std::optional<std::size_t>> Admissions::forget_invitations(std::int64_t before_ms) {
+    const auto all = co_await client_.get_children(path("invitations"));
+    if (!all) co_return std::nullopt;
+    std::size_t left = 0;
+    for (const auto& name : all->names) {
+        const auto one = path("invitations/" + name);
+        const auto found = co_await client_.get_data(one);
+        const bool is_old = found && decode_invitation(found->data).until_ms < before_ms;
+        left += is_old ? 0 : 1;
+        if (is_old) static_cast<void>(co_await client_.remove(one));
+    }
+    co_return left;
+}
+
+coord::Task<std::variant<JoinToken, Refusal>> Admissions::invite(InvitationTerms terms) {
+    const auto role = terms.role;
+    const auto open = co_await forget_invitations(clock_ms_());
+    if (!open) co_return Refusal{std::string(no_answer)};
+    if (*open >= invitations_max)
+        co_return Refusal{"there are 1000 open invitations: 'roster invite list' shows them"};
+    JoinToken token{role,
+                    key_of(credentials_.authority.certificate).substr(0, 2 * token_part_bytes),
+                    make_secret(),
+                    net::format(net::HostPort{credentials_.address, client_tls_port})};
+    const Invitation invitation{
+        role, clock_ms_() + in_ms(terms.lasts), terms.hosts, 0, {}, terms.by};
+    std::vector<coord::Op> ops{
+        create(path("invitations/" + hash_of(token.secret)), encode(invitation))};
+    const auto made = co_await client_.multi(std::move(ops));
+    if (!made || made->first_error() != Errc::ok) co_return Refusal{std::string(no_answer)};
+    coord::logger("agent.authority")
+        .info("host invited role={} hosts={}", format(role), terms.hosts);
+    co_return token;
+}
+
+coord::Task<std::variant<std::vector<Invitation>, Refusal>> Admissions::invitations() {
+    const auto all = co_await client_.get_children(path("invitations"));
+    if (!all) co_return Refusal{std::string(no_answer)};
+    std::vector<std::string> paths;
+    for (const auto& name : all->names) paths.push_back(path("invitations/" + name));
+    const auto found = co_await client_.get_data_of(std::move(paths));
+    if (!found) co_return Refusal{std::string(no_answer)};
+    std::vector<Invitation> open;
+    for (std::size_t i = 0; i < found->size(); ++i) {
+        auto invitation = found->at(i) ? decode_invitation(found->at(i)->data) : Invitation();
+        invitation.id = invitation_id(all->names[i]);
+        if (invitation.until_ms >= clock_ms_()) open.push_back(std::move(invitation));
+    }
+    std::sort(open.begin(), open.end(), [](const auto& a, const auto& b) {
+        return a.until_ms < b.until_ms;
+    });
+    co_return open;
+}
+
+coord::Task<std::variant<std::monostate, Refusal>> Admissions::revoke_invitation(std::string id) {
+    const auto all = co_await client_.get_children(path("invitations"));
+    if (!all) co_return Refusal{std::string(no_answer)};
+    const auto name = std::find_if(all->names.begin(), all->names.end(), [&id](const auto& hash) {
+        return invitation_id(hash) == id;
+    });
+    if (name == all->names.end())
+        co_return Refusal{"there is no such invitation: see 'roster invite list'", true};
+    const auto removed = co_await client_.remove(path("invitations/" + *name));
+    if (!removed && removed.error() != Errc::no_node) co_return Refusal{std::string(no_answer)};
+    co_return std::monostate();
+}
+
+bool Admissions::has_attempts(const std::string& from) {
+    const auto minute = clock_ms_() / 60'000;
+    if (std::exchange(minute_, minute) != minute || failures_.size() >= addresses_max)
+        failures_.clear();
+    const auto found = failures_.find(from);
+    return found == failures_.end() || found->second < attempts_per_minute;
+}
+
+coord::Task<std::string> Admissions::answer(std::string request, std::string from) {
+    if (!has_attempts(from)) {
+        co_return encode(
+            refuse_host("too many failed attempts from " + from + ": try again in a minute"));
+    }
+    auto asked = decode_join_request(request);
+    auto answer = refuse_host("the request is malformed: " + asked.error);
+    if (asked.value) answer = co_await judge(std::move(*asked.value), from);
+    if (!answer.refusal.empty()) {
+        ++failures_[from];
+        coord::logger("agent.authority")
+            .warn("host refused from={} why=\"{}\"", from, answer.refusal);
+    }
+    co_return encode(answer);
+}
+
+coord::Task<JoinAnswer> Admissions::judge(JoinRequest request, std::string from) {
+    // The certificate and the other hosts need an address that means the same everywhere.
+    if (from.find('%') != std::string::npos)
+        co_return refuse_host("this host uses a link-local address: " + from +
+                              "; give it an address that all hosts can reach");
+    const auto key = requested_key(request.certificate);
+    if (!key) co_return refuse_host("the request for a certificate is malformed");
+    if (!request.secret.empty()) {
+        const auto own = std::make_shared<coord::Awaited<bool>>(client_.io());
+        if (const auto earlier = std::exchange(last_admission_, own)) co_await earlier->wait();
+        auto answer = co_await admit(std::move(request), *key, std::move(from));
+        own->set(true);
+        co_return answer;
+    }
+    const auto found = co_await client_.get_data(path("keys/" + *key));
+    if (!found && found.error() != Errc::no_node) co_return refuse_host(no_answer);
+    if (!found) co_return refuse_host(not_admitted);
+    auto listed = Listed::decode(found->data);
+    listed.version = found->stat.version;
+    if (clock_ms_() > listed.until_ms + in_ms(renewal_after_expiry_max)) {
+        co_return refuse_host(
+            "this host's certificate expired more than 90 days ago: 'roster members "
+            "revoke " +
+            listed.host.node + "' and 'roster invite' let it join again");
+    }
+    listed.host.addresses = {from};
+    co_return co_await certify(std::move(request), *key, std::move(listed));
+}
+
+coord::Task<JoinAnswer> Admissions::refuse_used(Invitation invitation) {
+    auto users = std::to_string(invitation.hosts) + " hosts, all that it is for";
+    if (invitation.hosts == 1) {
+        const auto user = co_await client_.get_data(path("keys/" + invitation.key));
+        users = "another host";
+        if (user)
+            users +=
+                ", " + Listed::decode(user->data).host.node + ": revoke it if you do not know it";
+    }
+    co_return refuse_host("this token has been used by " + users +
+                          ". 'roster invite' prints a new one");
+}
+
+coord::Task<std::string> Admissions::enter(Listed listed, std::string key, coord::SetDataOp use) {
+    const auto& host = listed.host;
+    std::vector<coord::Op> ops{std::move(use),
+                               create(path(claim_of(host.node)), key),
+                               create(path("keys/" + key), listed.encode())};
+    const auto made = co_await client_.multi(std::move(ops));
+    if (made && made->first_error() == Errc::node_exists) {
+        co_return "the cluster has a host named " + host.node +
+            ": set another \"node\" in this host's roster.toml, or run 'roster members revoke " +
+            host.node + "' there if it is gone";
+    }
+    if (!made || made->first_error() != Errc::ok) co_return std::string(no_answer);
+    coord::logger("agent.authority")
+        .info("host admitted node={} role={} address={}",
+              host.node,
+              format(host.role),
+              host.addresses.front());
+    co_return std::string();
+}
+
+coord::Task<JoinAnswer> Admissions::admit(JoinRequest request, std::string key, std::string from) {
+    const auto where = path("invitations/" + hash_of(request.secret));
+    const auto found = co_await client_.get_data(where);
+    if (!found && found.error() != Errc::no_node) co_return refuse_host(no_answer);
+    auto invitation = found ? decode_invitation(found->data) : Invitation();
+    if (invitation.until_ms < clock_ms_())
+        co_return refuse_host(
+            "this token has expired or was revoked: 'roster invite' prints a new one");
+    const auto known = co_await client_.get_data(path("keys/" + key));
+    if (!known && known.error() != Errc::no_node) co_return refuse_host(no_answer);
+    const bool asks_again = invitation.key == key || (known && invitation.hosts > 1);
+    if (!asks_again && invitation.used >= invitation.hosts)
+        co_return co_await refuse_used(invitation);
+    if (!is_certifiable(request.node)) {
+        co_return refuse_host(
+            "a host's name must have 1 to 64 printable ASCII characters without spaces: "
+            "set \"node\" in its roster.toml");
+    }
+    if (invitation.role == HostRole::server && request.member == 0)
+        co_return refuse_host("the request lacks the server's id");
+    Listed listed{{request.node, invitation.role, request.member, {from}}, 0, {}, key};
+    if (asks_again) {
+        if (!known) co_return refuse_host(not_admitted);
+        listed.version = known->stat.version;
+        const auto& node = Listed::decode(known->data).host.node;
+        if (node != request.node)
+            co_return refuse_host("this host has been admitted under the name " + node);
+    } else {
+        if (++invitation.used == invitation.hosts) invitation.key = key;
+        coord::SetDataOp use{where, encode(invitation), found->stat.version};
+        if (auto why = co_await enter(listed, key, std::move(use)); !why.empty())
+            co_return refuse_host(std::move(why));
+    }
+    co_return co_await certify(std::move(request), std::move(key), std::move(listed));
+}
+
+coord::Task<JoinAnswer> Admissions::certify(JoinRequest request, std::string key, Listed listed) {
+    const auto now = clock_ms_();
+    auto certificate = issue(credentials_.authority, request.certificate, listed.host, now);
+    assert(certificate);
+    listed.until_ms = now + in_ms(certificate_lasts);
+    listed.authority = key_of(credentials_.authority.certificate);
+    // Another server may have answered in the meantime, with a certificate of the next authority.
+    const auto noted =
+        co_await client_.set_data(path("keys/" + key), listed.encode(), listed.version);
+    if (!noted) co_return refuse_host(noted.error() == Errc::no_node ? not_admitted : no_answer);
+    JoinAnswer answer;
+    answer.role = listed.host.role;
+    answer.certificate = std::move(*certificate);
+    answer.authority = credentials_.authority.certificate;
+    answer.address = listed.host.addresses.front();
+    answer.servers = credentials_.servers;
+    answer.standbys = credentials_.standbys;
+    co_return answer;
+}
+
+coord::Task<std::optional<std::vector<Admissions::Listed>>> Admissions::list() {
+    const auto keys = co_await client_.get_children(path("keys"));
+    if (!keys) co_return std::nullopt;
+    std::vector<std::string> paths;
+    for (const auto& key : keys->names) paths.push_back(path("keys/" + key));
+    const auto found = co_await client_.get_data_of(std::move(paths));
+    if (!found) co_return std::nullopt;
+    std::vector<Listed> all;
+    for (std::size_t i = 0; i < found->size(); ++i) {
+        const auto& host = found->at(i);
+        if (!host && host.error() != Errc::no_node) co_return std::nullopt;
+        if (!host) continue;  // It has just been revoked.
+        all.push_back(Listed::decode(host->data));
+        all.back().key = keys->names[i];
+    }
+    co_return all;
+}
+
+coord::Task<std::variant<Admissions::Listed, Refusal>> Admissions::find(const std::string& node) {
+    const auto key = co_await client_.get_data(path(claim_of(node)));
+    if (!key && key.error() == Errc::no_node)
+        co_return Refusal{"the cluster has admitted no host named " + node, true};
+    if (!key) co_return Refusal{std::string(no_answer)};
+    const auto found = co_await client_.get_data(path("keys/" + key->data));
+    if (!found) co_return Refusal{std::string(no_answer)};
+    auto host = Listed::decode(found->data);
+    host.key = key->data;
+    co_return host;
+}
+
+coord::Task<std::variant<HostRole, Refusal>> Admissions::remove(const Listed& host,
+                                                                std::vector<coord::Op> also) {
+    also.emplace_back(coord::RemoveOp{path(claim_of(host.host.node))});
+    also.emplace_back(coord::RemoveOp{path("keys/" + host.key)});
+    const auto done = co_await client_.multi(std::move(also));
+    if (!done || done->first_error() != Errc::ok) co_return Refusal{std::string(no_answer)};
+    coord::logger("agent.authority").warn("host revoked node={}", host.host.node);
+    co_return host.host.role;
+}
+
+coord::Task<std::variant<HostRole, Refusal>> Admissions::revoke(std::string node, Replace replace) {
+    const auto found = co_await find(node);
+    if (const auto* refusal = std::get_if<Refusal>(&found)) co_return *refusal;
+    const auto& host = std::get<Listed>(found);
+    std::vector<coord::Op> ops;
+    if (host.host.role == HostRole::agent) co_return co_await remove(host, std::move(ops));
+    if (host.key == key_of(credentials_.certificate))
+        co_return Refusal{"this is " + node + " itself: run the command on another server"};
+    const auto& members = credentials_.servers;
+    if (std::find(members.begin(), members.end(), host.host.addresses.front()) != members.end()) {
+        co_return Refusal{
+            fmt::format("{} is still a server of the core: run 'roster servers remove {}' first",
+                        node,
+                        net::format(net::HostPort{host.host.addresses.front(), peer_tls_port}))};
+    }
+    auto next = co_await begin_change(std::move(replace), host.key);
+    if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
+    ops.push_back(std::get<coord::Op>(std::move(next)));
+    auto done = co_await remove(host, std::move(ops));
+    if (std::holds_alternative<HostRole>(done)) co_await forget_tokens();
+    co_return done;
+}
+
+coord::Task<std::variant<std::monostate, Refusal>> Admissions::replace_authority(Replace replace) {
+    auto next = co_await begin_change(std::move(replace), std::string());
+    if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
+    std::vector<coord::Op> ops{std::get<coord::Op>(std::move(next))};
+    const auto done = co_await client_.multi(std::move(ops));
+    if (!done || done->first_error() != Errc::ok) co_return Refusal{std::string(no_answer)};
+    co_await forget_tokens();
+    co_return std::monostate();
+}
+
+// Old tokens name the former authority.
+coord::Task<void> Admissions::forget_tokens() {
+    static_cast<void>(co_await forget_invitations(std::numeric_limits<std::int64_t>::max()));
+}
+
+coord::Task<std::variant<coord::Op, Refusal>> Admissions::begin_change(Replace replace,
+                                                                       std::string revoked) {
+    const auto all = co_await list();
+    if (!all) co_return Refusal{std::string(no_answer)};
+    const auto authority = key_of(credentials_.authority.certificate);
+    std::vector<std::string> servers;
+    for (const auto& one : *all) {
+        if (one.key == revoked || one.host.role == HostRole::agent) continue;
+        if (credentials_.authority.former && one.authority != authority) {
+            co_return Refusal{"the cluster's authority is being replaced already, and " +
+                              one.host.node +
+                              " has not followed: start it, or remove and revoke it first"};
+        }
+        servers.push_back(one.key);
+    }
+    const auto next = replace(std::move(servers));
+    const CurrentAuthority current{key_of(next.certificate),
+                                   clock_ms_() + in_ms(authority_followed)};
+    co_return coord::SetDataOp{path("current"), encode(current)};
+}
+
+coord::Task<AuthorityChange> Admissions::find_change() {
+    const auto found = co_await client_.get_data(path("current"));
+    const auto current = found ? decode_current_authority(found->data) : CurrentAuthority();
+    if (current.until_ms == 0) co_return AuthorityChange();
+    const auto all = co_await list();
+    if (!all) co_return AuthorityChange();
+    AuthorityChange change{{}, current.until_ms};
+    for (const auto& one : *all) {
+        if (one.authority != current.key) change.late.push_back(one.host.node);
+    }
+    std::sort(change.late.begin(), change.late.end());
+    co_return change;
+}
+
+coord::Task<void> Admissions::end_change() {
+    const auto found = co_await client_.get_data(path("current"));
+    const CurrentAuthority current{key_of(credentials_.authority.certificate)};
+    if (!found || decode_current_authority(found->data).key != current.key) co_return;
+    const auto change = co_await find_change();
+    if (change.until_ms == 0) co_return;
+    if (!change.late.empty() && clock_ms_() < change.until_ms) co_return;
+    for (const auto& node : change.late) {
+        const auto host = co_await find(node);
+        const auto* listed = std::get_if<Listed>(&host);
+        if (listed != nullptr && listed->authority != current.key)
+            static_cast<void>(co_await remove(*listed, std::vector<coord::Op>()));
+    }
+    const auto ended =
+        co_await client_.set_data(path("current"), encode(current), found->stat.version);
+    if (ended) coord::logger("agent.authority").info("the former authority is no longer accepted");
+}
+
+}  // namespace agent::authority

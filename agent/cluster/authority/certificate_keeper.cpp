@@ -1,0 +1,195 @@
+#include "agent/cluster/authority/certificate_keeper.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "agent/cluster/authority/certificate_client.hpp"
+#include "agent/cluster/authority/cluster_config.hpp"
+#include "coord/base/log.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+namespace agent::authority {
+namespace {
+
+using std::chrono_literals::operator""s;
+
+constexpr std::chrono::seconds looks_every = 600s;
+constexpr std::chrono::seconds looks_often_every = 30s;
+constexpr std::chrono::seconds first_pause = 5s;
+constexpr std::chrono::seconds between_servers = 5s;
+constexpr std::chrono::hours authority_expires_soon{24 * 365};
+
+}  // namespace
+
+std::chrono::seconds turn_of(std::string_view address, std::vector<std::string> servers) {
+    std::sort(servers.begin(), servers.end());
+    const auto own = std::find(servers.begin(), servers.end(), address);
+    return between_servers * (1 + (own - servers.begin()));
+}
+
+CertificateKeeper::CertificateKeeper(boost::asio::io_context& io,
+                                     std::filesystem::path directory,
+                                     std::string node,
+                                     Credentials& credentials,
+                                     std::function<std::int64_t()> clock_ms)
+    : io_(io),
+      directory_(std::move(directory)),
+      node_(std::move(node)),
+      credentials_(credentials),
+      clock_ms_(std::move(clock_ms)),
+      next_(load_next_authority(directory_)),
+      timer_(io) {}
+
+CertifiedHost CertificateKeeper::self(std::uint64_t member) const {
+    return {node_, credentials_.role, member, {credentials_.address}};
+}
+
+void CertificateKeeper::certify_server(std::uint64_t member) {
+    if (credentials_.authority.key.empty()) return;
+    if (!is_certifiable(node_)) {
+        coord::logger("agent.authority")
+            .error("no certificate can name this host, so its old one stays: change \"node\" in "
+                   "roster.toml node={}",
+                   node_);
+        return;
+    }
+    const auto request = make_request(credentials_.key);
+    const auto certificate = issue(credentials_.authority, request, self(member), clock_ms_());
+    assert(certificate);
+    if (is_saved([&] { save_certificate(directory_, *certificate); }))
+        credentials_.certificate = *certificate;
+}
+
+void CertificateKeeper::start(Surroundings surroundings) {
+    around_.emplace(std::move(surroundings));
+    arm(0s);
+    const auto issued = std::chrono::milliseconds(issued_ms(credentials_.authority.certificate));
+    const auto left = issued + authority_lasts - std::chrono::milliseconds(clock_ms_());
+    if (credentials_.role == HostRole::server && left < authority_expires_soon)
+        coord::logger("agent.authority")
+            .warn("the cluster's authority expires days={} help=\"'roster authority replace' on a "
+                  "server creates a new one\"",
+                  left / std::chrono::hours(24));
+}
+
+// ---- a new authority
+
+CertificateAuthority CertificateKeeper::replace_authority(std::vector<std::string> servers) {
+    next_ = agent::authority::replace_authority(
+        credentials_.authority, std::move(servers), clock_ms_());
+    next_after_ = 0s;
+    save_next_authority(directory_, *next_);
+    return *next_;
+}
+
+void CertificateKeeper::prepare(CertificateAuthority next) {
+    next_ = std::move(next);
+    next_after_ = turn_of(credentials_.address, credentials_.servers);
+}
+
+bool CertificateKeeper::is_behind() const {
+    return !current_.empty() && current_ != key_of(credentials_.authority.certificate);
+}
+
+coord::Task<void> CertificateKeeper::follow() {
+    auto path = current_authority_path(credentials_.authority_name());
+    const auto found = co_await around_->client.get_data(std::move(path), true);
+    if (!found) co_return;
+    const auto current = decode_current_authority(found->data);
+    current_ = current.key;
+    if (!is_behind()) {
+        if (current.until_ms == 0 && credentials_.authority.former) forget_former();
+    } else {
+        pause_ = first_pause;
+        if (!is_at_work_) arm(0s);
+    }
+}
+
+// After the restart, the core knows which servers may still use the former authority's
+// certificates. The restart also closes all other connections.
+coord::Task<void> CertificateKeeper::take_next() {
+    // The next start needs this file. If it cannot be written now, this is retried.
+    if (!is_saved([&] { save_authority(directory_, *next_); })) co_return;
+    credentials_.authority = *std::exchange(next_, std::nullopt);
+    certify_server(around_->member());
+    coord::logger("agent.authority").warn("the cluster has a new authority");
+    is_taking_over_ = true;
+    boost::asio::steady_timer turn(io_, next_after_);
+    co_await turn.async_wait(coord::use_tuple);
+    around_->restart("the cluster has a new authority");
+}
+
+void CertificateKeeper::forget_former() {
+    credentials_.authority.former.reset();
+    is_saved([&] { save_authority(directory_, credentials_.authority); });
+    certify_server(around_->member());
+}
+
+// ---- renewal
+
+void CertificateKeeper::arm(std::chrono::seconds after) {
+    timer_.expires_after(after);
+    timer_.async_wait([this](const auto& cancelled) {
+        if (!cancelled) coord::spawn(io_, "keep certificate", work());
+    });
+}
+
+coord::Task<void> CertificateKeeper::work() {
+    is_at_work_ = true;
+    if (is_behind() && next_ && key_of(next_->certificate) == current_) co_await take_next();
+    if (is_due()) co_await renew();
+    const bool is_changing = credentials_.authority.former.has_value();
+    if (is_changing) co_await around_->end_change();
+    is_at_work_ = false;
+    is_lost_ = around_->client.state() != coord::SessionState::connected;
+    // A server signs its own certificate. It checks often, as its clock may have been wrong at the
+    // start.
+    const bool looks_often = is_lost_ || credentials_.role == HostRole::server;
+    if (!is_changing && !is_behind()) co_return arm(looks_often ? looks_often_every : looks_every);
+    arm(std::exchange(pause_, std::min(2 * pause_, looks_every)));
+}
+
+// An agent without a session may learn the reason when it requests a certificate.
+bool CertificateKeeper::is_due() const {
+    const auto age = std::chrono::milliseconds(clock_ms_() - issued_ms(credentials_.certificate));
+    const bool is_old = age < certificate_begins || age >= certificate_renewed;
+    const bool is_lost = is_lost_ && around_->client.state() != coord::SessionState::connected;
+    return is_old || (credentials_.role == HostRole::agent && (is_behind() || is_lost));
+}
+
+coord::Task<void> CertificateKeeper::renew() {
+    if (!credentials_.authority.key.empty()) co_return certify_server(around_->member());
+    std::string why = "this host knows no server of the cluster";
+    for (const auto& host : rank_servers(node_, fleet_of(credentials_))) {
+        auto server = net::format(net::HostPort{host, client_tls_port});
+        why = co_await ask(std::move(server));
+        if (why.empty()) co_return;
+    }
+    coord::logger("agent.authority")
+        .error(
+            "certificate not renewed why=\"{}\" help=\"a host that was off for too long must join "
+            "again: 'roster invite' on a server, 'roster join TOKEN' here\"",
+            why);
+}
+
+coord::Task<std::string> CertificateKeeper::ask(std::string server) {
+    JoinRequest request{{}, node_, make_request(credentials_.key)};
+    auto& authority = credentials_.authority;
+    const auto answer = co_await request_certificate(
+        io_, server, key_of(authority.certificate), std::move(request));
+    if (!answer.refusal.empty()) co_return answer.refusal;
+    const auto key = key_of(answer.authority);
+    if (key.empty() || !is_key_of(answer.certificate, credentials_.key))
+        co_return server + " has sent a certificate that is not for this host";
+    if (is_behind() && key != current_) co_return server + " does not have the new authority yet";
+    authority.certificate = answer.authority;
+    credentials_.certificate = answer.certificate;
+    is_saved([&] {
+        save_authority(directory_, authority);
+        save_certificate(directory_, answer.certificate);
+    });
+    co_return std::string();
+}
+
+}  // namespace agent::authority

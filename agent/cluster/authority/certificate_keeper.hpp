@@ -1,0 +1,91 @@
+#pragma once
+// Renews this host's certificate, and follows the cluster to a new authority.
+//
+// Fed by:  HostMembership, with the session and what other servers send; a timer.
+// Read by: HostMembership.
+// Thread:  agent.
+// Holds:   a server uses a new authority only once the cluster has accepted it, and then restarts.
+//          The servers restart one after the other. An agent then trusts only the new authority.
+// Fails:   errors are logged, and the work is retried. Data that cannot be written is only lost at
+//          the next start.
+
+#include "agent/cluster/authority/admissions.hpp"
+#include "agent/cluster/authority/credentials.hpp"
+#include "coord/client/client.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::authority {
+
+// Returns how long this server waits, so that the servers restart one after the other.
+std::chrono::seconds turn_of(std::string_view address, std::vector<std::string> servers);
+
+class CertificateKeeper {
+public:
+    struct Surroundings {
+        coord::Client& client;
+        std::function<std::uint64_t()> member;  // this server's id in the core
+        std::function<void(std::string why)> restart;
+        std::function<coord::Task<void>()> end_change;  // see Admissions
+    };
+
+    // `credentials` are those of `directory`, and must outlive this object.
+    CertificateKeeper(boost::asio::io_context& io,
+                      std::filesystem::path directory,
+                      std::string node,
+                      Credentials& credentials,
+                      std::function<std::int64_t()> clock_ms);
+
+    // A server signs its own certificate, so a cluster that was off for months can start again.
+    void certify_server(std::uint64_t member);
+    [[nodiscard]] CertifiedHost self(std::uint64_t member) const;
+
+    void start(Surroundings surroundings);
+    void stop() { timer_.cancel(); }
+    // Checks which authority signs the cluster's certificates now.
+    coord::Task<void> follow();
+    // Whether this server has a new authority, and is about to restart with it.
+    [[nodiscard]] bool is_taking_over() const { return is_taking_over_; }
+    // Makes a new authority for the cluster, with the keys of its other servers.
+    CertificateAuthority replace_authority(std::vector<std::string> servers);
+    // Stores an authority from another server: it may be the cluster's next one.
+    void prepare(CertificateAuthority next);
+
+private:
+    // Whether the cluster has another authority than this host.
+    [[nodiscard]] bool is_behind() const;
+    [[nodiscard]] bool is_due() const;
+    coord::Task<void> take_next();
+    void forget_former();
+    coord::Task<void> work();
+    coord::Task<void> renew();
+    coord::Task<std::string> ask(std::string server);
+    void arm(std::chrono::seconds after);
+
+    boost::asio::io_context& io_;
+    const std::filesystem::path directory_;
+    const std::string node_;
+    Credentials& credentials_;
+    const std::function<std::int64_t()> clock_ms_;  // milliseconds since 1970
+    std::optional<Surroundings> around_;
+    std::optional<CertificateAuthority> next_;
+    std::chrono::seconds next_after_{0};  // how long this server waits before it restarts
+    std::string current_;            // the key of the cluster's authority; empty: not known yet
+    bool is_lost_ = false;           // there was no session at the last check
+    std::chrono::seconds pause_{5};  // until the next check while the cluster changes its authority
+    bool is_at_work_ = false;
+    bool is_taking_over_ = false;
+    boost::asio::steady_timer timer_;  // until the next check
+};
+
+}  // namespace agent::authority

@@ -1,0 +1,358 @@
+#include "agent/cluster/authority/host_membership.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "agent/cluster/authority/cluster_config.hpp"
+#include "agent/cluster/authority/own_address.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/post.hpp>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::authority {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr const char* not_ready =
+    "this server has not received the authority's key yet: try again in a moment";
+
+}  // namespace
+
+// ---- at the start
+
+HostMembership::HostMembership(asio::io_context& io, config::Config& config, Options options)
+    : io_(io),
+      options_(std::move(options)),
+      data_dir_(config.data_dir),
+      directory_(config.data_dir / "authority"),
+      node_(config.node),
+      connect_(config.coord.connect),
+      peers_(config.coord.peer_address),
+      has_tls_(!config.coord.tls.listen.empty()) {
+    auto found = load_credentials(directory_);
+    if (!found) return;
+    const bool is_other = !peers_.empty() && found->role == HostRole::agent;
+    if (!connect_.empty() || has_tls_ || is_other) {
+        coord::logger("agent.authority")
+            .warn("roster.toml configures the core: the cluster {} is not used",
+                  found->authority_name());
+        return;
+    }
+    credentials_ = std::move(found);
+    keeper_.emplace(io_, directory_, node_, *credentials_, options_.clock_ms);
+    settle_core(data_dir_, *credentials_);
+    complete_config(config, *credentials_);
+    if (credentials_->role == HostRole::server)
+        keeper_->certify_server(options_.member_id(data_dir_ / "coord"));
+    publish_state();
+}
+
+std::string HostMembership::cluster() const {
+    return credentials_ ? credentials_->authority_name() : std::string();
+}
+
+void HostMembership::complete(coord::ServerOptions& options) {
+    const auto learn = [this](std::string secret) {
+        asio::post(io_, [this, secret = std::move(secret)] { learn_authority(secret); });
+    };
+    if (!credentials_ && !peers_.empty() && !has_tls_) options.hosts.emplace().learn = learn;
+    if (!credentials_ || credentials_->role != HostRole::server) return;
+    const auto& authority = credentials_->authority;
+    options.peers->names_members = peers_.empty();
+    if (const auto& former = authority.former) {
+        options.peers->accepts = [authority = key_of(former->certificate),
+                                  servers = former->servers](const coord::TlsPeer& peer) {
+            // A resumed TLS session does not name its authority, but servers never resume sessions.
+            return (!peer.authority.empty() && peer.authority != authority) ||
+                   std::find(servers.begin(), servers.end(), peer.key) != servers.end();
+        };
+    }
+    auto& hosts = options.hosts.emplace();
+    hosts.keys = authority_path(cluster()) + "/keys";
+    if (!authority.key.empty()) hosts.secret = encode(authority);
+    hosts.describes = Admissions::describes;
+    hosts.learn = learn;
+    hosts.answer =
+        [this](std::string request, std::string from, coord::HostAdmission::Reply reply) {
+            auto answer = [this,
+                           request = std::move(request),
+                           from = std::move(from),
+                           reply]() -> coord::Task<void> {
+                auto text = encode(refuse_host(not_ready));
+                if (admissions_) text = co_await admissions_->answer(request, from);
+                reply(std::move(text));
+            };
+            coord::spawn(io_, "join request", std::move(answer));
+        };
+}
+
+// ---- while the agent runs
+
+void HostMembership::start(Surroundings surroundings) {
+    auto restart = [this, restart = std::move(surroundings.restart)](std::string why) {
+        if (changes_ > 0) {
+            why_restart_ = std::move(why);
+            return;
+        }
+        is_starting_again_ = true;
+        restart(std::move(why));
+    };
+    retire_ = std::move(surroundings.retire);
+    here_.emplace(ThisHost{io_,
+                           surroundings.client,
+                           node_,
+                           data_dir_,
+                           options_.clock_ms,
+                           std::move(surroundings.clock_ms),
+                           std::move(surroundings.member),
+                           options_.member_id,
+                           std::move(restart)});
+    founding_.emplace(*here_, peers_);
+    joining_.emplace(*here_, credentials_);
+    if (!credentials_) return;
+    auto& client = here_->client;
+    if (!credentials_->authority.key.empty())
+        admissions_.emplace(client, *credentials_, here_->cluster_clock_ms);
+    if (credentials_->role == HostRole::agent)
+        mover_.emplace(client, node_of(credentials_->certificate), *credentials_).update();
+    client.on_event([this, authority = current_authority_path(cluster())](const auto& event) {
+        if (event.path == members_path) coord::spawn(io_, "follow servers", follow_servers());
+        if (event.path == authority) coord::spawn(io_, "follow authority", keeper_->follow());
+    });
+    keeper_->start({client, here_->member, here_->restart, [this]() -> coord::Task<void> {
+                        if (admissions_) co_await admissions_->end_change();
+                    }});
+}
+
+void HostMembership::stop() {
+    if (keeper_) keeper_->stop();
+    if (mover_) mover_->stop();
+}
+
+void HostMembership::publish(const bulletins::Bulletins& bulletins) {
+    if (mover_) mover_->publish(bulletins);
+}
+
+void HostMembership::on_session_state(coord::SessionState state) {
+    if (mover_) mover_->on_session_state(state);
+    if (!credentials_ || state != coord::SessionState::connected) return;
+    coord::spawn(io_, "follow servers", follow_servers());
+    coord::spawn(io_, "follow authority", keeper_->follow());
+    if (admissions_) coord::spawn(io_, "list server", list_server());
+}
+
+coord::Task<void> HostMembership::list_server() {
+    const auto done = co_await admissions_->found(keeper_->self(here_->member()));
+    if (const auto* refusal = std::get_if<Refusal>(&done))
+        coord::logger("agent.authority").warn("this server is not listed why=\"{}\"", refusal->why);
+}
+
+// Another server has sent its authority over a link between members.
+void HostMembership::learn_authority(const std::string& secret) {
+    auto sent = decode_authority(secret);
+    if (!sent) return;
+    if (!credentials_)
+        return coord::spawn(io_, "adopt authority", founding_->adopt(std::move(*sent)));
+    auto& authority = credentials_->authority;
+    if (!is_key_of(authority.certificate, sent->key)) {
+        keeper_->prepare(std::move(*sent));
+        return coord::spawn(io_, "follow authority", keeper_->follow());
+    }
+    if (!authority.key.empty()) return;
+    authority = std::move(*sent);
+    is_saved([&] { save_authority(directory_, authority); });
+    admissions_.emplace(here_->client, *credentials_, here_->cluster_clock_ms);
+    coord::logger("agent.authority").info("this server can admit hosts now");
+    coord::spawn(io_, "list server", list_server());
+}
+
+// Saves the servers' addresses, for the next connection and the next start.
+coord::Task<void> HostMembership::follow_servers() {
+    const auto found = co_await here_->client.get_data(members_path, true);
+    if (!found) co_return;
+    auto servers = parse_servers(found->data);
+    // The list is empty if the core has a single server.
+    if (found->data.find("server.") == std::string::npos && credentials_->role == HostRole::server)
+        servers = {credentials_->address};
+    const auto standbys = parse_servers(found->data, "observer");
+    const bool is_known = servers == credentials_->servers && standbys == credentials_->standbys;
+    if (servers.empty() || is_known) co_return;
+    credentials_->servers = servers;
+    credentials_->standbys = standbys;
+    is_saved([&] { save_place(directory_, *credentials_); });
+    publish_state();
+    if (mover_) mover_->update();
+}
+
+void HostMembership::publish_state() {
+    ClusterState fresh{cluster(), credentials_->role, credentials_->address, credentials_->servers};
+    const std::lock_guard lock(mutex_);
+    state_ = std::move(fresh);
+}
+
+// ---- orders
+
+ClusterDoor HostMembership::door() {
+    return {
+        .create = [this] { return refuse_if_thrown(create()); },
+        .replace = [this] { return answer_first(replace()); },
+        .invite =
+            [this](InvitationTerms terms, std::string address) {
+                return refuse_if_thrown(invite(std::move(terms), std::move(address)));
+            },
+        .list_invitations = [this] { return list_invitations(); },
+        .revoke_invitation = [this](std::string id) { return revoke_invitation(std::move(id)); },
+        .join = [this](std::string token, bool discard) { return join(std::move(token), discard); },
+        .revoke = [this](std::string node) { return answer_first(revoke(std::move(node))); },
+        .change = [this] { return find_change(); },
+        .state =
+            [this] {
+                const std::lock_guard lock(mutex_);
+                return state_;
+            }};
+}
+
+std::string HostMembership::find_hindrance() const {
+    if (!connect_.empty()) {
+        return "this agent uses the ensemble " + connect_ +
+               ", which admits its clients itself: see coord.connect in roster.toml";
+    }
+    if (has_tls_)
+        return "roster.toml has certificates for this server's clients: see [coord.tls] there";
+    if (!options_.is_lasting) return "an agent with --dev forgets everything: give it a --data-dir";
+    return {};
+}
+
+coord::Task<ClusterAnswer> HostMembership::create() {
+    if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
+    if (credentials_)
+        co_return refuse("this cluster has an authority: 'roster invite' admits hosts");
+    co_return co_await founding_->create();
+}
+
+coord::Task<ClusterAnswer> HostMembership::join(std::string token, bool discard) {
+    if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
+    if (!peers_.empty())
+        co_return refuse(
+            "roster.toml makes this host a server of another cluster: see peer_listen");
+    co_return co_await joining_->join(std::move(token), discard);
+}
+
+coord::Task<ClusterAnswer> HostMembership::invite(InvitationTerms terms, std::string address) {
+    // `roster invite` asks again until the next process answers.
+    if (is_starting_again_) co_return ClusterAnswer{.restarts = true};
+    if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
+    if (!peers_.empty() && terms.role == HostRole::server) {
+        co_return refuse(
+            "the servers of this cluster are in roster.toml: 'roster servers add' adds one");
+    }
+    if (!peers_.empty() && !credentials_) {
+        co_return refuse(
+            "the servers of roster.toml have no authority for other hosts yet: 'roster "
+            "authority create' makes one");
+    }
+    if (!address.empty() &&
+        (address.find('%') != std::string::npos || !net::is_ip_address(address) ||
+         asio::ip::make_address(address).is_unspecified()))
+        co_return refuse(address + " is not the address of a host");
+    if (!credentials_) co_return founding_->found(address);
+    if (credentials_->role == HostRole::agent) {
+        co_return refuse(fmt::format("only servers can invite: run this on one of {}",
+                                     fmt::join(credentials_->servers, ", ")));
+    }
+    if (!admissions_) co_return refuse(not_ready);
+    if (keeper_->is_taking_over())
+        co_return refuse(
+            "this server is taking over the cluster's new authority: try again in a moment");
+    if (!address.empty() && address != credentials_->address) {
+        const auto hosts =
+            co_await here_->client.get_children(authority_path(cluster()) + "/names");
+        if (!peers_.empty() || !hosts || hosts->names.size() > 1)
+            co_return refuse("the cluster reaches this server at " + credentials_->address);
+        if (auto why = find_port_fault(address); !why.empty()) co_return refuse(std::move(why));
+        const auto there = moved(*credentials_, address);
+        if (!is_saved([&] { save_place(directory_, there); }))
+            co_return refuse("the address cannot be saved: the agent's log says why");
+        here_->restart("it opens its ports for other hosts at another address");
+        co_return ClusterAnswer{.restarts = true};
+    }
+    // The agent may have just started, and not have created the list yet.
+    const auto listed = co_await admissions_->found(keeper_->self(here_->member()));
+    if (const auto* refusal = std::get_if<Refusal>(&listed)) co_return refuse(refusal->why);
+    auto invited = co_await admissions_->invite(std::move(terms));
+    if (const auto* refusal = std::get_if<Refusal>(&invited)) co_return refuse(refusal->why);
+    co_return ClusterAnswer{.token = format(std::get<JoinToken>(invited))};
+}
+
+coord::Task<ClusterAnswer> HostMembership::list_invitations() {
+    if (!credentials_ && find_hindrance().empty()) co_return ClusterAnswer();  // before the first
+    if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    auto open = co_await admissions_->invitations();
+    if (const auto* refusal = std::get_if<Refusal>(&open)) co_return refuse(refusal->why);
+    co_return ClusterAnswer{.invitations = std::get<std::vector<Invitation>>(std::move(open))};
+}
+
+coord::Task<ClusterAnswer> HostMembership::revoke_invitation(std::string id) {
+    if (!credentials_ && find_hindrance().empty())
+        co_return ClusterAnswer{.refusal = "this host has made no invitation", .is_unknown = true};
+    if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    const auto done = co_await admissions_->revoke_invitation(std::move(id));
+    const auto* const refusal = std::get_if<Refusal>(&done);
+    if (refusal == nullptr) co_return ClusterAnswer();
+    co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
+}
+
+// A new authority restarts this agent. The caller gets the response first.
+coord::Task<ClusterAnswer> HostMembership::answer_first(coord::Task<ClusterAnswer> change) {
+    ++changes_;
+    auto answer = co_await refuse_if_thrown(std::move(change));
+    --changes_;
+    if (!why_restart_.empty()) here_->restart(std::exchange(why_restart_, {}));
+    co_return answer;
+}
+
+coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
+    if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
+    if (!credentials_)
+        co_return ClusterAnswer{.refusal = "the cluster has admitted no host named " + node,
+                                .is_unknown = true};
+    if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    const auto replace = [this](auto servers) {
+        return keeper_->replace_authority(std::move(servers));
+    };
+    // The server may have been removed a moment ago.
+    static_cast<void>(co_await here_->client.sync(members_path));
+    co_await follow_servers();
+    const auto done = co_await admissions_->revoke(node, replace);
+    if (const auto* refusal = std::get_if<Refusal>(&done))
+        co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
+    co_await retire_(std::move(node));
+    if (std::get<HostRole>(done) == HostRole::agent) {
+        co_await admissions_->end_change();  // It may have been the last one to follow.
+        co_return ClusterAnswer();
+    }
+    co_await keeper_->follow();
+    co_return ClusterAnswer{.restarts = true};
+}
+
+coord::Task<ClusterAnswer> HostMembership::replace() {
+    if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
+    if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    const auto done = co_await admissions_->replace_authority(
+        [this](auto servers) { return keeper_->replace_authority(std::move(servers)); });
+    if (const auto* refusal = std::get_if<Refusal>(&done)) co_return refuse(refusal->why);
+    co_await keeper_->follow();
+    co_return ClusterAnswer{.restarts = true};
+}
+
+coord::Task<AuthorityChange> HostMembership::find_change() {
+    if (admissions_) co_return co_await admissions_->find_change();
+    co_return AuthorityChange();
+}
+
+}  // namespace agent::authority

@@ -1,0 +1,107 @@
+#pragma once
+// This host's place in a cluster with its own authority: founds one, invites others, or joins one.
+//
+// Fed by:  Agent, with the configuration; the HTTP API; the core, with requests of other hosts.
+// Read by: Agent, which configures the core or its client with it.
+// Thread:  agent. state() may be called from any thread: a mutex guards its data.
+// Holds:   <data_dir>/authority is this host's only record of its cluster. Servers, ports and
+//          certificates in roster.toml take precedence. The servers in roster.toml can have an
+//          authority, too, for the hosts that join.
+// Fails:   the constructor throws std::runtime_error if the credentials are damaged.
+
+#include "agent/base/config/config.hpp"
+#include "agent/cluster/authority/admissions.hpp"
+#include "agent/cluster/authority/certificate_keeper.hpp"
+#include "agent/cluster/authority/cluster_door.hpp"
+#include "agent/cluster/authority/credentials.hpp"
+#include "agent/cluster/authority/founding.hpp"
+#include "agent/cluster/authority/joining.hpp"
+#include "agent/cluster/authority/server_mover.hpp"
+#include "agent/cluster/authority/this_host.hpp"
+#include "coord/client/client.hpp"
+#include "coord/server/server_options.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+
+namespace agent::authority {
+
+class HostMembership {
+public:
+    struct Surroundings {
+        coord::Client& client;
+        std::function<std::uint64_t()> member;  // this server's id in the core
+        std::function<void(std::string why)> restart;
+        std::function<std::int64_t()> clock_ms;  // the cluster's: all servers judge invitations
+        // Removes the instances of a revoked host from all answers.
+        std::function<coord::Task<void>(std::string node)> retire;
+    };
+
+    struct Options {
+        std::function<std::int64_t()> clock_ms;  // milliseconds since 1970
+        // Returns the server id that the core in this directory has; creates it if it has none.
+        std::function<std::uint64_t(const std::filesystem::path& core)> member_id;
+        bool is_lasting = true;  // false with --dev
+    };
+
+    // Completes `config` for the cluster that this host belongs to, if there is one.
+    HostMembership(boost::asio::io_context& io, config::Config& config, Options options);
+
+    // The cluster's name; empty: this host belongs to none.
+    [[nodiscard]] std::string cluster() const;
+    // Sets who may connect to a server of such a cluster, and as what.
+    void complete(coord::ServerOptions& options);
+    void start(Surroundings surroundings);
+    void stop();
+    void on_session_state(coord::SessionState state);
+    void publish(const bulletins::Bulletins& bulletins);
+
+    [[nodiscard]] ClusterDoor door();
+
+private:
+    [[nodiscard]] std::string find_hindrance() const;
+    coord::Task<ClusterAnswer> create();
+    coord::Task<ClusterAnswer> replace();
+    coord::Task<ClusterAnswer> invite(InvitationTerms terms, std::string address);
+    coord::Task<ClusterAnswer> list_invitations();
+    coord::Task<ClusterAnswer> revoke_invitation(std::string id);
+    coord::Task<ClusterAnswer> join(std::string token, bool discard);
+    coord::Task<ClusterAnswer> revoke(std::string node);
+    coord::Task<ClusterAnswer> answer_first(coord::Task<ClusterAnswer> change);
+    coord::Task<AuthorityChange> find_change();
+
+    void learn_authority(const std::string& secret);
+    coord::Task<void> follow_servers();
+    coord::Task<void> list_server();
+    void publish_state();
+
+    boost::asio::io_context& io_;
+    const Options options_;
+    const std::filesystem::path data_dir_;
+    const std::filesystem::path directory_;
+    const std::string node_;
+    const std::string connect_;  // an existing ensemble, by roster.toml
+    const std::string peers_;    // this core server's address in roster.toml; empty: none
+    const bool has_tls_;         // roster.toml has a TLS port for the core's clients
+    std::optional<Credentials> credentials_;
+    decltype(Surroundings::retire) retire_;
+    std::optional<ThisHost> here_;  // once the agent runs, as are the next two
+    std::optional<Founding> founding_;
+    std::optional<Joining> joining_;
+    std::optional<CertificateKeeper> keeper_;  // with the credentials
+    std::optional<Admissions> admissions_;     // if this host has the authority's key
+    std::optional<ServerMover> mover_;         // if it has joined, and is not a server
+    std::size_t changes_ = 0;                  // of the authority, in progress
+    std::string why_restart_;                  // after these changes; empty: no restart is pending
+    bool is_starting_again_ = false;
+    mutable std::mutex mutex_;  // guards state_
+    ClusterState state_;
+};
+
+}  // namespace agent::authority

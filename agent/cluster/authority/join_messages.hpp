@@ -1,0 +1,42 @@
+#pragma once
+// The request of a host that joins, and the server's response: JSON, in one frame each.
+//
+// Fed by:  request_certificate() and Admissions.
+// Thread:  any; pure functions.
+// Fails:   a decoder returns an error for anything malformed. The core limits the size of requests.
+
+#include "agent/base/model/service.hpp"
+#include "agent/cluster/authority/certificates.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::authority {
+
+struct JoinRequest {
+    std::string secret;        // of the invitation; empty: renew the certificate of this key
+    std::string node;          // the host's name
+    std::string certificate;   // the request for one, in PEM
+    std::uint64_t member = 0;  // a server's id in the core
+};
+
+struct JoinAnswer {
+    std::string refusal;  // a sentence; empty: the rest is set
+    HostRole role = HostRole::agent;
+    std::string certificate;            // followed by the authority's
+    std::string authority;              // its certificate alone
+    std::string address;                // of the host that has asked, as the server sees it
+    std::vector<std::string> servers;   // their addresses
+    std::vector<std::string> standbys;  // those of them that have no vote
+};
+
+JoinAnswer refuse_host(std::string_view why);
+
+std::string encode(const JoinRequest& request);
+std::string encode(const JoinAnswer& answer);
+Parsed<JoinRequest> decode_join_request(std::string_view text);
+Parsed<JoinAnswer> decode_join_answer(std::string_view text);
+
+}  // namespace agent::authority

@@ -1,0 +1,83 @@
+#include "agent/cluster/authority/join_token.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cassert>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/rand.h>
+
+namespace agent::authority {
+namespace {
+
+constexpr char version = 1;
+constexpr std::size_t checksum_bytes = 4;
+constexpr std::size_t fixed_bytes = 2 + 2 * token_part_bytes;  // version, role, authority, secret
+constexpr std::size_t text_bytes_max = 256;
+
+std::string sha256(std::string_view bytes) {
+    std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
+    unsigned int size = 0;
+    ::EVP_Digest(bytes.data(), bytes.size(), hash.data(), &size, ::EVP_sha256(), nullptr);
+    return {reinterpret_cast<const char*>(hash.data()), size};
+}
+
+std::string from_hex(const std::string& text) {
+    std::string bytes(text.size() / 2, '\0');
+    std::size_t size = 0;
+    auto* const out = reinterpret_cast<unsigned char*>(bytes.data());
+    const bool read = ::OPENSSL_hexstr2buf_ex(out, bytes.size(), &size, text.c_str(), '\0') == 1;
+    assert(read && size == bytes.size());
+    return bytes;
+}
+
+// A token is pasted, or read from a file that an editor has saved.
+std::string_view bare_token(std::string_view text) {
+    constexpr std::string_view spaces = " \t\r\n";
+    text = coord::without_byte_order_mark(text);
+    text.remove_prefix(std::min(text.find_first_not_of(spaces), text.size()));
+    return text.substr(0, text.find_last_not_of(spaces) + 1);
+}
+
+}  // namespace
+
+std::string format(const JoinToken& token) {
+    std::string bytes{version, static_cast<char>(token.role)};
+    bytes += from_hex(token.authority) + from_hex(token.secret) + token.address;
+    while ((bytes.size() + checksum_bytes) % 3 != 0) bytes += ' ';  // No "=" at the end.
+    bytes += sha256(bytes).substr(0, checksum_bytes);
+    return coord::to_base64(bytes);
+}
+
+std::optional<JoinToken> parse_token(std::string_view text) {
+    text = bare_token(text);
+    if (text.size() > text_bytes_max) return std::nullopt;
+    const auto bytes = coord::from_base64(text).value_or("");
+    if (bytes.size() < fixed_bytes + checksum_bytes || bytes.front() != version)
+        return std::nullopt;
+    const std::string_view content(bytes.data(), bytes.size() - checksum_bytes);
+    if (!bytes.ends_with(sha256(content).substr(0, checksum_bytes))) return std::nullopt;
+    JoinToken token;
+    if (content[1] > static_cast<char>(HostRole::server) || content[1] < 0) return std::nullopt;
+    token.role = static_cast<HostRole>(content[1]);
+    token.authority = coord::to_hex(content.substr(2, token_part_bytes));
+    token.secret = coord::to_hex(content.substr(2 + token_part_bytes, token_part_bytes));
+    token.address = content.substr(fixed_bytes, content.find_last_not_of(' ') + 1 - fixed_bytes);
+    const auto address = net::parse_host_port(token.address);
+    if (!address || !net::is_ip_address(address->host) || address->port == 0) return std::nullopt;
+    return token;
+}
+
+std::string make_secret() {
+    std::array<unsigned char, token_part_bytes> bytes{};
+    const bool drawn = ::RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) == 1;
+    assert(drawn);
+    return coord::to_hex({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+}
+
+std::string hash_of(std::string_view secret) { return coord::to_hex(sha256(secret)); }
+
+}  // namespace agent::authority

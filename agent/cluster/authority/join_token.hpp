@@ -1,0 +1,37 @@
+#pragma once
+// The token that `roster invite` prints and `roster join` takes.
+//
+// Fed by:  Admissions, for a new invitation; the command line.
+// Thread:  any; pure functions.
+// Holds:   it has the secret, and the data to find the cluster and to recognize it.
+// Fails:   parse_token() returns nothing if a character is missing or wrong.
+
+#include "agent/cluster/authority/certificates.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace agent::authority {
+
+struct JoinToken {
+    HostRole role = HostRole::agent;
+    std::string authority;  // the first half of its key's SHA-256, in hexadecimal
+    std::string secret;     // in hexadecimal
+    std::string address;    // of a server: "10.0.0.1:2281"
+
+    bool operator==(const JoinToken&) const = default;
+};
+
+inline constexpr std::size_t token_part_bytes = 16;  // of the authority, of the secret
+
+std::string format(const JoinToken& token);
+std::optional<JoinToken> parse_token(std::string_view text);
+
+// A new secret, in hexadecimal.
+std::string make_secret();
+// SHA-256 in hexadecimal: the cluster stores only this of a secret.
+std::string hash_of(std::string_view secret);
+
+}  // namespace agent::authority

@@ -1,0 +1,162 @@
+#include "agent/cluster/authority/joining.hpp"
+
+#include "agent/base/model/record_json.hpp"
+#include "agent/cluster/authority/admissions.hpp"
+#include "agent/cluster/authority/certificate_client.hpp"
+#include "agent/cluster/authority/own_address.hpp"
+#include "coord/base/file.hpp"
+#include "coord/base/log.hpp"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <fstream>
+#include <iterator>
+#include <utility>
+
+namespace agent::authority {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Returns the same key for each attempt to join: an invitation is valid for one key.
+std::string key_to_join(const fs::path& file) {
+    std::ifstream in(file, std::ios::binary);
+    std::string key{std::istreambuf_iterator<char>(in), {}};
+    if (!key.empty()) return key;
+    key = make_private_key();
+    coord::replace_file(file, key);
+    return key;
+}
+
+}  // namespace
+
+Joining::Joining(const ThisHost& host, const std::optional<Credentials>& credentials)
+    : host_(host), credentials_(credentials) {}
+
+coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
+    if (is_joining_) co_return refuse("this host is joining already");
+    const auto token = parse_token(text);
+    if (!token)
+        co_return refuse(
+            "the token is incomplete: copy everything that 'roster invite' has printed");
+    const bool is_known =
+        credentials_ && key_of(credentials_->authority.certificate).starts_with(token->authority);
+    // A host that was revoked, or off for too long, joins again in the same way.
+    if (is_known && host_.client.state() == coord::SessionState::connected)
+        co_return refuse("this host belongs to that cluster already");
+    if (auto duty = co_await find_duty(); !duty.empty()) co_return refuse(std::move(duty));
+    if (!discard) {
+        const auto loss = co_await find_loss();
+        if (!loss.empty())
+            co_return refuse(loss + ": 'roster join --discard' leaves that behind, in " +
+                             (host_.data_dir / "coord.replaced").string());
+    }
+    is_joining_ = true;
+    auto answer = co_await refuse_if_thrown(join_with(*token));
+    is_joining_ = false;
+    co_return answer;
+}
+
+coord::Task<ClusterAnswer> Joining::join_with(JoinToken token) {
+    const auto key_file = host_.data_dir / "join.key";
+    const auto key = key_to_join(key_file);
+    // The core's data after the restart.
+    const auto next_core = host_.data_dir / "coord.new";
+    fs::remove_all(next_core);
+    fs::create_directories(next_core / "raft");
+    const auto member = token.role == HostRole::agent ? 0 : host_.member_id(next_core);
+    JoinRequest request{token.secret, host_.node, make_request(key), member};
+    const auto answer =
+        co_await request_certificate(host_.io, token.address, token.authority, std::move(request));
+    if (!answer.refusal.empty()) co_return refuse(answer.refusal);
+    const bool is_good =
+        is_key_of(answer.certificate, key) && key_of(answer.authority).starts_with(token.authority);
+    if (!is_good) co_return refuse("the cluster has sent a certificate that is not for this host");
+    const std::chrono::milliseconds ahead(host_.clock_ms() - issued_ms(answer.certificate));
+    if (ahead < certificate_begins || ahead > certificate_lasts) {
+        co_return refuse(
+            fmt::format("this host's clock is {} hours {} the cluster's: set it, and join "
+                        "again with the same token",
+                        std::chrono::abs(ahead) / std::chrono::hours(1),
+                        ahead.count() < 0 ? "behind" : "ahead of"));
+    }
+    // A server that was removed has the ports itself until it restarts.
+    const bool has_ports = credentials_ && credentials_->role == HostRole::server &&
+                           credentials_->address == answer.address;
+    if (answer.role == HostRole::server && !has_ports) {
+        if (auto why = find_port_fault(answer.address); !why.empty())
+            co_return refuse(std::move(why));
+    }
+    Credentials fresh{answer.role,
+                      answer.address,
+                      answer.servers,
+                      answer.certificate,
+                      key,
+                      {answer.authority, {}},
+                      true,
+                      answer.standbys};
+    save_credentials(host_.data_dir / "authority", fresh);
+    fs::remove(key_file);
+    host_.restart("it joins the cluster " + fresh.authority_name());
+    co_return ClusterAnswer{.restarts = true};
+}
+
+// Whether this host's cluster has other hosts. After a rename, the host's old entry remains until
+// its old session ends.
+coord::Task<bool> Joining::has_others(std::vector<std::string> names) {
+    std::string own;
+    std::ifstream(host_.data_dir / "node-id") >> own;
+    for (const auto& name : names) {
+        const auto found = co_await host_.client.get_data(std::string(nodes_root) + "/" + name);
+        if (!found) continue;
+        const auto record = decode_node(found->data);
+        if (!record.value || record.value->id != own) co_return true;
+    }
+    co_return false;
+}
+
+// Returns why this host cannot leave its cluster, even with `discard`; empty: it can.
+coord::Task<std::string> Joining::find_duty() {
+    if (credentials_ && credentials_->role == HostRole::agent) co_return std::string();
+    // A removed server can still read its old data, but cannot reach a leader.
+    const auto synced = co_await host_.client.sync(std::string(nodes_root));
+    if (!synced) co_return std::string();
+    const auto hosts = co_await host_.client.get_children(std::string(nodes_root));
+    if (!hosts || !co_await has_others(hosts->names)) co_return std::string();
+    std::string text =
+        "this host has a cluster with other hosts. To let the host that has printed "
+        "this token join it, run 'roster invite' here and 'roster join' there. To move "
+        "this host, ";
+    co_return text + (credentials_ && credentials_->servers.size() > 1
+                          ? fmt::format("first run 'roster servers remove {0}' and 'roster members "
+                                        "revoke {0}' on another server",
+                                        host_.node)
+                          : "let the others join there first");
+}
+
+// Returns what this host would lose in another cluster; empty: only data that comes back by itself.
+coord::Task<std::string> Joining::find_loss() {
+    auto& client = host_.client;
+    const auto hosts = co_await client.get_children(std::string(nodes_root));
+    // An agent has no data of its own.
+    if (!hosts && credentials_ && credentials_->role == HostRole::agent) co_return std::string();
+    if (!hosts) co_return "the core does not answer, so its data cannot be checked";
+    const auto count = [&client](std::string path) -> coord::Task<std::size_t> {
+        const auto children = co_await client.get_children(std::move(path));
+        co_return children ? children->names.size() : 0;
+    };
+    std::size_t admitted = 0;
+    if (credentials_)
+        admitted = co_await count(authority_path(credentials_->authority_name()) + "/names");
+    if (admitted > 1 || co_await has_others(hosts->names))
+        co_return "this host has a cluster with other hosts ('roster invite' on one of its servers "
+                  "lets more join)";
+    if (const auto keys = co_await count(std::string(kv_root)); keys > 0)
+        co_return fmt::format("this host has {} keys in its key-value store", keys);
+    if (const auto names = co_await count("/roster/dns"); names > 0)
+        co_return fmt::format("this host has {} names made by DNS UPDATE", names);
+    co_return std::string();
+}
+
+}  // namespace agent::authority

@@ -1,0 +1,51 @@
+#include "agent/cluster/authority/own_address.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "agent/cluster/authority/credentials.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/result.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/udp.hpp>
+#include <fmt/format.h>
+
+namespace agent::authority {
+
+namespace asio = boost::asio;
+
+std::string find_own_address(const std::string& other) {
+    const asio::ip::udp::endpoint to(asio::ip::make_address(other), 9);
+    asio::io_context io;
+    asio::ip::udp::socket socket(io, to.protocol());
+    coord::Error failed;
+    socket.connect(to, failed);
+    const auto own = socket.local_endpoint(failed).address();
+    return failed || own.is_unspecified() ? std::string() : own.to_string();
+}
+
+std::string find_port_fault(const std::string& address,
+                            std::initializer_list<std::uint16_t> ports) {
+    asio::io_context io;
+    for (const auto port : ports) {
+        const asio::ip::tcp::endpoint place(asio::ip::make_address(address), port);
+        asio::ip::tcp::acceptor acceptor(io, place.protocol());
+        acceptor.set_option(asio::ip::tcp::acceptor::reuse_address(true));
+        coord::Error failed;
+        acceptor.bind(place, failed);
+        if (failed) {
+            return fmt::format("cannot listen on {}: {}",
+                               net::format(net::HostPort{address, port}),
+                               failed.message());
+        }
+    }
+    return {};
+}
+
+std::string find_port_fault(const std::string& address) {
+    return find_port_fault(address, {client_tls_port, peer_tls_port});
+}
+
+bool is_of_this_host(const std::string& address) { return find_port_fault(address, {0}).empty(); }
+
+}  // namespace agent::authority

@@ -1,0 +1,175 @@
+#include "agent/cluster/bulletins/bulletin_store.hpp"
+
+#include "coord/base/log.hpp"
+#include "coord/proto/path.hpp"
+#include "coord/recipe/skipped_znodes.hpp"
+#include "coord/recipe/tree_cache.hpp"
+#include "coord/recipe/update_znode.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace agent::bulletins {
+namespace {
+
+constexpr std::chrono::seconds write_every{1};
+
+std::string path_of(std::string_view part) {
+    return std::string(findings_root) + "/" + std::string(part);
+}
+
+}  // namespace
+
+struct BulletinStore::State : std::enable_shared_from_this<State> {
+    // A bulletin that this agent writes.
+    struct Draft {
+        explicit Draft(boost::asio::io_context& io) : pause(io) {}
+        std::optional<std::string> content;
+        std::int64_t fence = 0;
+        boost::asio::steady_timer pause;
+        bool is_writing = false;
+    };
+
+    State(coord::Client& of_agent, std::string name)
+        : client(of_agent),
+          node(std::move(name)),
+          cache(client,
+                std::string(findings_root),
+                1,
+                {.put = [this](const auto& znode) { read(znode); },
+                 .removed = [this](auto path, auto) { forget(path); },
+                 .settled = [this](auto) { publish(); }}) {}
+
+    void read(const coord::CachedZnode& znode);
+    void forget(std::string_view path);
+    void publish();
+    template <class Bulletin>
+    void put(std::string_view part, Bulletin bulletin);
+    coord::Task<void> write(std::string part);
+    coord::Task<bool> write_once(std::string part, std::string content, std::int64_t own);
+
+    coord::Client& client;
+    std::string node;
+    std::vector<std::function<void(const std::shared_ptr<const Bulletins>&)>> subscribers;
+    Bulletins known;
+    bool is_changed = true;
+    std::optional<coord::Zxid> fence;  // while this agent is the master
+    std::map<std::string, Draft, std::less<>> drafts;
+    coord::MetricSet metrics;
+    coord::SkippedZnodes malformed{"agent.overview",
+                                   metrics,
+                                   "roster_bulletins_malformed_total",
+                                   "Bulletins of the master that this agent could not read."};
+    coord::Counter failed{metrics,
+                          "roster_bulletins_failed_total",
+                          "Bulletins that this agent could not write as the master."};
+    coord::TreeCache cache;
+};
+
+void BulletinStore::State::read(const coord::CachedZnode& znode) {
+    const auto error = take(coord::node_name(znode.path), znode.data, known);
+    if (error.empty())
+        malformed.forget(znode.path);
+    else
+        malformed.add(znode.path, error);
+    is_changed = true;
+}
+
+void BulletinStore::State::forget(std::string_view path) {
+    malformed.forget(path);
+    drop(coord::node_name(path), known);
+    is_changed = true;
+}
+
+void BulletinStore::State::publish() {
+    if (!std::exchange(is_changed, false)) return;
+    const auto publication = std::make_shared<const Bulletins>(known);
+    for (const auto& subscriber : subscribers) subscriber(publication);
+}
+
+template <class Bulletin>
+void BulletinStore::State::put(std::string_view part, Bulletin bulletin) {
+    if (!fence) return;
+    bulletin.fence = static_cast<std::int64_t>(*fence);
+    bulletin.by = node;
+    auto& draft = drafts.try_emplace(std::string(part), client.io()).first->second;
+    draft.fence = bulletin.fence;
+    draft.content = encode(std::move(bulletin));
+    if (std::exchange(draft.is_writing, true)) return;
+    coord::spawn(client.io(),
+                 "bulletin",
+                 [state = shared_from_this(), part = std::string(part)]() -> coord::Task<void> {
+                     co_await state->write(part);
+                 });
+}
+
+// Writes until nothing has changed for a second.
+coord::Task<void> BulletinStore::State::write(std::string part) {
+    auto& draft = drafts.at(part);
+    while (draft.content) {
+        const auto content = *std::exchange(draft.content, std::nullopt);
+        const bool is_done = co_await write_once(part, content, draft.fence);
+        if (!is_done && fence && !draft.content) draft.content = content;
+        draft.pause.expires_after(write_every);
+        co_await draft.pause.async_wait(coord::use_tuple);
+    }
+    draft.is_writing = false;
+}
+
+// Returns false to try again.
+coord::Task<bool>
+BulletinStore::State::write_once(std::string part, std::string content, std::int64_t own) {
+    bool is_older = false;
+    const auto edit = [&](std::optional<std::string>& there, const coord::Stat& stat) {
+        is_older = there && !may_replace(*there, static_cast<std::int64_t>(stat.mzxid), own);
+        if (!is_older) there = content;
+    };
+    const auto error = co_await coord::update_znode(client, path_of(part), edit);
+    if (is_older) {
+        coord::logger("agent.overview")
+            .warn("bulletin not written: there is a newer master part={}", part);
+        co_return true;
+    }
+    if (!error) co_return true;
+    failed.add();
+    coord::logger("agent.overview")
+        .warn("bulletin not written part={} error={}", part, error.message());
+    co_return false;
+}
+
+BulletinStore::BulletinStore(coord::Client& client, std::string node)
+    : state_(std::make_shared<State>(client, std::move(node))) {}
+BulletinStore::~BulletinStore() { stop(); }
+
+void BulletinStore::subscribe(
+    std::function<void(const std::shared_ptr<const Bulletins>&)> subscriber) {
+    state_->subscribers.push_back(std::move(subscriber));
+}
+void BulletinStore::start() { state_->cache.start(); }
+void BulletinStore::stop() {
+    end();
+    state_->cache.stop();
+}
+
+void BulletinStore::begin(coord::Zxid fence) { state_->fence = fence; }
+void BulletinStore::end() {
+    state_->fence.reset();
+    for (auto& [part, draft] : state_->drafts) {
+        draft.content.reset();
+        draft.pause.cancel();
+    }
+}
+
+void BulletinStore::put(CoreBulletin bulletin) { state_->put(core_part, std::move(bulletin)); }
+void BulletinStore::put(HostsBulletin bulletin) { state_->put(hosts_part, std::move(bulletin)); }
+void BulletinStore::put(IllBulletin bulletin) { state_->put(ill_part, std::move(bulletin)); }
+
+const Bulletins& BulletinStore::now() const { return state_->known; }
+std::vector<coord::Metric> BulletinStore::metrics() const { return state_->metrics.read(); }
+
+}  // namespace agent::bulletins

@@ -1,0 +1,232 @@
+#pragma once
+// The master's reports to all agents: the core's servers, absent hosts, and the problems of
+// instances.
+//
+// Fed by:  BulletinStore, from /roster/findings/<part>.
+// Read by: Picture, on every agent.
+// Thread:  any; these are values.
+// Holds:   `fence` is the number of the master that wrote the bulletin. An older master never
+//          overwrites it.
+// Fails:   decoding returns an error message for a malformed or oversized bulletin.
+
+#include "agent/base/model/fields.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::bulletins {
+
+enum class ServerRole : std::uint8_t { voter, standby };
+constexpr std::array<std::string_view, 2> words(ServerRole) { return {"voter", "stand-by"}; }
+
+struct CoreServer {
+    std::string node = {};
+    std::string address = {};  // where the other servers reach it
+    ServerRole role{};
+    bool leads = false;
+    bool is_connected = false;  // to the leader
+    bool is_late = false;       // it lacks many entries of the log
+    std::int64_t since_ms = 0;  // when it was connected or lost
+    bool is_stuck = false;      // it is connected, but takes no entries
+
+    bool operator==(const CoreServer&) const = default;
+};
+
+inline constexpr std::string_view stuck_cause =
+    "its server of the core runs, but stores nothing: its disk is full or does not answer";
+
+// The core as its leader sees it.
+struct CoreBulletin {
+    std::int64_t fence = 0;
+    std::string by = {};  // the master's node
+    std::vector<CoreServer> servers = {};
+
+    bool operator==(const CoreBulletin&) const = default;
+};
+
+enum class Absence : std::uint8_t { lost, stopped, revoked, unknown };
+constexpr std::array<std::string_view, 4> words(Absence) {
+    return {"lost", "stopped", "revoked", "unknown"};
+}
+
+// A host that belongs to the cluster, but whose agent has no session.
+struct AbsentHost {
+    std::string node = {};
+    std::string address = {};
+    Absence why{};
+    std::int64_t since_ms = 0;
+    std::vector<std::string> services = {};  // as last seen
+    std::string version = {};                // of its agent
+    bool was_server = false;
+
+    bool operator==(const AbsentHost&) const = default;
+};
+
+struct HostsBulletin {
+    std::int64_t fence = 0;
+    std::string by = {};
+    std::uint32_t known = 0;  // hosts that belong to the cluster, including absent ones
+    std::vector<AbsentHost> absent = {};
+    std::uint32_t more = 0;  // absent hosts that are not in the list
+
+    bool operator==(const HostsBulletin&) const = default;
+};
+
+enum class FindingKind : std::uint8_t {
+    check_failed,
+    process_ended,
+    port_blocked,
+    hung,
+    disk_full,
+    agent_gone,
+    host_unreachable,
+    network_part,
+    own_network,
+    repair_failed,
+};
+constexpr std::array<std::string_view, 10> words(FindingKind) {
+    return {"check_failed",
+            "process_ended",
+            "port_blocked",
+            "hung",
+            "disk_full",
+            "agent_gone",
+            "host_unreachable",
+            "network_part",
+            "own_network",
+            "repair_failed"};
+}
+
+struct Evidence {
+    std::string by = {};  // the witness: a node
+    std::string says = {};
+
+    bool operator==(const Evidence&) const = default;
+};
+
+struct Finding {
+    std::string id = {};
+    FindingKind kind{};
+    std::string service = {};   // empty: it concerns the host
+    std::string instance = {};  // its id
+    std::string host = {};
+    std::int64_t since_ms = 0;
+    std::string cause = {};  // "killed for memory"
+    std::vector<Evidence> evidence = {};
+    std::uint32_t hosts = 1;    // more than one: all of them have this problem
+    std::int64_t told = 0;      // the fence of the master that notified a person; 0: none has
+    std::int64_t ended_ms = 0;  // it is over, but a person has not been told yet; 0: it is not over
+
+    bool operator==(const Finding&) const = default;
+};
+
+struct IllBulletin {
+    std::int64_t fence = 0;
+    std::string by = {};
+    std::vector<Finding> findings = {};
+    std::uint32_t more = 0;
+
+    bool operator==(const IllBulletin&) const = default;
+};
+
+struct Bulletins {
+    CoreBulletin core;
+    HostsBulletin hosts;
+    IllBulletin ill;
+};
+
+inline constexpr std::string_view findings_root = "/roster/findings";
+inline constexpr std::string_view core_part = "core";
+inline constexpr std::string_view hosts_part = "hosts";
+inline constexpr std::string_view ill_part = "ill";
+inline constexpr std::size_t bulletin_bytes_max = 32U << 10U;
+inline constexpr std::size_t bulletin_entries_max = 200;
+
+// The last entries of a list that is too long are left out, and `more` counts them.
+std::string encode(CoreBulletin bulletin);
+std::string encode(HostsBulletin bulletin);
+std::string encode(IllBulletin bulletin);
+
+// Stores the bulletin `part` in `to`. Returns the error, and then changes nothing; empty: none.
+std::string take(std::string_view part, std::string_view json, Bulletins& to);
+// Forgets the bulletin `part`.
+void drop(std::string_view part, Bulletins& from);
+
+// Returns whether the master with this number may overwrite `there`, which the transaction
+// `written_at` has written.
+bool may_replace(std::string_view there, std::int64_t written_at, std::int64_t fence);
+
+constexpr auto fields_of(const CoreServer*) {
+    return std::tuple{
+        Field{&CoreServer::node, {.znode = "node"}},
+        Field{&CoreServer::address, {.znode = "address"}},
+        Field{&CoreServer::role, {.znode = "role"}},
+        Field{&CoreServer::leads, {.znode = "leads"}},
+        Field{&CoreServer::is_connected, {.znode = "connected"}},
+        Field{&CoreServer::is_late, {.znode = "late"}},
+        Field{&CoreServer::since_ms, {.znode = "since"}},
+        Field{&CoreServer::is_stuck, {.znode = "stuck"}},
+    };
+}
+constexpr auto fields_of(const CoreBulletin*) {
+    return std::tuple{
+        Field{&CoreBulletin::fence, {.znode = "fence"}},
+        Field{&CoreBulletin::by, {.znode = "by"}},
+        Field{&CoreBulletin::servers, {.znode = "servers"}},
+    };
+}
+constexpr auto fields_of(const AbsentHost*) {
+    return std::tuple{
+        Field{&AbsentHost::node, {.znode = "node"}},
+        Field{&AbsentHost::address, {.znode = "address"}},
+        Field{&AbsentHost::why, {.znode = "why"}},
+        Field{&AbsentHost::since_ms, {.znode = "since"}},
+        Field{&AbsentHost::services, {.znode = "services"}},
+        Field{&AbsentHost::version, {.znode = "version"}},
+        Field{&AbsentHost::was_server, {.znode = "server"}},
+    };
+}
+constexpr auto fields_of(const HostsBulletin*) {
+    return std::tuple{
+        Field{&HostsBulletin::fence, {.znode = "fence"}},
+        Field{&HostsBulletin::by, {.znode = "by"}},
+        Field{&HostsBulletin::known, {.znode = "known"}},
+        Field{&HostsBulletin::absent, {.znode = "absent"}},
+        Field{&HostsBulletin::more, {.znode = "more"}},
+    };
+}
+constexpr auto fields_of(const Evidence*) {
+    return std::tuple{
+        Field{&Evidence::by, {.znode = "by"}},
+        Field{&Evidence::says, {.znode = "says"}},
+    };
+}
+constexpr auto fields_of(const Finding*) {
+    return std::tuple{
+        Field{&Finding::id, {.znode = "id"}},
+        Field{&Finding::kind, {.znode = "kind"}},
+        Field{&Finding::service, {.znode = "service"}},
+        Field{&Finding::instance, {.znode = "instance"}},
+        Field{&Finding::host, {.znode = "host"}},
+        Field{&Finding::since_ms, {.znode = "since"}},
+        Field{&Finding::cause, {.znode = "cause"}},
+        Field{&Finding::evidence, {.znode = "evidence"}},
+        Field{&Finding::hosts, {.znode = "hosts"}},
+        Field{&Finding::told, {.znode = "told"}},
+        Field{&Finding::ended_ms, {.znode = "ended"}},
+    };
+}
+constexpr auto fields_of(const IllBulletin*) {
+    return std::tuple{
+        Field{&IllBulletin::fence, {.znode = "fence"}},
+        Field{&IllBulletin::by, {.znode = "by"}},
+        Field{&IllBulletin::findings, {.znode = "findings"}},
+        Field{&IllBulletin::more, {.znode = "more"}},
+    };
+}
+
+}  // namespace agent::bulletins

@@ -1,0 +1,194 @@
+#include "agent/cluster/rights/acl_table.hpp"
+
+#include "agent/base/model/service.hpp"
+#include "agent/cluster/rights/policy.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <openssl/sha.h>
+#include <set>
+#include <utility>
+
+namespace agent::rights {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::string_view hexadecimal = "0123456789abcdef";
+
+constexpr std::pair<const char*, AclTable::Items AclTable::*> item_lists[] = {
+    {"tokens", &AclTable::tokens}, {"policies", &AclTable::policies}, {"roles", &AclTable::roles}};
+
+template <class Visit>
+void each_object(const json::object& owner, std::string_view key, Visit visit) {
+    const auto* list = owner.if_contains(json::string_view(key.data(), key.size()));
+    const auto* array = list == nullptr ? nullptr : list->if_array();
+    if (array == nullptr) return;
+    for (const auto& each : *array)
+        if (const auto* object = each.if_object()) visit(*object);
+}
+
+// Whether a policy or an identity applies here: it names this datacenter, or none.
+bool is_for(const std::string& datacenter, const json::object& item) {
+    const auto is_here = [&](const json::value& each) {
+        const auto* name = each.if_string();
+        return name != nullptr && fold_case({name->data(), name->size()}) == fold_case(datacenter);
+    };
+    const auto* one = item.if_contains("Datacenter");
+    if (one != nullptr && !one->is_null() && *one != "" && !is_here(*one)) return false;
+    const auto* list = item.if_contains("Datacenters");
+    if (list == nullptr || list->is_null()) return true;
+    const auto* names = list->if_array();
+    return names != nullptr &&
+           (names->empty() || std::any_of(names->begin(), names->end(), is_here));
+}
+
+// The rights that Consul gives a service to register itself and to find others.
+Rules service_identity(const std::string& name) {
+    Rules rules;
+    for (const auto* suffix : {"", "-sidecar-proxy"})
+        rules.set(Resource::service, name + suffix, Access::write);
+    rules.set_prefix(Resource::service, "", Access::read);
+    rules.set_prefix(Resource::node, "", Access::read);
+    return rules;
+}
+
+Rules node_identity(const std::string& name) {
+    Rules rules;
+    rules.set(Resource::node, name, Access::write);
+    rules.set_prefix(Resource::service, "", Access::read);
+    return rules;
+}
+
+class TokenCompiler {
+public:
+    explicit TokenCompiler(const AclTable& table) : table_(table) {
+        for (const auto& [id, policy] : table.policies) {
+            if (!is_for(table.datacenter, policy)) continue;
+            auto parsed = parse_policy(text_in(policy, "Rules"), PolicyOrigin::stored);
+            policies_.emplace(id, std::move(parsed));
+        }
+        policies_.insert_or_assign(std::string(management_policy),
+                                   ParsedRules{Rules::everything(), {}});
+    }
+
+    [[nodiscard]] std::shared_ptr<const Rules> rules_of(const json::object& token) const {
+        auto rules = std::make_shared<Rules>();
+        std::set<std::string> policies;
+        add(token, *rules, policies);
+        each_object(token, "Roles", [&](const json::object& link) {
+            const auto role = table_.roles.find(std::string(text_in(link, "ID")));
+            if (role != table_.roles.end()) add(role->second, *rules, policies);
+        });
+        for (const auto& id : policies) {
+            const auto policy = policies_.find(id);
+            if (policy == policies_.end()) continue;
+            // The invalid policy may deny what the others allow.
+            if (!policy->second.error.empty()) return std::make_shared<Rules>();
+            rules->merge(policy->second.rules);
+        }
+        return rules;
+    }
+
+private:
+    void add(const json::object& holder, Rules& rules, std::set<std::string>& policies) const {
+        each_object(holder, "Policies", [&](const json::object& link) {
+            policies.emplace(text_in(link, "ID"));
+        });
+        each_object(holder, "ServiceIdentities", [&](const json::object& identity) {
+            if (!is_for(table_.datacenter, identity)) return;
+            rules.merge(service_identity(std::string(text_in(identity, "ServiceName"))));
+        });
+        each_object(holder, "NodeIdentities", [&](const json::object& identity) {
+            if (!is_for(table_.datacenter, identity)) return;
+            rules.merge(node_identity(std::string(text_in(identity, "NodeName"))));
+        });
+    }
+
+    const AclTable& table_;
+    std::map<std::string, ParsedRules> policies_;
+};
+
+}  // namespace
+
+std::string_view text_in(const json::object& object, std::string_view key) {
+    const auto* value = object.if_contains(json::string_view(key.data(), key.size()));
+    const auto* text = value == nullptr ? nullptr : value->if_string();
+    return text == nullptr ? std::string_view() : std::string_view(text->data(), text->size());
+}
+
+std::string hash_secret(std::string_view secret) {
+    std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+    ::SHA256(reinterpret_cast<const unsigned char*>(secret.data()), secret.size(), digest.data());
+    std::string out;
+    for (const auto octet : digest) {
+        out += hexadecimal[octet >> 4U];
+        out += hexadecimal[octet & 15U];
+    }
+    return out;
+}
+
+std::string encode(const AclTable& table) {
+    json::object out;
+    for (const auto& [name, items] : item_lists) {
+        auto& list = out[name].emplace_object();
+        for (const auto& [id, item] : table.*items) list.emplace(id, item);
+    }
+    return json::serialize(out);
+}
+
+AclTable decode_acl(std::string_view text, std::string datacenter) {
+    AclTable table;
+    table.datacenter = std::move(datacenter);
+    boost::system::error_code malformed;
+    const auto value = json::parse(text, malformed);
+    const auto* lists = malformed ? nullptr : value.if_object();
+    for (const auto& [name, items] : item_lists) {
+        const auto* list = lists == nullptr ? nullptr : lists->if_contains(name);
+        const auto* known = list == nullptr ? nullptr : list->if_object();
+        if (known == nullptr) continue;
+        for (const auto& [id, item] : *known)
+            if (const auto* object = item.if_object()) (table.*items).emplace(id, *object);
+    }
+    table.compile();
+    return table;
+}
+
+AclTable::Items built_in_policies() {
+    json::object management{
+        {"ID", json::string(management_policy.data(), management_policy.size())},
+        {"Name", "global-management"},
+        {"Description", "May do everything"},
+        {"Rules", "acl = \"write\"\noperator = \"write\""}};
+    return {{std::string(management_policy), std::move(management)}};
+}
+
+void AclTable::compile() {
+    policies.merge(built_in_policies());
+    const TokenCompiler compiler(*this);
+    by_secret_hash.clear();
+    anonymous.reset();
+    for (const auto& [accessor, token] : tokens) {
+        auto rules = compiler.rules_of(token);
+        if (accessor == anonymous_token) {
+            anonymous = std::move(rules);
+            continue;
+        }
+        const auto* expires = token.if_contains("ExpiresMs");
+        const auto* end = expires == nullptr ? nullptr : expires->if_int64();
+        if (expires != nullptr && end == nullptr) continue;
+        by_secret_hash.emplace(text_in(token, "SecretHash"),
+                               AclToken{accessor, std::move(rules), end == nullptr ? 0 : *end});
+    }
+}
+
+const AclToken* AclTable::find(std::string_view secret, std::int64_t now_ms) const {
+    const auto found = by_secret_hash.find(hash_secret(secret));
+    if (found == by_secret_hash.end()) return nullptr;
+    const auto& token = found->second;
+    return token.expires_ms != 0 && token.expires_ms <= now_ms ? nullptr : &token;
+}
+
+}  // namespace agent::rights

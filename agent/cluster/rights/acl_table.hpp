@@ -1,0 +1,67 @@
+#pragma once
+// The tokens, policies and roles of the cluster, and what each token may do.
+//
+// Fed by:  AclStore, which reads them from znodes; clients write these through the HTTP API. At the
+//          start, the file with the catalog.
+// Read by: http, for each request with a token, and for the lists of /v1/acl.
+// Thread:  any, once it is published. Then it is constant.
+// Holds:   only the SHA-256 of a secret is stored. A policy or an identity for other datacenters
+//          grants nothing here.
+// Source:  Consul's ACL system: the fields, the fixed ids, and that `deny` wins if policies
+//          conflict.
+
+#include "agent/cluster/rights/rules.hpp"
+
+#include <boost/json/object.hpp>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace agent::rights {
+
+// The policy that allows everything, and the token of callers without one.
+inline constexpr std::string_view management_policy = "00000000-0000-0000-0000-000000000001";
+inline constexpr std::string_view anonymous_token = "00000000-0000-0000-0000-000000000002";
+
+struct AclToken {
+    std::string accessor;
+    std::shared_ptr<const Rules> rules;
+    std::int64_t expires_ms = 0;  // since 1970; 0: never
+};
+
+struct AclTable {
+    using Items = std::map<std::string, boost::json::object>;  // by id, with Consul's fields
+
+    Items tokens;  // with "SecretHash", which no client sees
+    Items policies;
+    Items roles;
+    std::map<std::string, AclToken, std::less<>> by_secret_hash;
+    std::shared_ptr<const Rules> anonymous;  // null: no such token
+    std::string datacenter;                  // this agent's
+    bool is_current = false;                 // it comes from the core, not only from a file
+
+    // Computes the members that depend on the items. An invalid item grants nothing, and a token
+    // that has a policy with invalid rules gets no rights at all.
+    void compile();
+    // Returns null for an unknown or expired token.
+    [[nodiscard]] const AclToken* find(std::string_view secret, std::int64_t now_ms) const;
+    [[nodiscard]] bool is_in_use() const { return !by_secret_hash.empty(); }
+};
+
+// Writes the items for a file.
+std::string encode(const AclTable& table);
+// Leaves out invalid items.
+AclTable decode_acl(std::string_view text, std::string datacenter);
+
+std::string hash_secret(std::string_view secret);
+
+// The policies that every cluster has.
+AclTable::Items built_in_policies();
+
+// Returns a member that is a string; empty if there is none.
+std::string_view text_in(const boost::json::object& object, std::string_view key);
+
+}  // namespace agent::rights

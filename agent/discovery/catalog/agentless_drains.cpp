@@ -1,0 +1,50 @@
+#include "agent/discovery/catalog/agentless_drains.hpp"
+
+#include <utility>
+
+namespace agent::catalog {
+
+void AgentlessDrains::put(const std::string& node, const coord::CachedZnode& znode) {
+    auto& host = hosts_[node];
+    host.path = znode.path;
+    host.unread = znode.data;
+    host.modified_ms = znode.stat.mtime;
+}
+
+void AgentlessDrains::forget(const std::string& node) { hosts_.erase(node); }
+
+void AgentlessDrains::read(Host& host) {
+    const auto text = std::exchange(host.unread, std::nullopt);
+    if (!text) return;
+    auto read = registry::decode_drained(*text);
+    if (!read.value) return skipped_.add(host.path, read.error);
+    skipped_.forget(host.path);
+    host.drained = std::move(*read.value);
+}
+
+void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
+    const auto host = hosts_.find(instance.record.node());
+    if (host == hosts_.end() && !is_changed) return;
+    std::optional<Drain> drain;
+    if (host != hosts_.end()) {
+        read(host->second);
+        const auto& drained = host->second.drained;
+        drain = drained.find(std::string(instance.record.id()));
+        if (!drain) drain = drained.host;
+    }
+    if ((!drain && !is_changed) || drain == instance.record.drain()) return;
+    auto record = instance.record.unpack();
+    record.drain = std::move(drain);
+    instance.record = PackedRecord(record, instance.record.znode());
+    if (host != hosts_.end()) instance.since_ms = host->second.modified_ms;
+}
+
+bool AgentlessDrains::has(const PackedRecord& instance) {
+    const auto host = hosts_.find(instance.node());
+    if (host == hosts_.end()) return false;
+    read(host->second);
+    const auto& drained = host->second.drained;
+    return drained.host || drained.find(std::string(instance.id()));
+}
+
+}  // namespace agent::catalog

@@ -1,0 +1,311 @@
+#include "agent/discovery/catalog/catalog.hpp"
+
+#include "agent/base/net/connect.hpp"
+#include "agent/base/net/within.hpp"
+#include "agent/discovery/catalog/catalog_tree.hpp"
+#include "agent/discovery/catalog/chosen_part.hpp"
+#include "coord/base/cpu_budget.hpp"
+#include "coord/base/log.hpp"
+#include "coord/base/owner.hpp"
+#include "coord/recipe/container.hpp"
+#include "coord/recipe/tree_cache.hpp"
+
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <cassert>
+#include <ctime>
+#include <malloc.h>
+#include <random>
+#include <utility>
+
+namespace agent::catalog {
+
+namespace {
+
+using boost::asio::ip::tcp;
+using std::chrono_literals::operator""ms;
+
+constexpr auto guard_interval = 250ms;
+constexpr auto lasting_within = 500ms;
+constexpr auto half_patience = 1000ms;
+
+// Returns the CPU time of this thread.
+std::chrono::nanoseconds cpu_time() {
+    ::timespec used{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
+
+// Owns the socket, which may outlive the deadline for a moment.
+coord::Task<std::string> connect_with(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
+    co_return co_await net::connect(*socket, std::move(to), net::Reach::outsiders);
+}
+
+}  // namespace
+
+struct Catalog::State : std::enable_shared_from_this<State> {
+    using Clock = std::chrono::steady_clock;
+    using Following = coord::Following;
+
+    State(coord::Client& of_agent, CatalogOptions options)
+        : client(of_agent),
+          io(client.io()),
+          tree(options),
+          services(client,
+                   std::string(services_root),
+                   2,
+                   {.put = [this](const auto& znode) { tree.put_below_services(znode); },
+                    .removed =
+                        [this](auto path, auto zxid) {
+                            tree.removed_below_services(path, zxid);
+                            removed_at = std::max(removed_at, zxid);
+                        },
+                    .settled = [this](auto zxid) { settled(services_at = zxid); },
+                    .listed = [this](auto children) { take_names(std::move(children)); },
+                    .named = [this](auto child, bool exists) { chosen->named(child, exists); },
+                    .has_read = [this](auto child) { chosen->service_read(child); }},
+                   options.follows_all ? Following::everything : Following::chosen_and_names),
+          nodes(client,
+                std::string(nodes_root),
+                1,
+                {.put = [this](const auto& znode) { tree.put_node(znode); },
+                 .removed =
+                     [this](auto path, auto zxid) {
+                         tree.removed_node(path, zxid);
+                         removed_at = std::max(removed_at, zxid);
+                     },
+                 .settled = [this](auto zxid) { settled(nodes_at = zxid); },
+                 .has_read = [this](auto child) { chosen->node_read(child); }},
+                options.follows_all ? Following::everything : Following::chosen),
+          drained(client,
+                  std::string(registry::drained_root),
+                  1,
+                  {.put = [this](const auto& znode) { tree.put_drained(znode); },
+                   .removed = [this](auto path, auto zxid) { tree.removed_drained(path, zxid); },
+                   .settled = [this](auto zxid) { settled(zxid); }}),
+          held_back(io),
+          next_watch(io) {
+        if (options.follows_all) return;
+        const auto switch_in = [](coord::TreeCache& cache) {
+            return [&cache](const std::string& child, bool is_followed) {
+                return is_followed ? cache.follow(child) : cache.unfollow(child);
+            };
+        };
+        chosen.emplace(
+            tree,
+            ChosenPartActions{switch_in(services), switch_in(nodes), [this] { settle_soon(); }},
+            options.services_max);
+        tree.subscribe([this](const auto& publication) { chosen->published(*publication); });
+    }
+
+    // A listing takes several times the memory of the directory that remains of it.
+    void take_names(std::vector<std::string> children) {
+        chosen->listed(std::move(children));
+        boost::asio::post(io, [] { ::malloc_trim(0); });
+    }
+    void settle_soon() {
+        if (std::exchange(is_settling_soon, true)) return;
+        boost::asio::post(io, [weak = weak_from_this()] {
+            const auto self = weak.lock();
+            if (!self || self->is_stopped) return;
+            self->is_settling_soon = false;
+            self->settled(self->told);
+        });
+    }
+    void settled(coord::Zxid zxid) {
+        if (chosen) chosen->settle();
+        if (!services.synced() || !nodes.synced() || !drained.synced()) return;
+        has_read_all = has_read_all || !chosen || chosen->is_complete();
+        if (!has_read_all) return;
+        told = std::max(told, zxid);
+        const auto at = std::max(budget.next(), other_half_until());
+        if (at <= Clock::now()) return publish();
+        is_held_back = true;
+        held_back.expires_at(at);
+        held_back.async_wait([weak = weak_from_this()](const auto& cancelled) {
+            const auto self = weak.lock();
+            if (!cancelled && self && self->is_held_back) self->publish();
+        });
+    }
+    // When a session ends, its node and its instances disappear together, but two caches report
+    // them. Returns until when to wait for the other half, so that both are published together. The
+    // same holds for a new instance whose node is not followed yet. The wait is limited, because sessions may end all the time. The past: nothing is missing.
+    Clock::time_point other_half_until() {
+        const bool is_whole = (services.idle() || services_at >= removed_at) &&
+                              (nodes.idle() || nodes_at >= removed_at) &&
+                              !(chosen && chosen->awaits_nodes());
+        if (is_whole)
+            half_until.reset();
+        else if (!half_until)
+            half_until = Clock::now() + half_patience;
+        return half_until.value_or(Clock::time_point());
+    }
+    void publish() {
+        is_held_back = false;
+        held_back.cancel();
+        const auto begin = cpu_time();
+        const auto changed_at =
+            std::max({services.changed_at(), nodes.changed_at(), drained.changed_at()});
+        tree.settled(told, changed_at, idle(), Clock::now());
+        budget.spend(Clock::now(), cpu_time() - begin);
+        for (auto& path : tree.take_endangered())
+            coord::spawn(io, "lasting list", make_lasting(shared_from_this(), std::move(path)));
+        if (!tree.guard().is_idle() && !std::exchange(is_watching, true))
+            coord::spawn(io, "guard", watch_losses(shared_from_this()));
+    }
+
+    // All agents notice this at once. After random delays the first one does it, and most others
+    // find it done.
+    static coord::Task<void> make_lasting(std::shared_ptr<State> self, std::string path) {
+        boost::asio::steady_timer turn(self->io, self->random() % lasting_within.count() * 1ms);
+        co_await turn.async_wait(coord::use_tuple);
+        if (self->is_stopped || !co_await coord::make_lasting(self->client, path)) co_return;
+        coord::logger("agent.catalog").info("list of instances made lasting path={}", path);
+    }
+
+    static coord::Task<void> watch_losses(std::shared_ptr<State> self) {
+        auto& guard = self->tree.guard();
+        while (!self->is_stopped && !guard.is_idle()) {
+            for (auto& probe : guard.take_due(Clock::now()))
+                coord::spawn(self->io, "guard probe", try_connection(self, std::move(probe)));
+            if (guard.has_changed()) self->settled(self->told);
+            self->next_watch.expires_after(guard_interval);
+            co_await self->next_watch.async_wait(coord::use_tuple);
+        }
+        self->is_watching = false;
+    }
+    static coord::Task<void> try_connection(std::shared_ptr<State> self, Guard::Probe probe) {
+        const auto socket = std::make_shared<tcp::socket>(self->io);
+        const auto why = co_await net::within(
+            self->io, Guard::probe_timeout, "guard connection", connect_with(socket, probe.to));
+        boost::system::error_code ignored;
+        socket->close(ignored);
+        if (self->is_stopped) co_return;
+        auto& guard = self->tree.guard();
+        guard.report(probe, why && why->empty(), Clock::now());
+        if (guard.has_changed()) self->settled(self->told);
+    }
+
+    // Completes once all caches have reported everything up to `zxid`.
+    coord::Task<coord::Result<void>> seen(coord::Zxid zxid, std::chrono::milliseconds patience) {
+        const auto deadline = Clock::now() + patience;
+        zxid = std::max(zxid, removed_at);  // see other_half_until()
+        coord::Result<void> reached;
+        // The first step of a chosen part may only tell that a wanted service exists.
+        std::vector caches{&services, &nodes, &drained};
+        if (chosen) caches.insert(caches.begin(), &services);
+        for (auto* cache : caches) {
+            const auto left =
+                std::chrono::duration_cast<std::chrono::milliseconds>(deadline - Clock::now());
+            reached = co_await cache->reached(zxid, left);
+            if (!reached) break;
+        }
+        co_return reached;
+    }
+    [[nodiscard]] bool idle() const { return services.idle() && nodes.idle() && drained.idle(); }
+
+    coord::Client& client;
+    boost::asio::io_context& io;
+    CatalogTree tree;
+    coord::Owner owner;
+    coord::TreeCache services;
+    coord::TreeCache nodes;
+    coord::TreeCache drained;
+    std::optional<ChosenPart> chosen;
+    bool has_read_all = false;  // once
+    bool is_settling_soon = false;
+    // The zxids up to which the caches have reported, and that of the newest removal.
+    coord::Zxid services_at{};
+    coord::Zxid nodes_at{};
+    coord::Zxid removed_at{};
+    std::optional<Clock::time_point> half_until;
+    coord::Zxid told{};
+    // A publication copies the changed views, and DNS and HTTP recompile them. That takes
+    // milliseconds for a service with thousands of instances. So thousands of registrations are
+    // published together.
+    coord::CpuBudget budget{4, held_back_max};
+    bool is_held_back = false;  // a publication, until the timer fires
+    boost::asio::steady_timer held_back;
+    bool is_watching = false;  // watch_losses() is running
+    bool is_stopped = false;
+    boost::asio::steady_timer next_watch;
+    std::minstd_rand random{std::random_device{}()};
+};
+
+Catalog::Catalog(coord::Client& client, CatalogOptions options)
+    : state_(std::make_shared<State>(client, options)) {}
+
+Catalog::~Catalog() { stop(); }
+
+void Catalog::subscribe(CatalogSubscriber subscriber) {
+    state_->tree.subscribe(std::move(subscriber));
+}
+
+std::shared_ptr<const Publication> Catalog::restore(const SavedCatalog& saved,
+                                                    std::int64_t now_ms) {
+    if (state_->chosen) state_->chosen->restore(saved);
+    return state_->tree.restore(saved, now_ms);
+}
+
+void Catalog::save(SavedCatalog& to) const { state_->tree.save(to); }
+
+void Catalog::start() {
+    assert(state_->owner.here());
+    state_->services.start();
+    state_->nodes.start();
+    state_->drained.start();
+}
+
+void Catalog::stop() {
+    state_->services.stop();
+    state_->nodes.stop();
+    state_->drained.stop();
+    state_->is_held_back = false;
+    state_->held_back.cancel();
+    state_->is_stopped = true;
+    state_->next_watch.cancel();
+}
+
+void Catalog::set_connected(bool connected) {
+    assert(state_->owner.here());
+    if (!state_->is_stopped) state_->tree.set_connected(connected);
+}
+
+ChosenPart* Catalog::chosen() const { return state_->chosen ? &*state_->chosen : nullptr; }
+
+bool Catalog::synced() const { return state_->tree.synced(); }
+
+CatalogIndex Catalog::index() const { return state_->tree.index(); }
+
+std::optional<CatalogIndex> Catalog::exact_at() const {
+    return state_->idle() ? state_->tree.exact_at() : std::nullopt;
+}
+
+std::shared_ptr<const ServiceView> Catalog::find_service(std::string_view name) const {
+    return state_->tree.find_service(name);
+}
+
+std::shared_ptr<const NodeView> Catalog::find_node(std::string_view name) const {
+    return state_->tree.find_node(name);
+}
+
+coord::Task<coord::Result<void>> Catalog::reached(coord::Zxid zxid,
+                                                  std::chrono::milliseconds patience) {
+    const auto state = state_;
+    const auto seen = co_await state->seen(zxid, patience);
+    if (seen && state->is_held_back) state->publish();
+    co_return seen;
+}
+
+coord::Task<coord::Result<void>> Catalog::seen(coord::Zxid zxid,
+                                               std::chrono::milliseconds patience) {
+    const auto state = state_;
+    co_return co_await state->seen(zxid, patience);
+}
+
+std::vector<coord::Metric> Catalog::metrics() const { return state_->tree.metrics(); }
+
+}  // namespace agent::catalog

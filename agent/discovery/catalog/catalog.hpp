@@ -1,0 +1,74 @@
+#pragma once
+// The current registrations of the whole cluster, or of a chosen part: an immutable view per
+// service and per node.
+//
+// Fed by:  TreeCaches of services, nodes and drains, whose watches report each znode that changed.
+// Read by: dns, http, Journal, LeaseReaper, through Publications.
+// Thread:  agent. A published view is immutable and may be read on any thread.
+// Holds:   the catalog changes only because a watch fired. The index only grows. A service is
+//          published exactly when its view changes. Nothing is published as known before all
+//          caches have read everything once. Under load, changes are published together.
+// Fails:   a malformed znode is skipped and counted, and logged once. So is everything above the
+//          limits.
+
+#include "agent/discovery/catalog/saved_catalog.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/metrics.hpp"
+#include "coord/client/client.hpp"
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace agent::catalog {
+
+// Under load, a change waits at most this long to be published together with others.
+inline constexpr std::chrono::milliseconds held_back_max{250};
+
+class ChosenPart;
+
+class Catalog {
+public:
+    explicit Catalog(coord::Client& client, CatalogOptions options = {});
+    ~Catalog();
+    Catalog(const Catalog&) = delete;
+    Catalog& operator=(const Catalog&) = delete;
+
+    // See CatalogTree.
+    std::shared_ptr<const Publication> restore(const SavedCatalog& saved, std::int64_t now_ms);
+    void save(SavedCatalog& to) const;
+    // Call it before start(). `subscriber` gets every publication, in index order, on the agent
+    // thread. It must not write to coord.
+    void subscribe(CatalogSubscriber subscriber);
+    void start();
+    void stop();  // Nothing is published any more.
+    // Call it with every state of the client's session. A change is published.
+    void set_connected(bool connected);
+
+    // Chooses what to follow. Null if the catalog follows all.
+    [[nodiscard]] ChosenPart* chosen() const;
+
+    [[nodiscard]] bool synced() const;
+    [[nodiscard]] CatalogIndex index() const;
+    // Publication::changed_at, if the published state is exact right now.
+    [[nodiscard]] std::optional<CatalogIndex> exact_at() const;
+    [[nodiscard]] std::shared_ptr<const ServiceView> find_service(std::string_view name) const;
+    [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
+    // Completes once everything up to `zxid` is published. For reads: what is held back under load
+    // is published at once.
+    coord::Task<coord::Result<void>> reached(coord::Zxid zxid, std::chrono::milliseconds patience);
+    // Completes once everything up to `zxid` is published, or is held back under load and will be
+    // published within held_back_max. For writes.
+    coord::Task<coord::Result<void>> seen(coord::Zxid zxid, std::chrono::milliseconds patience);
+    // Callable from any thread.
+    [[nodiscard]] std::vector<coord::Metric> metrics() const;
+
+private:
+    struct State;
+    std::shared_ptr<State> state_;
+};
+
+}  // namespace agent::catalog

@@ -1,0 +1,114 @@
+#include "agent/discovery/catalog/catalog_keeper.hpp"
+
+#include "coord/base/file.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <fstream>
+#include <stdexcept>
+#include <utility>
+
+namespace agent::catalog {
+namespace {
+
+using std::chrono_literals::operator""s;
+
+constexpr auto pause_min = 10s;
+constexpr std::uintmax_t file_bytes_max = std::uintmax_t{2} << 30U;
+
+std::string read_octets(const std::filesystem::path& file) {
+    std::error_code error;
+    const auto size = std::filesystem::file_size(file, error);
+    if (error || size > file_bytes_max) return {};
+    std::string octets(size, '\0');
+    std::ifstream in(file, std::ios::binary);
+    in.read(octets.data(), static_cast<std::streamsize>(size));
+    octets.resize(static_cast<std::size_t>(in.gcount()));
+    return octets;
+}
+
+}  // namespace
+
+CatalogKeeper::CatalogKeeper(boost::asio::io_context& io,
+                             boost::asio::thread_pool& disk,
+                             CatalogKeeperOptions options)
+    : disk_(disk),
+      options_(std::move(options)),
+      reading_(options_.file.string() + ".reading"),
+      timer_(io),
+      pause_(pause_min) {}
+
+std::optional<SavedCatalog> CatalogKeeper::load() const {
+    std::error_code ignored;
+    auto aside = options_.file;
+    aside += ".refused";
+    std::error_code missing;
+    std::filesystem::rename(options_.file, reading_, missing);
+    if (missing) {
+        // The last start may have crashed while reading it.
+        std::filesystem::rename(reading_, aside, ignored);
+        return std::nullopt;
+    }
+    auto read = decode_catalog(read_octets(reading_));
+    if (read.value && read.value->ensemble != options_.ensemble)
+        read = {{}, "it belongs to another ensemble: " + read.value->ensemble};
+    if (read.value) return std::move(read.value);
+    std::filesystem::rename(reading_, aside, ignored);
+    coord::logger("agent").warn("saved catalog set aside file={} why=\"{}\" (there are no answers "
+                                "until the core is reached)",
+                                aside.string(),
+                                read.error);
+    return std::nullopt;
+}
+
+void CatalogKeeper::confirm() const {
+    std::error_code ignored;
+    std::filesystem::rename(reading_, options_.file, ignored);
+}
+
+void CatalogKeeper::publish(const Publication& publication) {
+    is_complete_ = is_complete_ || (publication.synced && publication.connected);
+    changed();
+}
+
+void CatalogKeeper::changed() {
+    if (std::exchange(has_changed_, true)) return;
+    timer_.expires_after(pause_.load());
+    timer_.async_wait([this](const auto& cancelled) {
+        if (!cancelled) save();
+    });
+}
+
+void CatalogKeeper::stop() {
+    timer_.cancel();
+    if (is_complete_ && has_changed_) save();
+}
+
+void CatalogKeeper::save() {
+    has_changed_ = false;
+    boost::asio::post(
+        disk_, [this, encode = options_.collect(), saved_ms = options_.clock_ms()]() mutable {
+            auto catalog = encode();
+            catalog.ensemble = options_.ensemble;
+            catalog.saved_ms = saved_ms;
+            write(std::move(catalog));
+        });
+}
+
+void CatalogKeeper::write(SavedCatalog catalog) {
+    const auto begin = std::chrono::steady_clock::now();
+    try {
+        coord::replace_file(options_.file, encode(catalog));
+        has_failed_ = false;
+    } catch (const std::runtime_error& unwritable) {
+        if (!std::exchange(has_failed_, true))
+            coord::logger("agent").error("catalog not saved for the next start why=\"{}\"",
+                                         unwritable.what());
+    }
+    const auto took = std::chrono::steady_clock::now() - begin;
+    pause_ = std::max<std::chrono::steady_clock::duration>(pause_min, 100 * took);
+}
+
+}  // namespace agent::catalog

@@ -1,0 +1,64 @@
+#pragma once
+// Saves the catalog to a file, so that the next start can answer before it reaches the core.
+//
+// Fed by:  Catalog's publications. Other parts with data in the file call changed().
+// Read by: agent/main, at the next start.
+// Thread:  agent. The file is written on the disk thread.
+// Holds:   saving takes at most 1 % of the disk thread's time, except for the last save. When the
+//          agent stops, only a complete catalog replaces the saved one.
+// Fails:   an unusable file is set aside and logged. A failed write is logged.
+
+#include "agent/discovery/catalog/saved_catalog.hpp"
+#include "agent/discovery/catalog/views.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace agent::catalog {
+
+struct CatalogKeeperOptions {
+    std::filesystem::path file;
+    std::string ensemble;                    // a catalog of any other is ignored
+    std::function<std::int64_t()> clock_ms;  // milliseconds since 1970
+    // Called on the agent's thread. The returned function builds the catalog on the disk thread.
+    std::function<std::function<SavedCatalog()>()> collect;
+};
+
+class CatalogKeeper {
+public:
+    CatalogKeeper(boost::asio::io_context& io,
+                  boost::asio::thread_pool& disk,
+                  CatalogKeeperOptions options);
+
+    // The file stays set aside until confirm(). If its content crashes the agent, the next start
+    // ignores it.
+    [[nodiscard]] std::optional<SavedCatalog> load() const;
+    void confirm() const;
+    void publish(const Publication& publication);
+    void changed();  // saves it soon
+    void stop();     // saves it now, if it has changed
+
+private:
+    void save();
+    void write(SavedCatalog catalog);
+
+    boost::asio::thread_pool& disk_;
+    const CatalogKeeperOptions options_;
+    const std::filesystem::path reading_;
+    boost::asio::steady_timer timer_;
+    bool is_complete_ = false;
+    bool has_changed_ = false;
+    bool has_failed_ = false;  // the last write; used on the disk thread only
+    std::atomic<std::chrono::steady_clock::duration> pause_;  // until it may be saved again
+};
+
+}  // namespace agent::catalog

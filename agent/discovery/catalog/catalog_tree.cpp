@@ -1,0 +1,529 @@
+#include "agent/discovery/catalog/catalog_tree.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "coord/base/log.hpp"
+#include "coord/proto/path.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+namespace agent::catalog {
+namespace {
+
+constexpr std::string_view not_ours = "its name is not escaped correctly";
+
+bool is_server(const NodeView* node) {
+    return node != nullptr && !node->record.raft_address.empty();
+}
+
+// Returns the core's server on this node as an instance.
+PackedRecord server_record(const NodeRecord& node, std::string_view znode) {
+    const auto address = net::parse_host_port(node.raft_address);
+    InstanceRecord server;
+    server.service.id = server.service.name = servers_service;
+    server.service.port = address ? address->port : std::uint16_t{0};
+    server.node = node.name;
+    server.node_address = node.address;
+    server.datacenter = node.datacenter;
+    return {server, znode};
+}
+
+bool has_agent(const NodeView* node) { return node != nullptr && !node->record.external; }
+
+auto state_of(const InstanceView& instance) {
+    return std::tuple(instance.health, instance.maintenance, instance.draining);
+}
+
+Parsed<NodeView> read_node(const std::string& name, const coord::CachedZnode& znode) {
+    auto read = decode_node(znode.data);
+    if (!read.value) return {std::nullopt, std::move(read.error)};
+    read.value->name = name;
+    return {NodeView{.record = std::move(*read.value),
+                     .create_index = to_index(znode.stat.czxid),
+                     .modify_index = to_index(znode.stat.mzxid),
+                     .modified_ms = znode.stat.mtime},
+            {}};
+}
+
+}  // namespace
+
+CatalogTree::CatalogTree(CatalogOptions options)
+    : options_(options),
+      guard_(options.guard),
+      nodes_({.read = read_node,
+              .malformed = skipped_,
+              .entries_max = options.nodes_max,
+              .over_limit = over_limit_}) {}
+
+// ---- watch events
+
+void CatalogTree::put_below_services(const coord::CachedZnode& znode) {
+    const auto below = std::string_view(znode.path).substr(services_root.size() + 1);
+    const auto slash = below.find('/');
+    const auto name = read_component(below.substr(0, slash));
+    if (!name) return skipped_.add(znode.path, not_ours);
+    unconfirmed_.erase(*name);
+    if (!services_.contains(*name) && !has_room(*name, services_.size(), options_.services_max))
+        return;
+    if (slash != std::string_view::npos) return put_instance(*name, znode);
+    touch(*name, to_index(znode.stat.czxid)).is_registered = true;
+    if (listed_.put(*name, znode)) touch(*name, to_index(znode.stat.mzxid));
+}
+
+void CatalogTree::put_instance(const std::string& service, const coord::CachedZnode& znode) {
+    const std::string name(coord::node_name(znode.path));
+    auto read = decode_instance(znode.data);
+    auto& touched = touch(service, to_index(znode.stat.mzxid));
+    touched.is_registered = true;
+    auto& change = touched.changes[name];
+    if (!read.value) {
+        change.reset();
+        return skipped_.add(znode.path, read.error);
+    }
+    skipped_.forget(znode.path);
+    if (node_named_) node_named_(read.value->node);
+    read.value->service.name = service;  // The path counts, not the name in the data.
+    change = InstanceView{.record = PackedRecord(*read.value, name),
+                          .create_index = to_index(znode.stat.czxid),
+                          .modify_index = to_index(znode.stat.mzxid),
+                          .since_ms = znode.stat.mtime};
+}
+
+void CatalogTree::removed_below_services(std::string_view path, coord::Zxid zxid) {
+    skipped_.forget(path);
+    over_limit_.forget(path);
+    const auto below = path.substr(services_root.size() + 1);
+    const auto slash = below.find('/');
+    const auto name = read_component(below.substr(0, slash));
+    const auto service = name ? services_.find(*name) : services_.end();
+    if (service == services_.end()) return;
+    if (slash == std::string_view::npos) return forget_service(*name, zxid);
+    service->second.changes[std::string(below.substr(slash + 1))].reset();
+    touch(*name, to_index(zxid));
+}
+
+void CatalogTree::forget_service(const std::string& name, coord::Zxid zxid) {
+    listed_.forget(name);
+    // The core's servers are in this service without a znode below it.
+    const auto has_server = [](const auto& node) { return is_server(node.second.get()); };
+    if (name == servers_service &&
+        std::any_of(nodes_.entries().begin(), nodes_.entries().end(), has_server))
+        return;
+    const auto service = services_.find(name);
+    if (service == services_.end()) return;
+    auto& gone = touch(name, to_index(zxid));
+    gone.is_registered = false;
+    gone.changes.clear();
+    if (!gone.view) return;
+    for (const auto& instance : gone.view->instances)
+        gone.changes.try_emplace(std::string(instance.record.znode()));
+}
+
+void CatalogTree::assume(std::shared_ptr<const ServiceView> view) {
+    for (const auto& instance : view->instances) node_named_(std::string(instance.record.node()));
+    auto& service = touch(view->name, {});
+    if (!service.view) service.assumed = std::move(view);
+}
+
+std::vector<InstanceView> CatalogTree::take_gone_of_assumed(Service& service) {
+    std::vector<InstanceView> gone;
+    const auto assumed = std::exchange(service.assumed, nullptr);
+    if (!assumed) return gone;
+    for (const auto& instance : assumed->instances) {
+        const auto change = service.changes.find(instance.record.znode());
+        if (change == service.changes.end() || !change->second) gone.push_back(instance);
+    }
+    return gone;
+}
+
+std::vector<InstanceView> CatalogTree::keep_lost(Service& service, std::vector<InstanceView> gone) {
+    if (std::exchange(service.is_dropped, false)) return {};
+    std::erase_if(gone, [this](const auto& instance) { return !is_lost(instance); });
+    return gone;
+}
+
+void CatalogTree::drop_service(const std::string& name) {
+    withheld_.erase(name);
+    guard_.forget(name);
+    forget_service(name, {});
+    if (const auto found = services_.find(name); found != services_.end())
+        found->second.is_dropped = true;
+}
+
+void CatalogTree::set_directory(std::shared_ptr<const NameList> directory) {
+    directory_ = std::move(directory);
+    is_directory_new_ = true;
+}
+
+void CatalogTree::on_node_named(std::function<void(const std::string& node)> told) {
+    node_named_ = std::move(told);
+}
+
+void CatalogTree::removed_node(std::string_view path, coord::Zxid zxid) {
+    nodes_.removed(path);
+    index_ = std::max(index_, to_index(zxid));
+}
+
+void CatalogTree::put_drained(const coord::CachedZnode& znode) {
+    const auto node = read_component(coord::node_name(znode.path));
+    if (!node) return skipped_.add(znode.path, not_ours);
+    drains_.put(*node, znode);
+    change_drains(*node, to_index(znode.stat.mzxid));
+}
+
+void CatalogTree::removed_drained(std::string_view path, coord::Zxid zxid) {
+    skipped_.forget(path);
+    const auto node = read_component(coord::node_name(path));
+    if (!node) return;
+    drains_.forget(*node);
+    change_drains(*node, to_index(zxid));
+}
+
+// On hosts with an agent, the instances' own znodes have the drains.
+void CatalogTree::change_drains(const std::string& node, CatalogIndex at) {
+    if (has_agent(find_node(node).get()) || !services_of_node_.contains(node)) return;
+    changed_drains_.insert(node);
+    touch_services_of(node, at);
+}
+
+// Takes the changes of the nodes, and marks the services on them as changed.
+std::vector<Change<NodeView>> CatalogTree::take_nodes(coord::Zxid zxid) {
+    auto changes = nodes_.take_changes();
+    for (const auto& node : changes) {
+        const auto& record = node.either().record;
+        changed_nodes_.insert(record.name);
+        const auto at = node.after ? node.after->modify_index : std::max(index_, to_index(zxid));
+        touch_services_of(record.name, at);
+        list_server(node, at);
+        // An operator has drained the host, so the guard must not keep its instances.
+        if (node.after && record.drain) guard_.release(record.name);
+    }
+    return changes;
+}
+
+void CatalogTree::list_server(const Change<NodeView>& node, CatalogIndex at) {
+    if (!is_server(node.before.get()) && !is_server(node.after.get())) return;
+    auto& service = touch(std::string(servers_service), at);
+    service.is_registered = true;
+    const auto name = "@" + node.either().record.name;  // Names of znodes start with an id.
+    auto& change = service.changes[name];
+    if (!is_server(node.after.get())) return change.reset();
+    change = InstanceView{.record = server_record(node.after->record, name),
+                          .create_index = node.after->create_index,
+                          .modify_index = node.after->modify_index,
+                          .since_ms = node.after->modified_ms};
+}
+
+CatalogTree::Service& CatalogTree::touch(const std::string& service, CatalogIndex at) {
+    auto& found = services_[service];
+    found.index = std::max(found.index, at);
+    index_ = std::max(index_, at);
+    changed_services_.try_emplace(service, found.view);
+    return found;
+}
+
+void CatalogTree::touch_services_of(std::string_view node, CatalogIndex at) {
+    index_ = std::max(index_, at);
+    const auto found = services_of_node_.find(node);
+    if (found == services_of_node_.end()) return;
+    for (const auto& on_node : found->second) touch(*on_node.service, at);
+}
+
+bool CatalogTree::has_room(const std::string& service, std::size_t size, std::size_t max) {
+    if (size < max) return true;
+    over_limit_.add(service_path(service), "there are too many services or instances");
+    return false;
+}
+
+// ---- a saved catalog
+
+std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& saved,
+                                                        std::int64_t now_ms) {
+    assert(!synced_ && services_.empty() && nodes_.entries().empty());
+    auto publication = std::make_shared<Publication>();
+    for (const auto& node : saved.nodes) {
+        nodes_.restore(node->record.name, node);
+        publication->nodes.push_back({nullptr, node});
+    }
+    for (const auto& view : saved.services) {
+        const auto service = services_.emplace_hint(services_.end(), view->name, Service{});
+        service->second.view = view;
+        service->second.is_registered = true;
+        service->second.index = view->index;
+        for (const auto& instance : view->instances) count_in(service->first, instance);
+        listed_.restore(*view);
+        publication->services.push_back({nullptr, view});
+        unconfirmed_.insert(view->name);
+    }
+    service_count_.set(services_.size());
+    node_count_.set(nodes_.entries().size());
+    index_ = publication->index = saved.index;
+    published_index_.set(index_);
+    synced_ = restored_ = publication->synced = true;
+    publication->directory = directory_;
+    publication->age =
+        std::chrono::milliseconds(std::max(now_ms - saved.saved_ms, std::int64_t{0}));
+    is_outdated_ = publication->age > options_.guard.hold_max;
+    return publication;
+}
+
+void CatalogTree::save(SavedCatalog& to) const {
+    std::vector<std::shared_ptr<const ServiceView>> services;
+    for (const auto& [name, service] : services_)
+        if (service.view) services.push_back(service.view);
+    std::vector<std::shared_ptr<const NodeView>> nodes;
+    for (const auto& [name, node] : nodes_.entries()) nodes.push_back(node);
+    auto all = collect(std::move(services), nodes);
+    to.services = std::move(all.services);
+    to.nodes = std::move(all.nodes);
+    to.index = CatalogIndex{static_cast<std::uint64_t>(published_index_.value())};
+    to.directory = directory_;
+}
+
+// The first full read has reported everything that exists: the rest is gone.
+void CatalogTree::forget_unconfirmed(coord::Zxid zxid) {
+    for (const auto& name : std::exchange(unconfirmed_, {})) forget_service(name, zxid);
+    for (auto& [name, service] : services_) {
+        if (!service.view) continue;
+        for (const auto& instance : service.view->instances)
+            service.changes.try_emplace(std::string(instance.record.znode()));
+    }
+    // `index_` may already be newer than `zxid`, from changes made during the read.
+    const auto saved = static_cast<std::int64_t>(published_index_.value());
+    if (saved <= static_cast<std::int64_t>(zxid)) return;
+    coord::logger("agent.catalog")
+        .warn(
+            "saved catalog replaced saved_index={} index={} why=\"this is another core, or it was "
+            "restored from a backup\"",
+            saved,
+            static_cast<std::int64_t>(zxid));
+    index_ = to_index(zxid);
+    for (auto& [name, service] : services_) service.index = index_;
+}
+
+// ---- publications
+
+void CatalogTree::settled(coord::Zxid zxid,
+                          coord::Zxid changed_at,
+                          bool exact,
+                          Guard::TimePoint now) {
+    const bool first = !std::exchange(synced_, true) || restored_;
+    auto nodes = take_nodes(zxid);
+    if (std::exchange(restored_, false)) forget_unconfirmed(zxid);
+    for (const auto& service : guard_.take_changed()) touch(service, {});
+    const bool changed = std::exchange(is_directory_new_, false) || !changed_services_.empty() ||
+                         !changed_nodes_.empty();
+    changed_at_ = to_index(changed_at);
+    exact_ = exact;
+    // A pending change may turn out to change nothing. Then the state has become exact: publish
+    // that.
+    if (!first && !changed && !exact_) return;
+    if (first || changed) index_ = std::max(index_, to_index(zxid));
+    published_index_.set(index_);
+    auto publication = std::make_shared<Publication>();
+    take_changes(*publication, now);
+    publication->nodes = std::move(nodes);
+    exact_ = exact && !guard_.is_holding();
+    is_outdated_ = false;
+    publish(std::move(publication));
+}
+
+void CatalogTree::take_changes(Publication& publication, Guard::TimePoint now) {
+    for (auto& [name, before] : std::exchange(changed_services_, {})) {
+        if (withheld_.contains(name)) {
+            changed_services_.emplace(name, std::move(before));
+            continue;
+        }
+        const auto service = services_.find(name);
+        auto after = rebuild(service->first, service->second, now);
+        if (!service->second.is_registered && after->instances.empty()) {
+            services_.erase(service);
+            after = nullptr;
+        }
+        if (before || after) publication.services.push_back({std::move(before), std::move(after)});
+    }
+    changed_nodes_.clear();
+    changed_drains_.clear();
+    service_count_.set(services_.size());
+    node_count_.set(nodes_.entries().size());
+}
+
+void CatalogTree::publish(std::shared_ptr<Publication> publication) {
+    publication->index = CatalogIndex{static_cast<std::uint64_t>(published_index_.value())};
+    publication->synced = synced_;
+    publication->connected = connected_ && !restored_;
+    publication->exact = exact_;
+    publication->changed_at = changed_at_;
+    publication->directory = directory_;
+    publications_.add();
+    for (const auto& subscriber : subscribers_) subscriber(publication);
+}
+
+// Takes linear time: copies the unchanged instances and merges in the changed ones, in order.
+std::shared_ptr<const ServiceView>
+CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint now) {
+    std::vector<InstanceView> stays;
+    auto gone = take_gone_of_assumed(service);
+    if (service.view) {
+        stays.reserve(service.view->instances.size());
+        for (const auto& instance : service.view->instances) {
+            if (instance.hold != Hold::none) break;  // Held ones come last; the guard adds them.
+            if (ListedInstances::is_listed(instance)) {
+                count_out(name, instance);
+                continue;
+            }
+            const auto change = service.changes.find(instance.record.znode());
+            if (change == service.changes.end()) {
+                stays.push_back(renewed(instance));
+                continue;
+            }
+            count_out(name, instance);
+            if (!change->second) {
+                gone.push_back(instance);
+                continue;
+            }
+            attach_node(*change->second);
+            // Every write changes the znode's time, but only a new state counts.
+            if (state_of(*change->second) == state_of(instance))
+                change->second->since_ms = instance.since_ms;
+        }
+    }
+    std::vector<InstanceView> comes;
+    for (auto& [znode, change] : service.changes) {
+        const auto instances = static_cast<std::size_t>(instance_count_.value());
+        if (!change || !has_room(name, instances, options_.instances_max)) continue;
+        attach_node(*change);
+        count_in(name, *change);
+        comes.push_back(std::move(*change));
+    }
+    service.changes.clear();
+    std::sort(comes.begin(), comes.end(), in_order);
+
+    auto view = std::make_shared<ServiceView>();
+    view->name = name;
+    view->index = service.index;
+    view->instances.reserve(stays.size() + comes.size());
+    std::merge(std::move_iterator(stays.begin()),
+               std::move_iterator(stays.end()),
+               std::move_iterator(comes.begin()),
+               std::move_iterator(comes.end()),
+               std::back_inserter(view->instances),
+               in_order);
+    add_listed(name, service.view.get(), *view);
+    guard_.apply(name, view->instances, keep_lost(service, std::move(gone)), now);
+    return service.view = std::move(view);
+}
+
+// `before`: the last view; null: there was none.
+void CatalogTree::add_listed(const std::string& name,
+                             const ServiceView* before,
+                             ServiceView& view) {
+    auto listed = listed_.find(name, view.instances);
+    if (listed_.is_endangered(name, !view.instances.empty()))
+        endangered_.push_back(service_path(name));
+    if (listed.empty()) return;
+    std::map<std::string_view, const InstanceView*> known;
+    if (before != nullptr) {
+        for (const auto& instance : before->instances)
+            if (ListedInstances::is_listed(instance))
+                known.emplace(instance.record.znode(), &instance);
+    }
+    const auto registered = static_cast<std::ptrdiff_t>(view.instances.size());
+    for (auto& instance : listed) {
+        const auto instances = static_cast<std::size_t>(instance_count_.value());
+        if (!has_room(name, instances, options_.instances_max)) break;
+        attach_node(instance);
+        const auto same = known.find(instance.record.znode());
+        if (same != known.end() && state_of(*same->second) == state_of(instance))
+            instance.since_ms = same->second->since_ms;
+        count_in(name, instance);
+        view.instances.push_back(std::move(instance));
+    }
+    const auto middle = view.instances.begin() + registered;
+    std::inplace_merge(view.instances.begin(), middle, view.instances.end(), in_order);
+}
+
+// Whether an instance disappeared together with its host. An agent that leaves removes its
+// instances first. The core's servers (@) are never lost. If an instance was drained while this
+// agent was down, only the saved catalog shows it in service.
+bool CatalogTree::is_lost(const InstanceView& instance) {
+    const auto& record = instance.record;
+    return !is_outdated_ && instance.node && !record.external() &&
+           !record.znode().starts_with('@') && !nodes_.find(record.node()) && !drains_.has(record);
+}
+
+// Returns the instance with the current state of its node.
+InstanceView CatalogTree::renewed(InstanceView instance) {
+    const bool is_node_changed = changed_nodes_.contains(instance.record.node());
+    if (!is_node_changed && !changed_drains_.contains(instance.record.node())) return instance;
+    const auto state = state_of(instance);
+    attach_node(instance);
+    if (is_node_changed && state != state_of(instance) && instance.node)
+        instance.since_ms = instance.node->modified_ms;
+    return instance;
+}
+
+void CatalogTree::attach_node(InstanceView& instance) {
+    auto node = find_node(instance.record.node());
+    if (instance.record.external() && !has_agent(node.get()))
+        drains_.apply(instance, changed_drains_.contains(instance.record.node()));
+    attach(instance, std::move(node));
+}
+
+bool CatalogTree::is_before(const ServiceOnNode& on_node, const std::string* service) {
+    return std::less<>()(on_node.service, service);
+}
+
+void CatalogTree::count_in(const std::string& service, const InstanceView& instance) {
+    instance_count_.add(1);
+    auto& on_node = services_of_node_[std::string(instance.record.node())];
+    const auto found = std::lower_bound(on_node.begin(), on_node.end(), &service, is_before);
+    if (found == on_node.end() || found->service != &service)
+        on_node.insert(found, {&service, 1});
+    else
+        ++found->instances;
+}
+
+void CatalogTree::count_out(const std::string& service, const InstanceView& instance) {
+    instance_count_.add(-1);
+    const auto node = services_of_node_.find(instance.record.node());
+    assert(node != services_of_node_.end());
+    auto& on_node = node->second;
+    const auto found = std::lower_bound(on_node.begin(), on_node.end(), &service, is_before);
+    assert(found != on_node.end() && found->service == &service);
+    if (--found->instances == 0) on_node.erase(found);
+    if (on_node.empty()) services_of_node_.erase(node);
+}
+
+// ---- public functions
+
+void CatalogTree::set_connected(bool connected) {
+    if (std::exchange(connected_, connected) == connected) return;
+    // Publishes no changes: those reported so far might not be a consistent step yet.
+    publish(std::make_shared<Publication>());
+}
+
+std::vector<coord::Metric> CatalogTree::metrics() const {
+    auto metrics = metrics_.read();
+    append(metrics, guard_.metrics());
+    return metrics;
+}
+
+std::optional<CatalogIndex> CatalogTree::exact_at() const {
+    const bool is_published = changed_services_.empty() && nodes_.is_published();
+    return synced_ && exact_ && is_published ? std::optional(changed_at_) : std::nullopt;
+}
+
+std::shared_ptr<const ServiceView> CatalogTree::find_service(std::string_view name) const {
+    const auto found = services_.find(name);
+    return found == services_.end() ? nullptr : found->second.view;
+}
+
+std::shared_ptr<const NodeView> CatalogTree::find_node(std::string_view name) const {
+    return nodes_.find(name);
+}
+
+}  // namespace agent::catalog

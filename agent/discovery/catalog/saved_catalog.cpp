@@ -1,0 +1,211 @@
+#include "agent/discovery/catalog/saved_catalog.hpp"
+
+#include "agent/discovery/catalog/name_list.hpp"
+#include "coord/proto/jute.hpp"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <openssl/sha.h>
+#include <tuple>
+#include <unordered_set>
+
+// The file: a line with the format, the SHA-256 of the rest, and the rest in Jute. Instances are
+// stored as in memory (PackedRecord): parsing JSON would take longer than the rest of the start.
+
+namespace agent::catalog {
+namespace {
+
+constexpr std::size_t digest_bytes = SHA256_DIGEST_LENGTH;
+constexpr std::size_t element_bytes_min = 4;
+
+std::string first_line() { return "roster catalog " + std::to_string(packed_format) + "\n"; }
+
+std::string digest_of(std::string_view octets) {
+    std::array<unsigned char, digest_bytes> digest{};
+    SHA256(reinterpret_cast<const unsigned char*>(octets.data()), octets.size(), digest.data());
+    return {digest.begin(), digest.end()};
+}
+
+void put_index(coord::Encoder& out, CatalogIndex index) {
+    out.int64(static_cast<std::int64_t>(index));
+}
+
+CatalogIndex get_index(coord::Decoder& in) {
+    return CatalogIndex{static_cast<std::uint64_t>(in.int64())};
+}
+
+std::size_t count(coord::Decoder& in) { return in.count(element_bytes_min).value_or(0); }
+
+using Nodes = std::map<std::string_view, std::shared_ptr<const NodeView>>;
+
+std::shared_ptr<const NodeView> read_node(coord::Decoder& in) {
+    auto node = std::make_shared<NodeView>();
+    auto record = decode_node(in.ustring());
+    if (record.value)
+        node->record = std::move(*record.value);
+    else
+        in.fail();
+    node->create_index = get_index(in);
+    node->modify_index = get_index(in);
+    node->modified_ms = in.int64();
+    return node;
+}
+
+std::shared_ptr<const ServiceView> read_service(coord::Decoder& in, const Nodes& nodes) {
+    auto service = std::make_shared<ServiceView>();
+    service->name = in.ustring();
+    service->index = get_index(in);
+    const auto size = count(in);
+    service->instances.reserve(size);
+    for (std::size_t i = 0; i < size && !in.failed(); ++i) {
+        auto record = PackedRecord::parse(in.ustring());
+        if (!record) {
+            in.fail();
+            break;
+        }
+        InstanceView instance{.record = std::move(*record)};
+        instance.create_index = get_index(in);
+        instance.modify_index = get_index(in);
+        instance.since_ms = in.int64();
+        const auto node = nodes.find(instance.record.node());
+        attach(instance, node == nodes.end() ? nullptr : node->second);
+        const auto& before = service->instances;
+        if (!before.empty() && !in_order(before.back(), instance)) in.fail();
+        service->instances.push_back(std::move(instance));
+    }
+    return service;
+}
+
+void read_part(coord::Decoder& in, SavedCatalog& catalog) {
+    std::vector<std::string_view> names;
+    for (auto left = count(in); left > 0 && !in.failed(); --left) names.push_back(in.ustring());
+    catalog.directory = std::make_shared<const NameList>(std::move(names));
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        std::string subject(in.ustring());
+        catalog.asked.emplace_back(std::move(subject), in.int64());
+    }
+}
+
+void read(coord::Decoder& in, SavedCatalog& catalog) {
+    catalog.ensemble = in.ustring();
+    catalog.saved_ms = in.int64();
+    catalog.index = get_index(in);
+    Nodes nodes;
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        auto node = read_node(in);
+        if (!nodes.empty() && nodes.rbegin()->first >= node->record.name) in.fail();
+        nodes.emplace_hint(nodes.end(), node->record.name, node);
+        catalog.nodes.push_back(std::move(node));
+    }
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        auto service = read_service(in, nodes);
+        const auto& before = catalog.services;
+        if (!before.empty() && before.back()->name >= service->name) in.fail();
+        catalog.services.push_back(std::move(service));
+    }
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        std::string name(in.ustring());
+        catalog.dynamic_names.emplace_back(std::move(name), in.ustring());
+    }
+    if (!in.failed() && !in.rest().empty()) catalog.acl = in.ustring();  // Older files end here.
+    if (!in.failed() && !in.rest().empty()) read_part(in, catalog);
+}
+
+// Returns the service with its held instances as if they were registered.
+std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceView> service) {
+    const auto& instances = service->instances;
+    if (instances.empty() || instances.back().hold == Hold::none) return service;
+    auto copy = std::make_shared<ServiceView>(*service);
+    for (auto& instance : copy->instances) instance.hold = Hold::none;
+    std::sort(copy->instances.begin(), copy->instances.end(), in_order);
+    return copy;
+}
+
+}  // namespace
+
+SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
+                     const std::vector<std::shared_ptr<const NodeView>>& nodes) {
+    Nodes by_name;
+    std::unordered_set<const NodeView*> seen;  // a million instances share few nodes
+    const auto add = [&](const std::shared_ptr<const NodeView>& node) {
+        if (node && seen.insert(node.get()).second) by_name.emplace(node->record.name, node);
+    };
+    std::for_each(nodes.begin(), nodes.end(), add);
+    for (auto& service : services) {
+        for (const auto& instance : service->instances) add(instance.node);
+        service = without_holds(std::move(service));
+    }
+    std::sort(services.begin(), services.end(), [](const auto& a, const auto& b) {
+        return a->name < b->name;
+    });
+    SavedCatalog catalog;
+    catalog.services = std::move(services);
+    for (const auto& [name, node] : by_name) catalog.nodes.push_back(node);
+    return catalog;
+}
+
+std::string encode(const SavedCatalog& catalog) {
+    auto octets = first_line() + std::string(digest_bytes, '\0');
+    const auto begin = octets.size();
+    coord::Encoder out(octets);
+    const auto put_count = [&](const auto& list) {
+        out.int32(static_cast<std::int32_t>(list.size()));
+    };
+    out.ustring(catalog.ensemble);
+    out.int64(catalog.saved_ms);
+    put_index(out, catalog.index);
+    put_count(catalog.nodes);
+    for (const auto& node : catalog.nodes) {
+        out.ustring(encode(node->record));
+        put_index(out, node->create_index);
+        put_index(out, node->modify_index);
+        out.int64(node->modified_ms);
+    }
+    put_count(catalog.services);
+    for (const auto& service : catalog.services) {
+        out.ustring(service->name);
+        put_index(out, service->index);
+        put_count(service->instances);
+        for (const auto& instance : service->instances) {
+            out.ustring(instance.record.octets());
+            put_index(out, instance.create_index);
+            put_index(out, instance.modify_index);
+            out.int64(instance.since_ms);
+        }
+    }
+    put_count(catalog.dynamic_names);
+    for (const auto& [name, content] : catalog.dynamic_names) {
+        out.ustring(name);
+        out.ustring(content);
+    }
+    out.ustring(catalog.acl);
+    if (const auto& names = catalog.directory) {
+        put_count(*names);
+        for (std::size_t i = 0; i < names->size(); ++i) out.ustring(names->at(i));
+        put_count(catalog.asked);
+        for (const auto& [subject, left_ms] : catalog.asked) {
+            out.ustring(subject);
+            out.int64(left_ms);
+        }
+    }
+    octets.replace(
+        begin - digest_bytes, digest_bytes, digest_of(std::string_view(octets).substr(begin)));
+    return octets;
+}
+
+Parsed<SavedCatalog> decode_catalog(std::string_view octets) {
+    const auto line = first_line();
+    if (!octets.starts_with(line)) return {{}, "it has another format"};
+    octets.remove_prefix(line.size());
+    const auto digest = octets.substr(0, digest_bytes);
+    octets.remove_prefix(digest.size());
+    if (digest != digest_of(octets)) return {{}, "it is damaged: its checksum is wrong"};
+    coord::Decoder in(octets);
+    SavedCatalog catalog;
+    read(in, catalog);
+    if (in.failed() || !in.rest().empty()) return {{}, "it is damaged"};
+    return {std::move(catalog), {}};
+}
+
+}  // namespace agent::catalog

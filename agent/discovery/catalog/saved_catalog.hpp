@@ -1,0 +1,43 @@
+#pragma once
+// The catalog as a file, so that an agent can answer before it has reached its core.
+//
+// Fed by:  CatalogKeeper, with what was published last; its file, at the next start.
+// Read by: Catalog and DynamicNames, which answer from it until they have read everything.
+// Thread:  any; these are values.
+// Holds:   a decoded catalog is in the order that Catalog keeps.
+// Fails:   damaged data, or data in another format, yields an error message.
+
+#include "agent/discovery/catalog/views.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace agent::catalog {
+
+struct SavedCatalog {
+    std::string ensemble;       // whose catalog it is
+    std::int64_t saved_ms = 0;  // since 1970
+    CatalogIndex index{};
+    std::vector<std::shared_ptr<const NodeView>> nodes;        // by name
+    std::vector<std::shared_ptr<const ServiceView>> services;  // by name
+    // Names created by DNS UPDATE, with the content of their znodes.
+    std::vector<std::pair<std::string, std::string>> dynamic_names;
+    std::string acl;  // tokens, policies and roles: see AclTable
+    // Only if the agent follows what its host asks for:
+    std::shared_ptr<const NameList> directory = {};
+    std::vector<std::pair<std::string, std::int64_t>> asked = {};  // and for how many more ms
+};
+
+// Returns these services and nodes, and the nodes of their instances. Held instances look as if they
+// were registered: whoever misses them later lets its own guard decide.
+SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
+                     const std::vector<std::shared_ptr<const NodeView>>& nodes);
+
+std::string encode(const SavedCatalog& catalog);
+Parsed<SavedCatalog> decode_catalog(std::string_view octets);
+
+}  // namespace agent::catalog

@@ -1,0 +1,253 @@
+#include "agent/discovery/catalog/selection.hpp"
+
+#include "agent/base/config/settings/dns.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+namespace agent::catalog {
+namespace {
+
+constexpr std::size_t quoted_output_bytes_max = 200;  // of a check
+
+std::optional<std::uint16_t> parse_number(std::string_view text, std::uint16_t max) {
+    std::uint16_t number = 0;
+    const auto* const end = text.data() + text.size();
+    const auto read = std::from_chars(text.data(), end, number);
+    if (read.ec != std::errc{} || read.ptr != end || number > max) return std::nullopt;
+    return number;
+}
+
+bool has_tags(const InstanceView& instance, const std::vector<std::string>& tags) {
+    return std::all_of(
+        tags.begin(), tags.end(), [&](const auto& tag) { return has_tag(instance, tag); });
+}
+
+Rule judge(const InstanceView& instance, const Question& question) {
+    if (!has_tags(instance, question.tags)) return Rule::other_tag;
+    if (question.worst == Health::critical) return Rule::chosen;
+    if (instance.maintenance) return Rule::maintenance;
+    if (instance.draining) return Rule::draining;
+    if (instance.health <= question.worst) return Rule::chosen;
+    return instance.health == Health::critical ? Rule::critical : Rule::warning;
+}
+
+bool is_unhealthy(Rule rule) { return rule == Rule::warning || rule == Rule::critical; }
+
+// Whether to prefer the zone: it needs enough healthy instances, and at least one.
+bool prefers_zone(const std::vector<Choice>& choices, const Question& question) {
+    if (question.zone.empty()) return false;
+    std::size_t registered = 0;
+    std::size_t healthy = 0;
+    for (const auto& choice : choices) {
+        const bool counts = is_in(choice.rule) || is_unhealthy(choice.rule);
+        if (!counts || choice.instance->zone() != question.zone) continue;
+        ++registered;
+        if (is_in(choice.rule)) ++healthy;
+    }
+    return healthy > 0 && healthy * 100 >= registered * question.zone_healthy_percent_min;
+}
+
+// Chooses all instances if none is healthy and one of them has dns-none-healthy = "all".
+void fail_open(std::vector<Choice>& choices) {
+    const auto is_chosen = [](const Choice& choice) { return is_in(choice.rule); };
+    const auto is_open = [](const Choice& choice) {
+        return choice.fail_open && choice.rule != Rule::other_tag;
+    };
+    if (std::any_of(choices.begin(), choices.end(), is_chosen)) return;
+    if (std::none_of(choices.begin(), choices.end(), is_open)) return;
+    for (auto& choice : choices)
+        if (is_unhealthy(choice.rule)) choice.rule = Rule::chosen;
+}
+
+// Priority comes before zone: a stand-by also waits for the instances of other zones.
+void rank(std::vector<Choice>& choices, const std::string* zone) {
+    std::uint16_t least = UINT16_MAX;
+    std::uint16_t least_rank = UINT16_MAX;
+    for (const auto& choice : choices)
+        if (is_in(choice.rule)) least = std::min(least, choice.priority);
+    for (auto& choice : choices) {
+        if (!is_in(choice.rule)) continue;
+        const bool is_held = choice.instance->hold != Hold::none;
+        choice.rule = choice.priority != least ? Rule::stand_by
+                      : is_held                ? Rule::held
+                                               : Rule::chosen;
+        if (zone != nullptr) {
+            const unsigned here = choice.instance->zone() == *zone ? 1 : 0;
+            const unsigned shift = least == 0 ? 1 : 0;  // There is no priority below 0.
+            choice.priority = static_cast<std::uint16_t>(2U * choice.priority + shift - here);
+        }
+        least_rank = std::min(least_rank, choice.priority);
+    }
+    for (auto& choice : choices)
+        if (is_first(choice.rule) && choice.priority != least_rank) choice.rule = Rule::other_zone;
+}
+
+const Check* find_check(const std::vector<Check>& checks, Health health) {
+    const auto found = std::find_if(checks.begin(), checks.end(), [&](const Check& check) {
+        return check.status.health == health;
+    });
+    return found == checks.end() ? nullptr : &*found;
+}
+
+std::string explain_health(const InstanceView& instance) {
+    const auto own = instance.record.checks();
+    if (const auto* check = find_check(own, instance.health)) return describe(*check);
+    if (!instance.node) return "its node is not known";
+    const auto* check = find_check(instance.node->record.checks, instance.health);
+    return check == nullptr ? "" : describe(*check);
+}
+
+struct DecidingDrain {
+    Drain drain;
+    bool of_node = false;
+};
+
+DecidingDrain find_drain(const Choice& choice) {
+    const bool now = choice.rule == Rule::maintenance;
+    const auto own = choice.instance->record.drain();
+    if (own && own->now == now) return {*own};
+    const auto& node = choice.instance->node;
+    return {node ? node->record.drain.value_or(Drain{}) : Drain{}, true};
+}
+
+std::string explain_drain(const Choice& choice) {
+    const auto [drain, of_node] = find_drain(choice);
+    if (!of_node) return drain.reason.empty() ? "drained" : drain.reason;
+    return "the whole host is drained" + (drain.reason.empty() ? "" : ": " + drain.reason);
+}
+
+}  // namespace
+
+std::string_view format(Rule rule) {
+    constexpr std::array<std::string_view, 9> names{"chosen",
+                                                    "held",
+                                                    "other zone",
+                                                    "stand-by",
+                                                    "other tag",
+                                                    "warning",
+                                                    "critical",
+                                                    "maintenance",
+                                                    "draining"};
+    return names.at(static_cast<std::size_t>(rule));
+}
+
+Question dns_question(const config::DnsConfig& config, const std::string& zone) {
+    return {.worst = config.only_passing ? Health::passing : Health::warning,
+            .minds_meta = true,
+            .zone = config.prefer_zone ? zone : "",
+            .zone_healthy_percent_min = config.zone_healthy_percent_min};
+}
+
+std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice& choice) {
+    std::size_t faults = 0;
+    if (const auto found = meta.find(std::string(priority_key)); found != meta.end()) {
+        if (const auto number = parse_number(found->second, priority_max))
+            choice.priority = *number;
+        else
+            ++faults;
+    }
+    if (const auto found = meta.find(std::string(none_healthy_key)); found != meta.end()) {
+        choice.fail_open = found->second == "all";
+        if (!choice.fail_open && found->second != "none") ++faults;
+    }
+    return faults;
+}
+
+void select(std::vector<Choice>& choices, const Question& question) {
+    for (auto& choice : choices) choice.rule = judge(*choice.instance, question);
+    const bool by_zone = prefers_zone(choices, question);
+    fail_open(choices);
+    rank(choices, by_zone ? &question.zone : nullptr);
+}
+
+void add_choices(const ServiceView& service,
+                 const Question& question,
+                 std::vector<Choice>& choices) {
+    choices.reserve(choices.size() + service.instances.size());
+    for (const auto& instance : service.instances) {
+        choices.push_back({.instance = &instance});
+        if (question.minds_meta) read_settings(instance.record.meta(), choices.back());
+    }
+}
+
+std::vector<Choice> select(const ServiceView& service, const Question& question) {
+    std::vector<Choice> choices;
+    add_choices(service, question, choices);
+    select(choices, question);
+    return choices;
+}
+
+std::uint16_t weight_of(const InstanceView& instance) {
+    const auto weights = instance.record.weights();
+    return instance.health == Health::passing ? weights.passing : weights.warning;
+}
+
+std::optional<std::chrono::seconds> parse_ttl(std::string_view text) {
+    const auto duration = net::parse_duration(text);
+    if (!duration || *duration > ttl_max) return std::nullopt;
+    return std::chrono::duration_cast<std::chrono::seconds>(*duration);
+}
+
+std::optional<std::uint16_t> parse_addresses(std::string_view text) {
+    return parse_number(text, addresses_max);
+}
+
+std::chrono::seconds configured_ttl(const ServiceTtls& configured,
+                                    const std::string& service,
+                                    std::chrono::seconds otherwise) {
+    std::size_t longest = 0;
+    for (const auto& [pattern, ttl] : configured) {
+        if (is_same_name(pattern, service)) return ttl;
+        if (pattern.size() <= longest || !covers(pattern, service)) continue;
+        longest = pattern.size();
+        otherwise = ttl;
+    }
+    return otherwise;
+}
+
+std::chrono::seconds longest_ttl(const config::DnsConfig& config, const ServiceView& service) {
+    auto longest = configured_ttl(config.service_ttl, service.name, config.ttl);
+    for (const auto& instance : service.instances) {
+        const auto meta = instance.record.meta();
+        const auto own = meta.find(std::string(ttl_key));
+        if (own == meta.end()) continue;
+        longest = std::max(longest, parse_ttl(own->second).value_or(longest));
+    }
+    return longest;
+}
+
+std::string explain(const Choice& choice) {
+    const auto& instance = *choice.instance;
+    switch (choice.rule) {
+        case Rule::chosen: return "";
+        case Rule::held:
+            return instance.hold == Hold::last ? "its host is lost, and no other instance is left"
+                                               : "its host is lost, and many others of the service";
+        case Rule::other_zone: return "only in SRV answers: the agent's own zone comes first";
+        case Rule::stand_by: return "only in SRV answers: a lower dns-priority comes first";
+        case Rule::other_tag: return "it lacks a tag";
+        case Rule::warning:
+        case Rule::critical: return explain_health(instance);
+        case Rule::maintenance:
+        case Rule::draining: return explain_drain(choice);
+    }
+    return "";
+}
+
+std::int64_t end_of(const Choice& choice) {
+    const bool is_out = choice.rule == Rule::maintenance || choice.rule == Rule::draining;
+    return is_out ? find_drain(choice).drain.until_ms : 0;
+}
+
+std::string describe(const Check& check) {
+    const auto owner = check.definition.service_id.empty() ? "check of the node " : "check ";
+    const std::string_view output = check.status.output;
+    const auto line =
+        output.substr(0, output.find_first_of("\r\n")).substr(0, quoted_output_bytes_max);
+    return (owner + check.definition.id).append(line.empty() ? "" : ": ").append(line);
+}
+
+}  // namespace agent::catalog

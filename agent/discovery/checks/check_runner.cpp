@@ -1,0 +1,399 @@
+#include "agent/discovery/checks/check_runner.hpp"
+
+#include "agent/base/model/check_rules.hpp"
+#include "agent/discovery/checks/check_schedule.hpp"
+#include "agent/discovery/checks/check_state.hpp"
+#include "agent/discovery/checks/pace.hpp"
+#include "agent/discovery/checks/probe.hpp"
+#include "agent/discovery/checks/sandboxed_script.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <optional>
+#include <random>
+#include <unordered_map>
+#include <utility>
+
+namespace agent::checks {
+
+// Calls make_probe() of the check's kind. TTL and systemd checks have none: their status is reported.
+template <std::size_t number = 0>
+std::unique_ptr<Probe> find_probe(const ProbeNeeds& needs) {
+    constexpr auto kind = static_cast<CheckKind>(number);
+    if constexpr (is_polled(kind)) {
+        // NOLINTNEXTLINE(readability-redundant-declaration): only if the definition is in this unit
+        std::unique_ptr<Probe> make_probe(ProbeOf<kind>, const ProbeNeeds&);
+        if (needs.check.kind == kind) return make_probe(ProbeOf<kind>(), needs);
+    }
+    if constexpr (number + 1 < check_kind_names.size()) return find_probe<number + 1>(needs);
+    return nullptr;
+}
+
+namespace {
+
+namespace asio = boost::asio;
+using Clock = std::chrono::steady_clock;
+using std::chrono::milliseconds;
+
+// Written by the agent thread, read by any thread.
+struct Counters {
+    coord::MetricSet metrics;
+    coord::Gauge checks{metrics, "roster_checks", "Checks run by this agent."};
+    coord::Gauge running{metrics, "roster_checks_running", "Checks running now."};
+    coord::Gauge waiting{
+        metrics, "roster_checks_waiting", "Checks waiting because too many are running."};
+    coord::Counter delayed{metrics,
+                           "roster_checks_delayed_total",
+                           "Check runs delayed because too many were running."};
+    coord::Counter timeouts{metrics, "roster_checks_timeouts_total", "Check runs that timed out."};
+    coord::CounterArray<check_kind_names.size()> runs{
+        {metrics,
+         "roster_checks_runs_total",
+         "Check runs completed, and reports to TTL checks, by kind.",
+         "kind"},
+        check_kind_names};
+    coord::CounterArray<check_kind_names.size()> failures{
+        {metrics,
+         "roster_checks_failures_total",
+         "Check runs with a critical result, by kind.",
+         "kind"},
+        check_kind_names};
+};
+
+// One check with its state and timers.
+struct Slot {
+    Slot(asio::io_context& io, CheckDefinition given, CheckState begun)
+        : definition(std::move(given)), state(std::move(begun)), timer(io), critical_timer(io) {}
+
+    CheckDefinition definition;
+    CheckState state;
+    std::unique_ptr<Probe> probe;       // null before the first run
+    asio::steady_timer timer;           // the next run; for a TTL check, its expiry
+    asio::steady_timer critical_timer;  // deregistration, once it has been critical for too long
+    Clock::time_point deregisters_at;   // the first attempt
+    Clock::time_point started;          // of the current run
+    Clock::time_point passed;           // when the last run began, if it was not critical
+    bool is_running = false;
+    bool is_removed = false;
+    bool has_timed_out = false;  // the last run
+};
+
+using SlotPtr = std::shared_ptr<Slot>;
+
+}  // namespace
+
+struct CheckRunner::State : std::enable_shared_from_this<State> {
+    State(asio::io_context& context, CheckRunnerOptions given, CheckReports told)
+        : io(context),
+          options(std::move(given)),
+          reports(std::move(told)),
+          pace(context),
+          random(options.seed != 0 ? options.seed : std::random_device{}()) {}
+
+    void set_checks(const std::vector<Check>& checks) {
+        std::unordered_map<std::string, SlotPtr> next;
+        std::vector<SlotPtr> added;
+        for (const auto& check : checks) {
+            auto definition = effective(check.definition);
+            const auto known = slots.find(definition.id);
+            if (known != slots.end() && known->second->definition == definition) {
+                next.insert(slots.extract(known));
+                continue;
+            }
+            const auto raised = describe_raised_times(check.definition);
+            if (!raised.empty())
+                coord::logger("agent.checks")
+                    .warn("check's times raised check={} why=\"{}\"", definition.id, raised);
+            CheckState begun(definition, check.status, Clock::now());
+            const auto id = definition.id;
+            auto slot = std::make_shared<Slot>(io, std::move(definition), std::move(begun));
+            if (next.emplace(id, slot).second) added.push_back(std::move(slot));
+        }
+        for (const auto& [id, slot] : slots) {
+            remove(*slot);
+            if (options.quarantine != nullptr) options.quarantine->clear(id);
+        }
+        slots = std::move(next);
+        counters.checks.set(slots.size());
+        for (const auto& slot : added) begin(slot);
+    }
+
+    [[nodiscard]] CheckDefinition effective(CheckDefinition definition) const {
+        if (is_polled(definition.kind)) {
+            definition.interval = std::max(definition.interval, options.interval_min);
+        }
+        auto& after = definition.deregister_critical_after;
+        if (after.count() > 0 && after < options.deregister_after_min) after = deregister_patience;
+        return definition;
+    }
+
+    void begin(const SlotPtr& slot) {
+        const auto& interval = slot->definition.interval;
+        if (const auto why = find_sandbox_fault(slot->definition, options.sandbox); !why.empty())
+            coord::logger("agent.checks")
+                .error("check cannot run check={} why=\"{}\"", slot->definition.id, why);
+        if (is_polled(slot->definition.kind))
+            run_after(slot, first_delay(interval, slot->state.has_run(), chance()));
+        else
+            await_report(slot,
+                         options.ttl_left ? options.ttl_left(slot->definition.id)
+                                          : slot->definition.ttl);
+        watch_critical(slot);
+    }
+
+    static void remove(Slot& slot) {
+        slot.is_removed = true;
+        slot.timer.cancel();
+        slot.critical_timer.cancel();
+        if (slot.is_running && slot.probe) slot.probe->cancel();
+    }
+
+    double chance() { return std::uniform_real_distribution<>(0, 1)(random); }
+
+    void run_after(const SlotPtr& slot, milliseconds delay) {
+        slot->timer.expires_after(delay);
+        slot->timer.async_wait([self = shared_from_this(), slot](const auto& error) {
+            if (!error && !slot->is_removed) self->due(slot);
+        });
+    }
+
+    [[nodiscard]] bool may_start() const {
+        return static_cast<std::size_t>(counters.running.value()) < options.running_max;
+    }
+
+    void due(const SlotPtr& slot) {
+        if (may_start()) return start(slot);
+        counters.delayed.add();
+        waiting.push_back(slot);
+        counters.waiting.set(waiting.size());
+    }
+
+    bool confirm(const std::string& id, Clock::time_point since) {
+        const auto found = slots.find(id);
+        if (found == slots.end() || !is_polled(found->second->definition.kind)) return true;
+        const auto slot = found->second;
+        if (slot->passed >= since) return true;
+        const bool is_due =
+            slot->started < since || Clock::now() - slot->started >= options.interval_min;
+        // A check without a pending timer is running, or about to.
+        if (is_due && slot->timer.cancel() > 0) due(slot);
+        return false;
+    }
+
+    void start(const SlotPtr& slot) {
+        slot->is_running = true;
+        slot->started = Clock::now();
+        counters.running.add(1);
+        coord::spawn(io, "check", run(shared_from_this(), slot));
+    }
+
+    static coord::Task<void> run(std::shared_ptr<State> self, SlotPtr slot) {
+        const auto result = co_await look_safely(self, *slot);
+        self->ended(slot, result);
+    }
+
+    static coord::Task<ProbeResult> look_safely(std::shared_ptr<State> self, Slot& slot) {
+        ProbeResult result;
+        try {
+            result = co_await self->look(slot);
+        } catch (const std::exception& thrown) {
+            result.status.output = std::string("This check cannot be run: ") + thrown.what();
+        }
+        co_return result;
+    }
+
+    coord::Task<ProbeResult> look(Slot& slot) {
+        const auto& definition = slot.definition;
+        ProbeResult result;
+        result.status.output = why_not(definition);
+        if (slot.is_removed || !result.status.output.empty()) co_return result;
+        const auto noted = Quarantine::begin_run(definition.id);
+        if (!slot.probe) {
+            // A check registered before a restart must still obey the current rules.
+            std::string fault;
+            const auto is_right = [&] { return (fault = find_fault(definition)).empty(); };
+            const bool may_run = co_await pace.run(is_right);
+            if (!may_run) result.status.output = "Not run: " + fault;
+            if (!may_run) co_return result;
+            slot.probe = find_probe({io, pace, definition, options.sandbox});
+        }
+        result = co_await slot.probe->run();
+        if (options.quarantine != nullptr) options.quarantine->clear(definition.id);
+        co_return result;
+    }
+
+    [[nodiscard]] std::string why_not(const CheckDefinition& check) const {
+        if (options.quarantine != nullptr && options.quarantine->holds(check.id)) {
+            return "Not run: the agent crashed " + std::to_string(Quarantine::crashes_max) +
+                   " times while it ran this check; `roster quarantine restore` lets it run again";
+        }
+        const bool is_local = check.source != Source::api;
+        if (check.kind == CheckKind::script &&
+            !(is_local ? options.run_scripts_of_config : options.run_scripts_of_api)) {
+            return std::string("Not run: script checks are switched off on this agent (checks.") +
+                   (is_local ? "enable_local_script_checks)" : "enable_script_checks)");
+        }
+        const auto fault = find_sandbox_fault(check, options.sandbox);
+        return fault.empty() ? fault : "Not run: " + fault;
+    }
+
+    void ended(const SlotPtr& slot, const ProbeResult& result) {
+        const auto kind = slot->definition.kind;
+        slot->is_running = false;
+        counters.running.add(-1);
+        counters.runs[kind].add();
+        if (result.status.health == Health::critical) counters.failures[kind].add();
+        if (result.timed_out) counters.timeouts.add();
+        slot->has_timed_out = result.timed_out;
+        slot->passed =
+            result.status.health == Health::critical ? Clock::time_point() : slot->started;
+        start_waiting();
+        if (slot->is_removed) return;
+
+        const auto now = Clock::now();
+        const auto took = std::chrono::duration_cast<milliseconds>(now - slot->started);
+        run_after(slot, next_delay(slot->definition.interval, took, chance()));
+        const auto before = slot->state.status().health;
+        const auto status = slot->state.decide(result.status, now);
+        if (status)
+            report(slot, before, *status);
+        else
+            watch_critical(slot);
+    }
+
+    void start_waiting() {
+        while (!waiting.empty() && may_start()) {
+            const auto slot = std::move(waiting.front());
+            waiting.pop_front();
+            if (!slot->is_removed) start(slot);
+        }
+        counters.waiting.set(waiting.size());
+    }
+
+    void report(const SlotPtr& slot, Health before, const CheckStatus& status) {
+        if (status.health != before) {
+            coord::logger("agent.checks")
+                .debug("check flipped check={} service={} from={} to={} output=\"{}\"",
+                       slot->definition.id,
+                       slot->definition.service_id,
+                       format(before),
+                       format(status.health),
+                       first_line(status.output));
+        }
+        watch_critical(slot);
+        reports.status(slot->definition.id, status);
+    }
+
+    static std::string_view first_line(std::string_view text) {
+        return text.substr(0, std::min<std::size_t>(text.find('\n'), 200));
+    }
+
+    void await_report(const SlotPtr& slot, milliseconds patience) {
+        if (slot->definition.kind != CheckKind::ttl) return;
+        slot->timer.expires_after(patience);
+        slot->timer.async_wait([self = shared_from_this(), slot](const auto& error) {
+            if (!error && !slot->is_removed) self->expire(slot);
+        });
+    }
+
+    void expire(const SlotPtr& slot) {
+        const auto last = slot->state.status();
+        const auto status = expired(last);
+        counters.runs[CheckKind::ttl].add();
+        counters.failures[CheckKind::ttl].add();
+        slot->state.set(status, Clock::now());
+        slot->has_timed_out = true;
+        report(slot, last.health, status);
+    }
+
+    void reported(const std::string& id, CheckStatus status) {
+        const auto found = slots.find(id);
+        if (found == slots.end() || is_polled(found->second->definition.kind)) return;
+        const auto slot = found->second;
+        counters.runs[slot->definition.kind].add();
+        slot->has_timed_out = false;
+        slot->state.set(std::move(status), Clock::now());
+        await_report(slot, slot->definition.ttl);
+        watch_critical(slot);
+    }
+
+    void watch_critical(const SlotPtr& slot) {
+        const auto at = slot->state.deregister_at();
+        const bool is_armed = slot->critical_timer.expiry() > Clock::now();
+        if (!at || slot->definition.service_id.empty()) {
+            slot->critical_timer.expires_at(Clock::time_point::min());
+        } else if (!is_armed || *at != slot->deregisters_at) {
+            slot->deregisters_at = *at;
+            deregister_at(slot, std::max(*at, Clock::now()));
+        }
+    }
+
+    void deregister_at(const SlotPtr& slot, Clock::time_point at) {
+        slot->critical_timer.expires_at(at);
+        slot->critical_timer.async_wait([self = shared_from_this(), slot](const auto& error) {
+            if (error || slot->is_removed || !slot->state.deregister_at()) return;
+            coord::logger("agent.checks")
+                .info("critical for too long check={} service={}",
+                      slot->definition.id,
+                      slot->definition.service_id);
+            // If the deregistration fails, the check still exists: try again later.
+            self->deregister_at(slot, Clock::now() + self->options.deregister_retry);
+            self->reports.deregister(slot->definition.service_id);
+        });
+    }
+
+    void stop() {
+        for (const auto& [id, slot] : slots) remove(*slot);
+        slots.clear();
+        waiting.clear();
+    }
+
+    asio::io_context& io;
+    CheckRunnerOptions options;
+    CheckReports reports;
+    Pace pace;
+    std::mt19937_64 random;
+    std::unordered_map<std::string, SlotPtr> slots;
+    std::deque<SlotPtr> waiting;  // each check at most once
+    Counters counters;
+};
+
+CheckRunner::CheckRunner(asio::io_context& io, CheckRunnerOptions options, CheckReports reports)
+    : state_(std::make_shared<State>(io, std::move(options), std::move(reports))) {}
+
+CheckRunner::~CheckRunner() { stop(); }
+
+void CheckRunner::set_checks(const std::vector<Check>& checks) { state_->set_checks(checks); }
+
+void CheckRunner::reported(const std::string& check_id, CheckStatus status) {
+    state_->reported(check_id, std::move(status));
+}
+
+bool CheckRunner::timed_out(const std::string& check_id) const {
+    const auto found = state_->slots.find(check_id);
+    return found != state_->slots.end() && found->second->has_timed_out;
+}
+
+bool CheckRunner::confirm(const std::string& check_id, Clock::time_point since) {
+    return state_->confirm(check_id, since);
+}
+
+coord::Task<CheckStatus> CheckRunner::try_once(std::string check_id) {
+    const auto state = state_;
+    const auto found = state->slots.find(check_id);
+    if (found == state->slots.end()) co_return CheckStatus{Health::passing, {}};
+    Slot extra(state->io, found->second->definition, found->second->state);
+    if (!is_polled(extra.definition.kind)) co_return extra.state.status();
+    auto result = co_await State::look_safely(state, extra);
+    co_return std::move(result.status);
+}
+
+void CheckRunner::stop() { state_->stop(); }
+
+std::vector<coord::Metric> CheckRunner::metrics() const { return state_->counters.metrics.read(); }
+
+}  // namespace agent::checks

@@ -1,0 +1,194 @@
+#include "agent/discovery/nss/name_links.hpp"
+
+#include "coord/base/log.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <chrono>
+#include <ctime>
+#include <filesystem>
+#include <glob.h>
+#include <utility>
+
+namespace agent::nss {
+namespace {
+
+using std::chrono_literals::operator""ms;
+using std::chrono_literals::operator""s;
+
+constexpr auto looks_every = 10s;  // for the module, and for links to renew
+constexpr int renewed_together_max = 100;
+constexpr auto pause_between_changes = 100ms;
+constexpr auto silence = 3600s;  // after a failure was logged
+
+// libnss-roster compares it with the expiry of a link.
+std::chrono::seconds seconds_since_boot() {
+    ::timespec now{};
+    ::clock_gettime(CLOCK_BOOTTIME, &now);
+    return std::chrono::seconds(now.tv_sec);
+}
+
+bool is_installed(const std::string& module) {
+    ::glob_t found{};
+    const bool is_there = ::glob(module.c_str(), GLOB_NOSORT, nullptr, &found) == 0;
+    ::globfree(&found);
+    return is_there;
+}
+
+}  // namespace
+
+NameLinks::NameLinks(boost::asio::io_context& io,
+                     NameLinkOptions options,
+                     std::function<void()> publish_all)
+    : io_(io),
+      options_(std::move(options)),
+      publish_all_(std::move(publish_all)),
+      folder_(options_.folder),
+      links_(metrics_, "roster_name_links", "Links for libnss-roster."),
+      left_out_(metrics_,
+                "roster_name_links_left_out",
+                "Services without a link for libnss-roster because there are too many."),
+      written_(metrics_, "roster_name_links_written_total", "Links written for libnss-roster."),
+      failures_(metrics_,
+                "roster_name_links_failures_total",
+                "Links for libnss-roster that could not be written.") {}
+
+NameLinks::~NameLinks() { stop(host::Ending::restarts); }
+
+void NameLinks::start() {
+    boost::asio::post(thread_, [this] { look_for_module(); });
+}
+
+void NameLinks::publish(const catalog::Publication& publication) {
+    if (!is_on_) return;
+    const bool is_complete = publication.synced && publication.connected;
+    const bool completes = is_complete && !std::exchange(is_complete_, true);
+    if (publication.services.empty() && !completes) return;
+    const std::lock_guard lock(mutex_);
+    if (!std::exchange(changes_.are_awaited, true))
+        boost::asio::post(thread_, [this] { take_changes(); });
+    for (const auto& [before, after] : publication.services)
+        changes_.services[(after ? after : before)->name] = after;
+    changes_.completes |= completes;
+}
+
+void NameLinks::stop(host::Ending ending) {
+    is_on_ = false;
+    boost::asio::post(thread_, [this, ending] {
+        if (table_ && ending == host::Ending::leaves) remove_all();
+        thread_.stop();
+    });
+    thread_.join();
+}
+
+// ---- on the thread
+
+void NameLinks::look_for_module() {
+    const bool is_wanted = options_.wanted ? *options_.wanted : is_installed(options_.module);
+    const bool is_news = std::exchange(is_wanted_, is_wanted) != is_wanted;
+    if (is_wanted && !table_) switch_on();
+    if (!is_wanted && is_news) switch_off();
+    renew();
+    look_.expires_after(looks_every);
+    look_.async_wait([this](const auto& cancelled) {
+        if (!cancelled) look_for_module();
+    });
+}
+
+void NameLinks::switch_on() {
+    const auto failure = folder_.open();
+    tell(failure);
+    if (!failure.empty()) return;
+    table_.emplace(options_.rules);
+    boost::asio::post(io_, [this] {
+        is_on_ = true;
+        is_complete_ = false;
+        publish_all_();
+    });
+    coord::logger("agent.names")
+        .info("keeping links for libnss-roster folder={}", options_.folder.string());
+}
+
+// Also removes the links of an earlier run.
+void NameLinks::switch_off() {
+    boost::asio::post(io_, [this] { is_on_ = false; });
+    if (std::exchange(table_, std::nullopt))
+        coord::logger("agent.names").info("links removed: libnss-roster is not installed");
+    std::error_code unknown;
+    if (!std::filesystem::exists(options_.folder, unknown)) return;
+    remove_all();
+    folder_.close();
+}
+
+void NameLinks::remove_all() {
+    for (const auto& name : folder_.list()) folder_.remove(name);
+    links_.set(0);
+    left_out_.set(0);
+}
+
+// After a pause, it looks for more changes: waking up for each of many changes costs more than
+// writing them.
+void NameLinks::take_changes() {
+    Changes changes;
+    {
+        const std::lock_guard lock(mutex_);
+        std::swap(changes, changes_);
+        changes_.are_awaited = !changes.services.empty() || changes.completes;
+        if (!changes_.are_awaited) return;
+    }
+    pause_.expires_after(pause_between_changes);
+    pause_.async_wait([this](const auto& cancelled) {
+        if (!cancelled) take_changes();
+    });
+    if (!table_) return;
+    const auto now = seconds_since_boot();
+    for (auto& [name, view] : changes.services) {
+        if (const auto link = table_->put(name, std::move(view), now)) write(*link);
+    }
+    if (changes.completes) remove_leftovers();
+    count_links();
+}
+
+void NameLinks::remove_leftovers() {
+    for (const auto& name : folder_.list()) {
+        if (!table_->has_link(name)) folder_.remove(name);
+    }
+}
+
+// In small steps, so that changes do not wait.
+void NameLinks::renew() {
+    if (!table_) return;
+    const auto now = seconds_since_boot();
+    for (int i = 0; i < renewed_together_max; ++i) {
+        const auto link = table_->renew(now);
+        if (!link) return count_links();
+        write(*link);
+    }
+    boost::asio::post(thread_, [this] { renew(); });
+}
+
+void NameLinks::write(const NameLink& link) {
+    const bool is_gone = link.target.empty();
+    const auto failure = is_gone ? folder_.remove(link.name) : folder_.put(link.name, link.target);
+    tell(failure);
+    if (failure.empty() && !is_gone) written_.add();
+    if (!failure.empty()) failures_.add();
+    if (!failure.empty() && !is_gone) table_->failed(link.name, seconds_since_boot());
+}
+
+void NameLinks::count_links() {
+    links_.set(table_->links());
+    left_out_.set(table_->left_out());
+}
+
+// A full disk would otherwise fill the log.
+void NameLinks::tell(const std::string& failure) {
+    const auto now = seconds_since_boot();
+    if (failure.empty() || now < silent_until_) return;
+    silent_until_ = now + silence;
+    coord::logger("agent.names")
+        .warn("cannot write links for libnss-roster, their names are left to DNS why=\"{}\"",
+              failure);
+}
+
+}  // namespace agent::nss

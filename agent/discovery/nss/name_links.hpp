@@ -1,0 +1,104 @@
+#pragma once
+// Maintains the links with which libnss-roster resolves names for unmodified programs, without a
+// DNS query.
+//
+// Fed by:  Agent, with each publication of the catalog.
+// Read by: libnss-roster, through NameLinkFolder.
+// Thread:  agent. The files are written on a separate thread, and nothing waits for it.
+// Holds:   without the module there are no links. Links of an earlier run stay until the catalog is
+//          complete. `mutex_` guards only the changes on their way to the thread.
+// Fails:   a link that cannot be written is counted, and its name is left to DNS. The log says so
+//          at most once an hour.
+
+#include "agent/base/host/ending.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/nss/name_link_folder.hpp"
+#include "agent/discovery/nss/name_link_table.hpp"
+#include "coord/base/metrics.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <chrono>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace agent::nss {
+
+struct NameLinkOptions {
+    NameLinkRules rules;
+    std::filesystem::path folder = "/run/roster/names";
+    // Where Debian installs the module, for each architecture.
+    std::string module = "/usr/lib/*/libnss_roster.so.2";
+    std::optional<bool> wanted = {};  // whether to write links; empty: if the module is installed
+};
+
+class NameLinks {
+public:
+    // `publish_all` is called whenever links are switched on. It must publish the whole catalog.
+    NameLinks(boost::asio::io_context& io,
+              NameLinkOptions options,
+              std::function<void()> publish_all);
+    ~NameLinks();
+    NameLinks(const NameLinks&) = delete;
+    NameLinks& operator=(const NameLinks&) = delete;
+
+    void start();
+    void publish(const catalog::Publication& publication);
+    // Writes nothing afterwards. If the agent is about to start again, let the links stay.
+    void stop(host::Ending ending);
+    // Callable from any thread.
+    [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
+
+private:
+    struct Changes {
+        std::map<std::string, std::shared_ptr<const catalog::ServiceView>>
+            services;              // null: it was removed
+        bool completes = false;    // the catalog is complete: other links are leftovers
+        bool are_awaited = false;  // the thread will fetch them
+    };
+
+    // These run on the thread.
+    void look_for_module();
+    void switch_on();
+    void switch_off();
+    void remove_all();
+    void take_changes();
+    void remove_leftovers();
+    void renew();
+    void write(const NameLink& link);
+    void tell(const std::string& failure);
+    void count_links();
+
+    boost::asio::io_context& io_;
+    const NameLinkOptions options_;
+    const std::function<void()> publish_all_;
+    bool is_on_ = false;
+    bool is_complete_ = false;  // the catalog was complete since links were switched on
+    std::mutex mutex_;
+    Changes changes_;
+
+    // Used on the thread only.
+
+    NameLinkFolder folder_;
+    std::optional<NameLinkTable> table_;  // while there are links
+    std::optional<bool> is_wanted_;       // empty before the first look
+    std::chrono::seconds silent_until_{0};
+    coord::MetricSet metrics_;
+    coord::Gauge links_;
+    coord::Gauge left_out_;
+    coord::Counter written_;
+    coord::Counter failures_;
+    boost::asio::thread_pool thread_{1};
+    boost::asio::steady_timer look_{thread_};
+    boost::asio::steady_timer pause_{thread_};
+};
+
+}  // namespace agent::nss

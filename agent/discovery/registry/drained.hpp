@@ -1,0 +1,64 @@
+#pragma once
+// The drains of a host and its services, and the znode that stores them.
+//
+// Fed by:  Drains (/roster/drained/<node>), Registrations (its line of the file).
+// Thread:  any; pure functions.
+// Holds:   the znode's size and all its texts are limited, because any program may write it.
+
+#include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/service.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::registry {
+
+struct Drained {
+    std::optional<Drain> host;              // with all its services
+    std::map<std::string, Drain> services;  // by id; they need not be registered right now
+
+    [[nodiscard]] bool empty() const { return !host && services.empty(); }
+    [[nodiscard]] std::optional<Drain> find(const std::string& service_id) const;
+    // An empty id stands for the host.
+    void set(const std::string& service_id, std::optional<Drain> drain);
+    // When the next drain ends by itself, in milliseconds since 1970.
+    [[nodiscard]] std::optional<std::int64_t> next_end() const;
+    // The services whose drains differ from those of `other`, by id.
+    [[nodiscard]] std::vector<std::string> differences(const Drained& other) const;
+    // Makes this equal to `other`, and returns whether anything changed. Copies only the
+    // differences, since thousands of services may be drained individually.
+    bool become(const Drained& other);
+
+    bool operator==(const Drained&) const = default;
+};
+
+// A change to apply to a list that others may have changed in the meantime.
+struct DrainChange {
+    Drained before;
+    Drained after;
+
+    // Changes only the drains that differ between the two.
+    void apply(Drained& to) const;
+};
+
+std::string encode(const Drained& drained);
+Parsed<Drained> decode_drained(std::string_view json);
+// Refuses a reason that is too long.
+std::optional<Drain> read_limited_drain(const JsonReader& in, std::string_view key);
+
+inline constexpr std::string_view drained_root = "/roster/drained";
+std::string drained_path(std::string_view node);
+
+// How long it takes until no agent returns a newly drained service.
+inline constexpr std::chrono::milliseconds agents_follow_within{500};
+
+inline constexpr std::size_t drained_bytes_max = 512U << 10U;  // of one host, as JSON
+inline constexpr std::size_t reason_bytes_max = 1024;
+
+}  // namespace agent::registry

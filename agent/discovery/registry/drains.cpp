@@ -1,0 +1,379 @@
+#include "agent/discovery/registry/drains.hpp"
+
+#include "agent/base/model/field_json.hpp"
+#include "agent/discovery/registry/drain_ends.hpp"
+#include "agent/discovery/registry/drained_znodes.hpp"
+#include "agent/discovery/registry/host_drains.hpp"
+#include "agent/discovery/registry/recent_drains.hpp"
+#include "agent/discovery/registry/retired_host.hpp"
+#include "coord/base/awaited.hpp"
+#include "coord/base/log.hpp"
+#include "coord/proto/path.hpp"
+#include "coord/recipe/mirror.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+namespace agent::registry {
+namespace {
+
+using std::chrono::milliseconds;
+using Steady = std::chrono::steady_clock;
+
+constexpr milliseconds view_patience{5000};  // until we see our own write
+constexpr milliseconds retry_pause{1000};    // after a failure
+constexpr milliseconds clock_pause{100};     // until the ensemble's time is known
+constexpr milliseconds quiet{1000};          // then the newest changes go into the list
+constexpr milliseconds agent_has{2'000};     // head start for the host's own agent
+
+// Returns when the first drain of a list ends; 0: none does. Most lists need no parsing for that.
+std::int64_t first_end_in(const std::string& list) {
+    constexpr std::string_view key = "\"until\":";
+    for (auto at = list.find(key); at != std::string::npos; at = list.find(key, at + 1)) {
+        if (list[at + key.size()] == '0') continue;
+        return decode_drained(list).value.value_or(Drained()).next_end().value_or(0);
+    }
+    return 0;
+}
+
+// A host's list, or the newest changes beside it.
+struct DrainsZnode {
+    std::string list;  // the path of the host's list
+    bool is_list = false;
+    std::string text;            // only of this host
+    std::int64_t first_end = 0;  // `until` in another host's list; 0: never
+    std::int64_t written_ms = 0;
+    Steady::time_point seen_at;
+};
+
+// Every agent gets the lists of all hosts, so it reads as little as possible of the others'.
+Parsed<DrainsZnode> read_drains_znode(const coord::CachedZnode& znode,
+                                      const std::string& own_list) {
+    const std::string parent(coord::parent_path(znode.path));
+    const bool is_list = parent == drained_root;
+    if (!is_list && znode.path != recent_path(parent)) return {};
+    const auto& list = is_list ? znode.path : parent;
+    const bool is_own = list == own_list;
+    return {DrainsZnode{.list = list,
+                        .is_list = is_list,
+                        .text = is_own ? znode.data : "",
+                        .first_end = is_list && !is_own ? first_end_in(znode.data) : 0,
+                        .written_ms = znode.stat.mtime,
+                        .seen_at = Steady::now()},
+            {}};
+}
+
+}  // namespace
+
+struct Drains::State : std::enable_shared_from_this<State> {
+    State(coord::Client& of_agent,
+          std::string name,
+          std::function<std::int64_t()> own_clock,
+          Listener listener)
+        : client(of_agent),
+          path(drained_path(name)),
+          node(std::move(name)),
+          told(std::move(listener)),
+          znodes({.read = [this](const auto& /*name*/,
+                                 const auto& znode) { return read_drains_znode(znode, path); },
+                  .malformed = skipped,
+                  .root = std::string(drained_root)}),
+          cache(client, std::string(drained_root), 2, znodes.callbacks()),
+          ends(client, std::move(own_clock)),
+          due(client.io()) {
+        znodes.subscribe([this](const auto& step) {
+            for (const auto& change : step->changes) take(change);
+            settled();
+        });
+    }
+
+    void take(const coord::Change<DrainsZnode>& change);
+    void settled();
+    std::vector<std::string> read_here();
+    void make_pending(Drained& to) const;
+    coord::Task<void> amend();
+    void amended();
+    coord::Task<void> readmit();
+    coord::Task<Verdict> set_elsewhere(DrainTarget target, std::optional<Drain> drain);
+    coord::Task<bool> add_recent(std::string id, std::optional<Drain> drain);
+
+    // A list that must be written again, because drains have ended or changes wait beside it.
+    struct Due {
+        std::string path;
+        Steady::time_point at;
+    };
+    [[nodiscard]] std::optional<Due> next_due();
+    void await_due(milliseconds least = milliseconds(0));
+    coord::Task<void> renew(std::string list);
+    coord::Task<void> renew_due();
+
+    [[nodiscard]] bool has(std::string_view znode) const {
+        return znodes.find(znode.substr(drained_root.size() + 1)) != nullptr;
+    }
+
+    coord::Client& client;
+    std::string path;  // of this host's list
+    std::string node;
+    Listener told;
+    coord::MetricSet metrics;
+    coord::SkippedZnodes skipped{"agent.drains",
+                                 metrics,
+                                 "roster_drained_malformed_total",
+                                 "Times the list of this host's drained services was malformed."};
+    coord::Mirror<DrainsZnode> znodes;
+    coord::TreeCache cache;
+    DrainEnds ends;
+    boost::asio::steady_timer due;
+    HostDrains here;
+    std::int64_t written_ms = 0;       // the last write that `here` has
+    std::set<std::int64_t> ends_here;  // `until` of this host's drains, and of some past ones
+    KnownDrains known;                 // of this host
+    KnownDrains known_elsewhere;
+    std::optional<DrainChange> pending;  // not in `here` yet
+    bool is_amending = false;
+    bool is_told = false;
+    bool stopped = false;
+};
+
+// ---- reading
+
+void Drains::State::take(const coord::Change<DrainsZnode>& change) {
+    const auto& znode = change.either();
+    if (znode.list != path) {
+        if (change.after && znode.is_list) ends.note(znode.first_end, znode.written_ms);
+        return;
+    }
+    if (change.after) written_ms = znode.written_ms;
+    auto text = change.after ? znode.text : "";
+    znode.is_list ? here.put_list(std::move(text)) : here.put_recent(std::move(text));
+}
+
+void Drains::State::settled() {
+    const auto changed = read_here();
+    ends.caught_up();
+    if (pending && !std::exchange(is_amending, true)) {
+        coord::spawn(
+            client.io(), "amend drains", [state = shared_from_this()]() -> coord::Task<void> {
+                co_await state->amend();
+            });
+    }
+    const bool is_first = !std::exchange(is_told, true);
+    if (pending && (is_first || !changed.empty())) {
+        auto amended = here.now();
+        make_pending(amended);
+        told(amended, nullptr);
+    } else if (is_first || !changed.empty()) {
+        told(here.now(), is_first ? nullptr : &changed);
+    }
+    await_due();
+}
+
+// Returns the services whose drains may have changed.
+std::vector<std::string> Drains::State::read_here() {
+    auto step = here.read();
+    if (!step.error.empty())
+        skipped.add(path, step.error);
+    else if (!step.changed.empty())
+        skipped.forget(path);
+    if (step.was_revoked) {
+        coord::spawn(
+            client.io(), "admitted again", [state = shared_from_this()]() -> coord::Task<void> {
+                co_await state->readmit();
+            });
+    }
+    for (const auto& id : step.changed) {
+        const auto drain = id.empty() ? here.now().host : here.now().find(id);
+        if (!drain || drain->until_ms == 0) continue;
+        ends.note(drain->until_ms, written_ms);
+        ends_here.insert(drain->until_ms);
+    }
+    return std::move(step.changed);
+}
+
+coord::Task<void> Drains::State::readmit() {
+    const auto self = shared_from_this();
+    co_await change_drains(client, path, known, [](Drained& drained) {
+        if (is_revoked(drained)) drained.host.reset();
+    });
+}
+
+// ---- changes that the first release made
+
+void Drains::State::make_pending(Drained& to) const {
+    if (pending) pending->apply(to);
+}
+
+coord::Task<void> Drains::State::amend() {
+    boost::asio::steady_timer pause(client.io());
+    while (!stopped) {
+        const auto failed = co_await change_drains(
+            client, path, known, [this](Drained& drained) { make_pending(drained); });
+        if (!failed && co_await cache.reached(client.last_zxid(), view_patience)) break;
+        pause.expires_after(retry_pause);
+        co_await pause.async_wait(coord::use_tuple);
+    }
+    amended();
+}
+
+void Drains::State::amended() {
+    if (stopped || !pending) return;
+    pending.reset();
+    is_told = false;
+    settled();
+}
+
+// ---- what becomes due by itself
+
+std::optional<Drains::State::Due> Drains::State::next_due() {
+    std::optional<Due> next;
+    const auto consider = [&](const std::string& list, Steady::time_point at) {
+        if (!next || at < next->at) next = Due{list, at};
+    };
+    const auto end_of = [this](std::int64_t until_ms) {
+        return ends.find(until_ms).value_or(Steady::now() + clock_pause);
+    };
+    for (const auto until_ms : ends_here) consider(path, end_of(until_ms));
+    for (const auto& [name, znode] : znodes.entries()) {
+        const auto grace = znode->list == path ? milliseconds(0) : agent_has;
+        if (znode->first_end != 0) consider(znode->list, end_of(znode->first_end) + grace);
+        if (!znode->is_list) consider(znode->list, znode->seen_at + quiet + grace);
+    }
+    return next;
+}
+
+void Drains::State::await_due(milliseconds least) {
+    due.cancel();
+    const auto next = stopped ? std::nullopt : next_due();
+    if (!next) return;
+    due.expires_at(std::max(next->at, Steady::now() + least));
+    due.async_wait([weak = weak_from_this()](const coord::Error& cancelled) {
+        const auto state = weak.lock();
+        if (cancelled || !state || state->stopped) return;
+        coord::spawn(state->client.io(), "end of drains", [state]() -> coord::Task<void> {
+            co_await state->renew_due();
+        });
+    });
+}
+
+coord::Task<void> Drains::State::renew_due() {
+    const auto next = next_due();
+    if (!next || next->at > Steady::now()) {
+        await_due();
+        co_return;
+    }
+    co_await renew(next->path);
+    await_due(retry_pause);  // The watch reports the change and resets the timer.
+}
+
+// Writes the list without the drains that have ended, and with the newest changes.
+coord::Task<void> Drains::State::renew(std::string list) {
+    const auto self = shared_from_this();
+    const auto now = Steady::now();
+    const auto is_over = [this, now](std::int64_t until_ms) { return ends.is_over(until_ms, now); };
+    auto& last = list == path ? known : known_elsewhere;
+    const auto failed = co_await change_drains(client, list, last, [&is_over](Drained& drained) {
+        if (drained.host && is_over(drained.host->until_ms)) drained.host.reset();
+        std::erase_if(drained.services,
+                      [&](const auto& one) { return is_over(one.second.until_ms); });
+    });
+    if (failed)
+        coord::logger("agent.drains")
+            .warn("list not renewed path={} why=\"{}\"", list, failed->message);
+    else if (list == path)
+        std::erase_if(ends_here, is_over);
+    ends.forget_old(now);
+}
+
+// ---- writing
+
+// Another agent may have added its host's newest changes on another server of the core: see them
+// first. Only the host's own agent adds changes there, because it may be one of an earlier release.
+coord::Task<Verdict> Drains::State::set_elsewhere(DrainTarget target, std::optional<Drain> drain) {
+    const auto self = shared_from_this();
+    const auto list = drained_path(target.node);
+    if (const auto synced = co_await client.sync(list); !synced)
+        co_return refuse_drain(synced.error().message());
+    bool was_drained = false;
+    const auto edit = [&](Drained& drained) {
+        const auto& id = target.service_id;
+        was_drained = was_drained || id.empty() || drained.services.contains(id);
+        drained.set(id, drain);
+    };
+    auto refused = co_await change_drains(client, list, known_elsewhere, edit);
+    if (refused || was_drained || !target.must_be_drained) co_return refused;
+    co_return Rejection{Rejection::Kind::not_found,
+                        "Host \"" + target.node + "\" has no service ID \"" + target.service_id +
+                            "\""};
+}
+
+// Returns false if the change belongs into the list.
+coord::Task<bool> Drains::State::add_recent(std::string id, std::optional<Drain> drain) {
+    const auto list_bytes = here.list_bytes();
+    if (pending || id.empty() || list_bytes < long_list_bytes || list_bytes > drained_bytes_max)
+        co_return false;
+    const auto room = std::min(recent_bytes_max, drained_bytes_max - list_bytes);
+    co_return co_await add_recent_drain(client, path, encode_recent(id, drain), room);
+}
+
+Drains::Drains(coord::Client& client,
+               std::string node,
+               std::function<std::int64_t()> clock_ms,
+               Listener told)
+    : state_(
+          std::make_shared<State>(client, std::move(node), std::move(clock_ms), std::move(told))) {}
+
+Drains::~Drains() { stop(); }
+
+void Drains::start() { state_->cache.start(); }
+
+void Drains::stop() {
+    state_->stopped = true;
+    state_->ends.stop();
+    state_->due.cancel();
+    state_->cache.stop();
+}
+
+void Drains::amend(DrainChange change) { state_->pending = std::move(change); }
+
+bool Drains::is_amending() const { return state_->pending.has_value(); }
+
+coord::Task<void> Drains::finish(milliseconds patience) {
+    const auto state = state_;
+    if (!state->has(recent_path(state->path))) co_return;
+    auto& io = state->client.io();
+    const auto renewed = std::make_shared<coord::Awaited<bool>>(io, Steady::now() + patience);
+    coord::spawn(io, "last drains", [state, renewed]() -> coord::Task<void> {
+        co_await state->renew(state->path);
+        renewed->set(true);
+    });
+    co_await renewed->wait();
+}
+
+coord::Task<Verdict> Drains::set(DrainTarget target, std::optional<Drain> drain) {
+    const auto state = state_;
+    if (state->client.state() != coord::SessionState::connected)
+        co_return refuse_drain("it is not reachable");
+    if (drain) drain->reason = valid_utf8(drain->reason, reason_bytes_max);
+    if (target.node != state->node) co_return co_await state->set_elsewhere(target, drain);
+    const bool is_added = co_await state->add_recent(target.service_id, drain);
+    if (!is_added) {
+        const auto edit = [&](Drained& drained) {
+            state->make_pending(drained);
+            drained.set(target.service_id, drain);
+        };
+        if (auto refused = co_await change_drains(state->client, state->path, state->known, edit))
+            co_return refused;
+    }
+    if (co_await state->cache.reached(state->client.last_zxid(), view_patience)) state->amended();
+    co_return Verdict{};
+}
+
+bool Drains::has(const std::string& node) const { return state_->has(drained_path(node)); }
+
+std::vector<coord::Metric> Drains::metrics() const { return state_->metrics.read(); }
+
+}  // namespace agent::registry

@@ -1,0 +1,37 @@
+#pragma once
+// Writes catalog entries that belong to no agent, as persistent znodes.
+//
+// Fed by:  Registrar (catalog/register and catalog/deregister).
+// Thread:  agent, as the Client's.
+// Holds:   entries of an agent (ephemeral znodes) are never touched. Every write checks the znode's
+//          version, so concurrent writers of one entry never lose a change.
+// Fails:   Rejection::Kind::unavailable if the ensemble refuses the write; invalid for an agent's
+//          entry.
+
+#include "agent/discovery/registry/local_services.hpp"
+#include "coord/base/async.hpp"
+#include "coord/client/client.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace agent::registry {
+
+// Adds checks with a service id to that instance, and the others to the node. The instance is
+// `instance`, or exists already. An existing entry keeps its other checks. A node without an
+// address is not updated (SkipNodeUpdate).
+coord::Task<Verdict> put_external(coord::Client& client,
+                                  std::optional<NodeRecord> node,
+                                  std::optional<InstanceRecord> instance,
+                                  std::vector<Check> checks);
+
+// Removes the instance. Without a service id, removes the check from the node or from any instance
+// on it. Without either id, removes the node with all its instances. Succeeds if there is nothing to
+// remove.
+coord::Task<Verdict> remove_external(coord::Client& client,
+                                     std::string node,
+                                     std::string service_id,
+                                     std::string check_id);
+
+}  // namespace agent::registry

@@ -1,0 +1,93 @@
+#include "agent/discovery/registry/local_service.hpp"
+
+#include "agent/base/model/addresses.hpp"
+#include "agent/base/model/check_rules.hpp"
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/model/record_json.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace agent::registry {
+
+namespace json = boost::json;
+
+namespace {
+
+constexpr std::array<std::string_view, 3> source_names{"api", "config", "unit"};
+
+std::string_view format(Source source) { return source_names[static_cast<std::size_t>(source)]; }
+
+// Returns null for invalid JSON; no reader accepts null.
+json::value parse_line(std::string_view text) {
+    boost::system::error_code malformed;
+    auto value = json::parse(text, malformed);
+    return malformed ? json::value() : value;
+}
+
+Source read_source(const JsonReader& in) {
+    const auto found = std::find(source_names.begin(), source_names.end(), in.text("source"));
+    if (found != source_names.end()) return static_cast<Source>(found - source_names.begin());
+    in.wrong("source", "api, config or unit");
+    return Source::api;
+}
+
+}  // namespace
+
+bool LocalService::belongs_to(const Owner& caller) const {
+    if (source != Source::api) return false;
+    if (owner.user.empty()) return true;
+    return owner.user == caller.user || (!owner.unit.empty() && owner.unit == caller.unit);
+}
+
+std::string encode(const LocalService& service, const std::optional<Drain>& drain) {
+    auto out = to_json(service.definition);
+    out["source"] = format(service.source);
+    out["registeredMs"] = service.registered_ms;
+    if (!service.owner.user.empty()) out["ownerUser"] = service.owner.user;
+    if (!service.owner.unit.empty()) out["ownerUnit"] = service.owner.unit;
+    if (drain) out["maintenance"] = maintenance_json(*drain);  // For the first release.
+    return json::serialize(out);
+}
+
+std::string encode(const SavedCheck& saved) {
+    auto out = to_json(saved.check, Secrets::kept, output_bytes_published_max);
+    out["source"] = format(saved.check.definition.source);
+    if (saved.ttl_since_ms != 0) out["ttlSinceMs"] = saved.ttl_since_ms;
+    return json::serialize(out);
+}
+
+Parsed<SavedService> decode_service(std::string_view json) {
+    std::string error;
+    const auto value = parse_line(json);
+    const JsonReader in(value, error);
+    LocalService service;
+    service.definition = read_service(in);
+    service.source = read_source(in);
+    service.registered_ms = in.number("registeredMs");
+    service.owner = {in.text("ownerUser"), in.text("ownerUnit")};
+    mend_addresses(service.definition);
+    // Earlier releases accepted any address.
+    const bool is_address_valid = find_address_fault(service.definition).empty();
+    if (error.empty() && is_address_valid) error = validate(service.definition);
+    if (!error.empty()) return {{}, error};
+    return {SavedService{std::move(service), in.has("maintenance")}, {}};
+}
+
+Parsed<SavedCheck> decode_check(std::string_view json) {
+    std::string error;
+    const auto value = parse_line(json);
+    const JsonReader in(value, error);
+    auto check = read_check(in);
+    if (!parse_check_kind(in.text("type"))) in.wrong("type", "ttl, http, tcp, script or systemd");
+    check.definition.source = read_source(in);  // CheckRunner applies the current rules.
+    const auto ttl_since_ms = in.number("ttlSinceMs");
+    if (!error.empty()) return {{}, error};
+    return {SavedCheck{std::move(check), ttl_since_ms}, {}};
+}
+
+}  // namespace agent::registry

@@ -1,0 +1,51 @@
+#pragma once
+// A service that is registered on this host, and what registrations.json keeps of it and its checks.
+//
+// Fed by:  Registrations.
+// Thread:  any; values and pure functions.
+// Holds:   what was encoded is decoded as it was, and so are the lines of earlier releases.
+// Fails:   an error text for a line that makes no sense: see Parsed.
+
+#include "agent/base/model/service.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace agent::registry {
+
+// The owner of a service that was registered through the API: a user, and their systemd unit.
+struct Owner {
+    std::string user = {};  // "1000"; empty: anyone
+    std::string unit = {};
+
+    bool operator==(const Owner&) const = default;
+};
+
+struct LocalService {
+    ServiceDefinition definition;  // without its checks
+    Source source = Source::api;
+    std::int64_t registered_ms = 0;
+    Owner owner = {};  // who registered it last
+
+    // Always false for services that files or units declare: their authors own them.
+    [[nodiscard]] bool belongs_to(const Owner& caller) const;
+};
+
+struct SavedService {
+    LocalService service;
+    bool has_maintenance = false;  // the first release's word for a drain
+};
+
+struct SavedCheck {
+    Check check;
+    std::int64_t ttl_since_ms = 0;  // when a TTL check was last reported; 0: it is none
+};
+
+std::string encode(const LocalService& service, const std::optional<Drain>& drain);
+std::string encode(const SavedCheck& saved);
+Parsed<SavedService> decode_service(std::string_view json);
+Parsed<SavedCheck> decode_check(std::string_view json);
+
+}  // namespace agent::registry

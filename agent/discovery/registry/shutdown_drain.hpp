@@ -1,0 +1,43 @@
+#pragma once
+// Takes this host out of service before it shuts down, so that clients leave first.
+//
+// Fed by:  logind, through ShutdownDelay.
+// Read by: Registrar.
+// Thread:  agent.
+// Holds:   the shutdown waits until all DNS answers with this host's services have expired.
+// Fails:   a rejected drain does not delay the shutdown.
+
+#include "agent/base/host/shutdown_delay.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "coord/base/async.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <chrono>
+#include <functional>
+#include <string>
+
+namespace agent::registry {
+
+class ShutdownDrain {
+public:
+    // How long resolvers may cache an answer with the service.
+    using LongestTtl = std::function<std::chrono::seconds(const std::string& service)>;
+
+    ShutdownDrain(boost::asio::io_context& io, Registrar& registrar, LongestTtl longest_ttl);
+
+    void start() { delay_.start(); }
+    void stop() { delay_.stop(); }
+
+    // Releases the lock when the host may shut down.
+    coord::Task<void> drain(host::ShutdownLock lock);
+    coord::Task<void> undrain();
+
+private:
+    boost::asio::io_context& io_;
+    Registrar& registrar_;
+    const LongestTtl longest_ttl_;
+    host::ShutdownDelay delay_;
+};
+
+}  // namespace agent::registry

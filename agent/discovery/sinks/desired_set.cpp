@@ -1,0 +1,228 @@
+#include "agent/discovery/sinks/desired_set.hpp"
+
+#include "agent/base/config/settings/sinks.hpp"
+#include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <boost/asio/ip/address.hpp>
+#include <boost/json.hpp>
+
+#include <algorithm>
+
+namespace agent::sinks {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::size_t carried_name_bytes_max = 250;
+// nginx's zone holds some tables, and 800 bytes and a TLS session for each server. Unused memory
+// costs nothing.
+constexpr std::size_t zone_kib_min = 64;
+constexpr std::size_t zone_kib_each = 4;
+
+// Returns the address as balancers write it, too; empty if they cannot take it.
+std::string carried_address(std::string_view text) {
+    if (!net::is_ip_address(text) || text.find('%') != std::string_view::npos) return {};
+    return boost::asio::ip::make_address(std::string(text)).to_string();
+}
+
+bool is_carried(const catalog::InstanceView& instance) {
+    const auto& record = instance.record;
+    return !carried_address(instance.address()).empty() && record.port() != 0 &&
+           record.id().size() + record.node().size() <= carried_name_bytes_max;
+}
+
+DesiredInstance desired_instance(const catalog::InstanceView& instance, catalog::Rule rule) {
+    const auto& record = instance.record;
+    const auto weights = record.weights();
+    const auto weight = instance.health == Health::warning ? weights.warning : weights.passing;
+    const auto tags = record.tags();
+    return {.id = std::string(record.id()),
+            .node = std::string(record.node()),
+            .address = carried_address(instance.address()),
+            .port = record.port(),
+            .weight = std::max<std::uint16_t>(weight, 1),
+            .zone = std::string(instance.zone()),
+            .tags = {tags.begin(), tags.end()},
+            .meta = record.meta(),
+            .backup = rule == catalog::Rule::other_zone || rule == catalog::Rule::stand_by,
+            .draining = rule == catalog::Rule::draining || weight == 0};
+}
+
+void keep_distinct(std::vector<std::string>& addresses) {
+    std::sort(addresses.begin(), addresses.end());
+    addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+}
+
+// If balancers cannot take any of the primary instances, only backups are left. Balancers need a
+// primary one: nginx rejects a file without one.
+void keep_first(std::vector<DesiredInstance>& instances) {
+    const auto is_first = [](const auto& one) { return !one.backup && !one.draining; };
+    if (std::any_of(instances.begin(), instances.end(), is_first)) return;
+    for (auto& instance : instances) instance.backup = false;
+}
+
+bool is_in_service(const DesiredService& service) {
+    return std::any_of(service.instances.begin(), service.instances.end(), [](const auto& one) {
+        return !one.draining;
+    });
+}
+
+std::string nginx_zone(const DesiredService& service) {
+    return std::to_string(zone_kib_min + zone_kib_each * service.instances.size()) + "k";
+}
+
+// Replaces invalid UTF-8, which JSON does not allow.
+json::string valid_text(std::string_view text) {
+    json::string valid;
+    while (!text.empty()) {
+        const auto character = coord::first_character(text);
+        valid += character.point ? text.substr(0, character.bytes) : coord::replacement_character;
+        text.remove_prefix(character.bytes);
+    }
+    return valid;
+}
+
+json::object encode_instance(const DesiredInstance& instance) {
+    json::array tags;
+    for (const auto& tag : instance.tags) tags.emplace_back(valid_text(tag));
+    json::object meta;
+    for (const auto& [key, value] : instance.meta) meta[valid_text(key)] = valid_text(value);
+    return {{"id", valid_text(instance.id)},
+            {"node", valid_text(instance.node)},
+            {"address", instance.address},
+            {"port", instance.port},
+            {"endpoint", net::format(net::HostPort{instance.address, instance.port})},
+            {"weight", instance.weight},
+            {"zone", valid_text(instance.zone)},
+            {"tags", std::move(tags)},
+            {"meta", std::move(meta)},
+            {"backup", instance.backup},
+            {"draining", instance.draining}};
+}
+
+template <class T>
+bool read(const json::object& from, std::string_view key, T& to) {
+    const auto* found = from.if_contains(key);
+    if (found == nullptr) return false;
+    auto value = json::try_value_to<T>(*found);
+    if (value) to = std::move(*value);
+    return value.has_value();
+}
+
+const json::array* list_in(const json::object& from, std::string_view key) {
+    const auto* found = from.if_contains(key);
+    return found == nullptr ? nullptr : found->if_array();
+}
+
+std::optional<DesiredInstance> parse_instance(const json::value& value) {
+    const auto* from = value.if_object();
+    DesiredInstance instance;
+    const bool is_whole =
+        from != nullptr && read(*from, "id", instance.id) && read(*from, "node", instance.node) &&
+        read(*from, "address", instance.address) && read(*from, "port", instance.port) &&
+        read(*from, "weight", instance.weight) && read(*from, "zone", instance.zone) &&
+        read(*from, "tags", instance.tags) && read(*from, "meta", instance.meta) &&
+        read(*from, "backup", instance.backup) && read(*from, "draining", instance.draining);
+    const bool is_good = is_whole && instance.port != 0 && instance.weight != 0 &&
+                         !instance.address.empty() &&
+                         carried_address(instance.address) == instance.address;
+    return is_good ? std::optional(std::move(instance)) : std::nullopt;
+}
+
+}  // namespace
+
+bool follows(const std::vector<std::string>& services, std::string_view service) {
+    if (service.size() > carried_name_bytes_max) return false;
+    const bool is_core = service == servers_service;
+    return std::any_of(services.begin(), services.end(), [&](std::string_view pattern) {
+        return is_core ? pattern == service : catalog::covers(pattern, service);
+    });
+}
+
+DesiredService desire(const catalog::ServiceView& service, const config::SinkConfig& sink) {
+    const catalog::Question question{.worst = sink.only_passing ? Health::passing : Health::warning,
+                                     .tags = sink.tags,
+                                     .minds_meta = true,
+                                     .zone = sink.zone};
+    DesiredService desired{.name = service.name, .instances = {}, .is_registered = true};
+    for (const auto& choice : catalog::select(service, question)) {
+        const auto& instance = *choice.instance;
+        if (instance.draining || instance.maintenance)
+            desired.drained.push_back(
+                {std::string(instance.record.id()), std::string(instance.record.node())});
+        if (!catalog::is_in(choice.rule) && choice.rule != catalog::Rule::draining) continue;
+        auto wanted = desired_instance(instance, choice.rule);
+        if (!wanted.draining && !wanted.address.empty())
+            desired.addresses.push_back(wanted.address);
+        if (is_carried(instance))
+            desired.instances.push_back(std::move(wanted));
+        else
+            ++desired.left_out;
+    }
+    keep_distinct(desired.addresses);
+    keep_first(desired.instances);
+    return desired;
+}
+
+DesiredService resize(DesiredService service, std::size_t count) {
+    auto& instances = service.instances;
+    if (instances.size() == count) return service;
+    if (instances.size() > count) instances.resize(count);
+    while (instances.size() < count) {
+        const auto number = instances.size() + 1;
+        DesiredInstance made_up;
+        made_up.id = service.name + "-" + std::to_string(number);
+        made_up.node = "example";
+        made_up.address = "192.0.2." + std::to_string(number % 256);  // RFC 5737: never routed
+        made_up.port = instances.empty() ? std::uint16_t{80} : instances.front().port;
+        instances.push_back(std::move(made_up));
+    }
+    service.addresses.clear();
+    for (const auto& instance : instances)
+        if (!instance.draining) service.addresses.push_back(instance.address);
+    keep_distinct(service.addresses);
+    return service;
+}
+
+json::object to_json(const DesiredSet& set) {
+    json::array services;
+    for (const auto& service : set) {
+        json::array instances;
+        for (const auto& instance : service->instances)
+            instances.emplace_back(encode_instance(instance));
+        services.emplace_back(json::object{{"name", valid_text(service->name)},
+                                           {"instances", std::move(instances)},
+                                           {"addresses", json::value_from(service->addresses)},
+                                           {"in_service", is_in_service(*service)},
+                                           {"lower_name", valid_text(fold_case(service->name))},
+                                           {"nginx_zone", nginx_zone(*service)}});
+    }
+    return {{"services", std::move(services)}};
+}
+
+std::optional<DesiredSet> parse_desired_set(const json::object& json) {
+    const auto* services = list_in(json, "services");
+    if (services == nullptr) return std::nullopt;
+    DesiredSet set;
+    for (const auto& value : *services) {
+        const auto* from = value.if_object();
+        DesiredService service;
+        const auto* instances = from == nullptr ? nullptr : list_in(*from, "instances");
+        if (instances == nullptr || !read(*from, "name", service.name)) return std::nullopt;
+        if (from->contains("addresses") && !read(*from, "addresses", service.addresses))
+            return std::nullopt;
+        for (const auto& address : service.addresses)
+            if (address.empty() || carried_address(address) != address) return std::nullopt;
+        for (const auto& one : *instances) {
+            auto instance = parse_instance(one);
+            if (!instance) return std::nullopt;
+            service.instances.push_back(std::move(*instance));
+        }
+        set.push_back(std::make_shared<const DesiredService>(std::move(service)));
+    }
+    return set;
+}
+
+}  // namespace agent::sinks

@@ -1,0 +1,79 @@
+#pragma once
+// The instances that a sink's target should have, by service.
+//
+// Fed by:  Sinks, with the catalog's views.
+// Read by: each kind of sink.
+// Thread:  any; values and pure functions.
+// Holds:   select() decides which instances are in the set, as for DNS and HTTP. Draining instances
+//          stay, so that their connections can end. Instances that balancers cannot take are left
+//          out: those without an IP address or a port, or with a name above 250 bytes.
+
+#include "agent/base/config/settings/sinks.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/catalog/views.hpp"
+
+#include <boost/json/object.hpp>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::sinks {
+
+struct DesiredInstance {
+    std::string id;
+    std::string node;
+    std::string address;
+    std::uint16_t port = 0;
+    std::uint16_t weight = 1;  // at least 1
+    std::string zone;
+    std::vector<std::string> tags;
+    std::map<std::string, std::string> meta;
+    bool backup = false;    // gets clients only if the others are down
+    bool draining = false;  // gets no new clients
+
+    bool operator==(const DesiredInstance&) const = default;
+};
+
+struct InstanceKey {
+    std::string id;
+    std::string node;
+
+    bool operator==(const InstanceKey&) const = default;
+};
+
+struct DesiredService {
+    std::string name;
+    std::vector<DesiredInstance> instances;
+    // The distinct addresses for new clients, sorted. Instances without a port are included.
+    std::vector<std::string> addresses = {};
+    std::size_t left_out = 0;
+    bool is_registered = false;  // the catalog knows the name
+    // Instances that an operator has drained, even if the target never had them.
+    std::vector<InstanceKey> drained = {};
+
+    bool operator==(const DesiredService&) const = default;
+};
+
+// By name. Unchanged services are shared with the previous set.
+using DesiredSet = std::vector<std::shared_ptr<const DesiredService>>;
+
+// Whether one of the names and patterns ("api-*") matches the service. Patterns do not match the core's
+// own service, "consul": balancers have no use for it.
+bool follows(const std::vector<std::string>& services, std::string_view service);
+
+DesiredService desire(const catalog::ServiceView& service, const config::SinkConfig& sink);
+
+// Returns the service with `count` instances: drops some, or makes some up.
+DesiredService resize(DesiredService service, std::size_t count);
+
+// {"services": [{"name": "web", "instances": [{"id": "web-1", …}], "addresses": ["10.0.0.1"], …}]}
+boost::json::object to_json(const DesiredSet& set);
+// Reads the output of to_json(). Returns nothing if an instance has no IP address or no port.
+std::optional<DesiredSet> parse_desired_set(const boost::json::object& json);
+
+}  // namespace agent::sinks

@@ -1,0 +1,33 @@
+#include "agent/discovery/sinks/exec_sink.hpp"
+
+#include "agent/base/config/settings/sinks.hpp"
+
+#include <boost/json.hpp>
+
+#include <utility>
+
+namespace agent::sinks {
+
+ExecSink::ExecSink(boost::asio::io_context& io,
+                   boost::asio::thread_pool& disk,
+                   const config::SinkConfig& config)
+    : io_(io), disk_(disk), command_{config.command, config.timeout} {}
+
+coord::Task<Parsed<std::string>> ExecSink::render(DesiredSet set) {
+    co_return co_await on_disk(disk_, [&set] {
+        return Parsed<std::string>{boost::json::serialize(to_json(set)) + "\n", {}};
+    });
+}
+
+coord::Task<Outcome> ExecSink::apply(DesiredSet set) {
+    if (told_ == set) co_return Outcome{.is_confirmed = true};
+    auto command = command_;
+    const auto rendered = co_await render(set);
+    command.input = *rendered.value;
+    Outcome outcome{.is_confirmed = true};
+    outcome.error = co_await run_command(io_, std::move(command));
+    if (outcome.error.empty()) told_ = std::move(set);
+    co_return outcome;
+}
+
+}  // namespace agent::sinks

@@ -1,0 +1,279 @@
+#include "agent/discovery/sinks/follower.hpp"
+
+#include "coord/base/log.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+namespace agent::sinks {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+using std::chrono_literals::operator""ms;
+
+coord::MetricFamily
+sink_family(coord::MetricSet& metrics, const std::string& name, const std::string& help) {
+    return {metrics, "roster_sink_" + name, help, "sink"};
+}
+
+std::set<std::string> drained_in(const DesiredSet& set) {
+    std::set<std::string> names;
+    for (const auto& service : set)
+        for (const auto& [id, node] : service->drained) names.insert(instance_name(id, node));
+    return names;
+}
+
+std::set<std::string> common(const std::set<std::string>& a, const std::set<std::string>& b) {
+    std::set<std::string> both;
+    std::set_intersection(a.begin(), a.end(), b.begin(), b.end(), std::inserter(both, both.end()));
+    return both;
+}
+
+// Returns the spelling with the oldest registration. A registration keeps its time over restarts.
+std::string oldest_name(const std::vector<std::shared_ptr<const catalog::ServiceView>>& spellings) {
+    std::string name = spellings.back()->name;
+    if (spellings.size() == 1) return name;
+    std::int64_t oldest_ms = INT64_MAX;
+    for (const auto& view : spellings) {
+        for (const auto& instance : view->instances) {
+            const auto registered_ms = instance.record.unpack().registered_ms;
+            if (registered_ms > oldest_ms) continue;
+            oldest_ms = registered_ms;
+            name = view->name;
+        }
+    }
+    return name;
+}
+
+}  // namespace
+
+Follower::Follower(boost::asio::io_context& io,
+                   config::SinkConfig config,
+                   std::unique_ptr<Sink> sink,
+                   SinkOptions options,
+                   coord::MetricSet& metrics)
+    : config_(std::move(config)),
+      sink_(std::move(sink)),
+      options_(std::move(options)),
+      pace_(config_.wait_min, config_.wait_max),
+      io_(io),
+      timer_(io),
+      ended_(io),
+      failures_(sink_family(metrics, "failures_total", "Attempts to write a sink that failed."),
+                config_.name),
+      overwrites_(sink_family(metrics,
+                              "overwrites_total",
+                              "Times that another program had changed a sink's target."),
+                  config_.name) {
+    metrics.add({coord::MetricKind::gauge,
+                 "roster_sink_behind",
+                 "1 while a sink's target lacks the newest change, otherwise 0.",
+                 0,
+                 {{"sink", config_.name}}},
+                [this] { return static_cast<double>(behind_.value()); });
+    metrics.add({coord::MetricKind::gauge,
+                 "roster_sink_left_out",
+                 "Instances that a sink's target cannot take.",
+                 0,
+                 {{"sink", config_.name}}},
+                [this] { return static_cast<double>(left_out_.value()); });
+    for (const auto& name : config_.services)
+        if (!name.ends_with('*')) update(name, nullptr);
+}
+
+void Follower::start() {
+    options_.report(config_.name, {config_.services});
+    coord::spawn(io_, "sink", run(shared_from_this()));
+}
+
+void Follower::stop() {
+    is_stopped_ = true;
+    timer_.cancel();
+}
+
+coord::Task<void> Follower::ended() {
+    const auto self = shared_from_this();
+    co_await ended_.wait();
+}
+
+void Follower::take(const catalog::Publication& publication) {
+    is_connected_ = publication.connected;
+    bool is_new = false;
+    for (const auto& [before, after] : publication.services) {
+        const std::string_view name = (after ? after : before)->name;
+        if (follows(config_.services, name)) is_new = update(name, after) || is_new;
+    }
+    const bool is_first = !is_known_ && publication.synced && publication.connected;
+    is_known_ = is_known_ || is_first;
+    if (!is_known_ || !(is_new || is_first)) return;
+    if (!released_.empty()) release(common(released_, drained_in(desired_set())));
+    status_.wanted = publication.index;
+    behind_.set(1);
+    left_out_.set(count_left_out());
+    pace_.changed(Clock::now() + (is_first ? options_.settling : 0ms));
+    timer_.cancel();
+}
+
+// Returns whether this changes the instances that the target needs. `view` is null if the service
+// was removed. The target's own files may refer to the name, so it gets the configured spelling, or
+// keeps the one that it has.
+bool Follower::update(std::string_view name, std::shared_ptr<const catalog::ServiceView> view) {
+    if (view)
+        views_.insert_or_assign(std::string(name), std::move(view));
+    else if (const auto gone = views_.find(name); gone != views_.end())
+        views_.erase(gone);
+    const auto spellings = catalog::spellings(views_, name);
+    const auto united = catalog::unite(spellings);
+    const auto named =
+        std::find_if(config_.services.begin(), config_.services.end(), [&](const auto& known) {
+            return catalog::is_same_name(known, name);
+        });
+    const bool is_named = named != config_.services.end();
+    const auto found = services_.find(catalog::AnyCase{name});
+    if (!united && !is_named) {
+        if (found == services_.end()) return false;
+        services_.erase(found);
+        return true;
+    }
+    auto desired = united ? desire(*united, config_) : DesiredService{.name = {}, .instances = {}};
+    if (is_named)
+        desired.name = *named;
+    else
+        desired.name =
+            is_known_ && found != services_.end() ? found->first : oldest_name(spellings);
+    if (found != services_.end() && *found->second == desired) return false;
+    if (found != services_.end()) services_.erase(found);
+    auto key = desired.name;
+    services_.emplace(std::move(key), std::make_shared<const DesiredService>(std::move(desired)));
+    return true;
+}
+
+void Follower::retry() {
+    if (!is_known_) return;
+    pace_.changed(Clock::now());
+    timer_.cancel();
+}
+
+coord::Task<void> Follower::run(std::shared_ptr<Follower> self) {
+    while (!self->is_stopped_) {
+        const auto next = self->pace_.next();
+        if (next <= Clock::now()) {
+            co_await self->attempt();
+            continue;
+        }
+        self->timer_.expires_at(next);
+        co_await self->timer_.async_wait(coord::use_tuple);
+    }
+    self->ended_.set(true);
+}
+
+coord::Task<void> Follower::attempt() {
+    const auto index = status_.wanted;
+    const auto set = desired_set();
+    pace_.began(Clock::now());
+    auto outcome = co_await sink_->apply(set);
+    const auto drained = drained_in(set);
+    if (outcome.is_old_served && !drained.empty()) {
+        outcome.is_unfinished = true;
+    } else if (outcome.error.empty() && !outcome.is_behind) {
+        auto released = common(drained, drained_in(desired_set()));
+        std::erase_if(released, [&](const auto& name) { return outcome.busy.contains(name); });
+        release(std::move(released));
+    }
+    settle(std::move(outcome), index);
+}
+
+void Follower::release(std::set<std::string> instances) {
+    if (instances == released_) return;
+    released_ = std::move(instances);
+    options_.report(config_.name, {config_.services, released_});
+}
+
+void Follower::settle(Outcome outcome, CatalogIndex index) {
+    auto& log = coord::logger("agent.sinks");
+    const bool failed = !outcome.error.empty();
+    const bool is_unfinished =
+        outcome.is_unfinished || outcome.is_behind || !outcome.leaving.empty();
+    pace_.ended(Clock::now(),
+                failed          ? Attempt::failed
+                : is_unfinished ? Attempt::unfinished
+                                : Attempt::done);
+    if (outcome.overwrote) {
+        overwrites_.add();
+        log.warn("another program has changed the target, writing it again sink={}", config_.name);
+    }
+    if (failed) failures_.add();
+    if (failed && outcome.error != status_.error)
+        log.error("cannot update the target, keeping its last state sink={} why=\"{}\"",
+                  config_.name,
+                  outcome.error);
+    if (!failed && !status_.error.empty()) log.info("target updated again sink={}", config_.name);
+    status_.error = std::move(outcome.error);
+    status_.leaving = std::move(outcome.leaving);
+    status_.is_confirmed = outcome.is_confirmed;
+    status_.note = std::move(outcome.note);
+    if (failed || outcome.is_behind) return;
+    if (status_.live != index) {
+        status_.live = index;
+        status_.live_since_ms = options_.clock_ms();
+    }
+    behind_.set(status_.live == status_.wanted ? 0 : 1);
+}
+
+std::size_t Follower::count_left_out() const {
+    std::size_t count = 0;
+    for (const auto& [name, service] : services_) count += service->left_out;
+    return count;
+}
+
+DesiredSet Follower::desired_set() const {
+    DesiredSet set;
+    for (const auto& [name, service] : services_) set.push_back(service);
+    return set;
+}
+
+SinkStatus Follower::status() const {
+    auto status = status_;
+    if (!status.error.empty()) {
+        const auto left = std::max(pace_.next() - Clock::now(), Clock::duration::zero());
+        status.next_try_ms = options_.clock_ms() +
+                             std::chrono::duration_cast<std::chrono::milliseconds>(left).count();
+    }
+    status.left_out = count_left_out();
+    const auto remark = [&](const std::string& text) {
+        status.note += (status.note.empty() ? "" : "; ") + text;
+    };
+    for (const auto& [name, service] : services_) {
+        if (!service->is_registered)
+            status.unknown.push_back(name);
+        else if (service->addresses.empty())
+            remark("no instance of " + name + " is in service");
+    }
+    for (const auto& pattern : config_.services) {
+        const auto is_followed = [&](const auto& one) { return follows({pattern}, one.first); };
+        if (std::none_of(services_.begin(), services_.end(), is_followed))
+            status.unknown.push_back(pattern);
+    }
+    if (is_known_ && !is_connected_) {
+        status.is_confirmed = false;
+        remark("the core is unreachable, so newer changes are unknown");
+    }
+    return status;
+}
+
+coord::Task<Parsed<std::string>> Follower::render(std::map<std::string, std::size_t> counts) {
+    auto set = desired_set();
+    for (auto& service : set) {
+        const auto count = counts.find(service->name);
+        if (count == counts.end()) continue;
+        service = std::make_shared<const DesiredService>(resize(*service, count->second));
+        counts.erase(count);
+    }
+    if (!counts.empty())
+        co_return Parsed<std::string>{{}, "No such service in this sink: " + counts.begin()->first};
+    co_return co_await sink_->render(std::move(set));
+}
+
+}  // namespace agent::sinks

@@ -1,0 +1,101 @@
+#include "agent/discovery/sinks/placed_file.hpp"
+
+#include "coord/base/file.hpp"
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <sstream>
+#include <stdexcept>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace agent::sinks {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr ::mode_t mode_of_new_files = 0644;
+
+// A link to a file elsewhere stays a link.
+fs::path target_of(const fs::path& path) {
+    std::error_code unknown;
+    auto target = fs::weakly_canonical(path, unknown);
+    return unknown ? path : target;
+}
+
+fs::path beside(const fs::path& path, const std::string& suffix) {
+    return path.parent_path() / ("." + path.filename().string() + suffix);
+}
+
+std::string failed_to(const std::string& what, const fs::path& path) {
+    return "cannot " + what + " " + path.string() + ": " + std::strerror(errno);
+}
+
+std::string write_file(const fs::path& path, const std::string& content, ::mode_t mode) {
+    try {
+        coord::replace_file(path, content, mode);
+    } catch (const std::runtime_error& unwritable) {
+        return unwritable.what();
+    }
+    return {};
+}
+
+}  // namespace
+
+PlacedFile::PlacedFile(const fs::path& path)
+    : path_(target_of(path)),
+      candidate_(beside(path_, ".candidate")),
+      last_good_(beside(path_, ".last-good")) {}
+
+std::string PlacedFile::read() const {
+    const std::ifstream in(path_, std::ios::binary);
+    std::ostringstream text;
+    text << in.rdbuf();  // Iterators would throw for a folder or a failing disk.
+    return text.str();
+}
+
+bool PlacedFile::is_approved() const {
+    std::error_code unknown;
+    return !fs::exists(last_good_, unknown);
+}
+
+std::string PlacedFile::stage(const std::string& content) {
+    struct ::stat old {};
+    const bool is_there = ::stat(path_.c_str(), &old) == 0;
+    auto failure =
+        write_file(candidate_, content, is_there ? old.st_mode & 07777U : mode_of_new_files);
+    if (!failure.empty() || !is_there) return failure;
+    const bool is_ours = old.st_uid == ::geteuid() && old.st_gid == ::getegid();
+    if (!is_ours && ::chown(candidate_.c_str(), old.st_uid, old.st_gid) != 0) {
+        failure = failed_to("keep the owner of", path_);
+        drop();
+    }
+    return failure;
+}
+
+void PlacedFile::drop() { ::unlink(candidate_.c_str()); }
+
+std::string PlacedFile::swap() {
+    if (is_approved() && ::link(path_.c_str(), last_good_.c_str()) != 0) {
+        if (errno != ENOENT) return failed_to("keep", path_);
+        // A file that does not exist yet counts as empty.
+        if (auto failure = write_file(last_good_, "", mode_of_new_files); !failure.empty())
+            return failure;
+    }
+    if (::rename(candidate_.c_str(), path_.c_str()) != 0) return failed_to("replace", path_);
+    return {};
+}
+
+std::string PlacedFile::approve() {
+    if (::unlink(last_good_.c_str()) != 0 && errno != ENOENT)
+        return failed_to("remove", last_good_);
+    return {};
+}
+
+std::string PlacedFile::restore() {
+    if (::rename(last_good_.c_str(), path_.c_str()) != 0) return failed_to("restore", path_);
+    return {};
+}
+
+}  // namespace agent::sinks

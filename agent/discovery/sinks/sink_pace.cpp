@@ -1,0 +1,34 @@
+#include "agent/discovery/sinks/sink_pace.hpp"
+
+#include <algorithm>
+
+namespace agent::sinks {
+
+void SinkPace::changed(TimePoint now) {
+    if (!changed_at_) changed_at_ = now;
+}
+
+void SinkPace::began(TimePoint now) {
+    changed_at_.reset();
+    began_at_ = now;
+}
+
+void SinkPace::ended(TimePoint now, Attempt attempt) {
+    const auto rest = std::min<TimePoint::duration>(rest_share * (now - began_at_), rest_max);
+    rested_at_ = now + std::max<TimePoint::duration>(rest, wait_max_);
+    if (attempt == Attempt::failed) {
+        again_ = now + retry_;
+        retry_ = std::min(2 * retry_, retry_max);
+        return;
+    }
+    retry_ = retry_min;
+    again_ = attempt == Attempt::unfinished ? now + soon : now + recheck;
+}
+
+SinkPace::TimePoint SinkPace::next() const {
+    if (!changed_at_) return again_;
+    const auto ready = *changed_at_ + wait_min_;
+    return std::min(again_, rested_at_ ? std::max(ready, *rested_at_) : ready);
+}
+
+}  // namespace agent::sinks

@@ -1,0 +1,60 @@
+#pragma once
+// Tells all hosts which drained instances the sinks of this host have released.
+//
+// Fed by:  Sinks, with the report of each; the states of the client's session.
+// Read by: `roster drain`, which waits for every sink that follows the service.
+// Thread:  agent; the pure functions on any.
+// Holds:   the znode /roster/sinks/<node> exists as long as its agent runs and has sinks. It lists
+//          the services that they follow, so `roster drain` also waits for a host that has not seen
+//          the drain yet. It changes only while something is drained.
+// Fails:   read() returns the ensemble's error. A malformed report is skipped.
+
+#include "agent/base/model/service.hpp"
+#include "agent/discovery/registry/znode_writer.hpp"
+#include "coord/client/client.hpp"
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::sinks {
+
+struct SinkReport {
+    std::vector<std::string> services;  // names and patterns, as configured
+    // By instance_name(): drained, without new clients from the target, and without sessions there.
+    std::set<std::string> released = {};
+
+    bool operator==(const SinkReport&) const = default;
+};
+
+using HostReport = std::map<std::string, SinkReport>;              // by the sink's name
+using HostReports = std::map<std::string, HostReport>;             // by the host's
+using DrainedInstances = std::multimap<std::string, std::string>;  // by service: instance_name()
+
+std::string encode(const HostReport& report);
+Parsed<HostReport> decode_host_report(std::string_view json);
+
+// The sinks that have not released all of `drained`: `sink "edge" on host "h1"`.
+std::vector<std::string> find_holders(const HostReports& reports, const DrainedInstances& drained);
+
+class SinkReports {
+public:
+    SinkReports(coord::Client& client, std::string_view node);
+
+    void put(const std::string& sink, SinkReport report);  // without services: the sink is gone
+    void on_session_state(coord::SessionState state) { writer_.on_session_state(state); }
+    void stop() { writer_.stop(); }
+
+    // Returns the reports of all hosts.
+    [[nodiscard]] coord::Task<coord::Result<HostReports>> read() const;
+
+private:
+    coord::Client& client_;
+    std::string path_;
+    HostReport here_;
+    registry::Reconciler writer_;
+};
+
+}  // namespace agent::sinks

@@ -1,0 +1,21 @@
+#pragma once
+// Fills in a Mustache template.
+//
+// Fed by:  TemplateSink, with the text of the template and a desired set.
+// Thread:  any; pure functions.
+// Holds:   `{{x}}` cannot break the syntax around it, whoever registered x: everything but letters,
+//          digits and `-._~/:@+[]` is percent-encoded. `{{{x}}}` is not encoded.
+// Fails:   for malformed templates and unknown names. Only names below `meta` may be missing.
+
+#include "agent/base/model/service.hpp"
+
+#include <boost/json/object.hpp>
+
+#include <string>
+
+namespace agent::sinks {
+
+// Each object in a list also has the name `last`, which is true for the last one.
+Parsed<std::string> fill_in(const std::string& text, const boost::json::object& data);
+
+}  // namespace agent::sinks

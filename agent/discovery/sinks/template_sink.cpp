@@ -1,0 +1,51 @@
+#include "agent/discovery/sinks/template_sink.hpp"
+
+#include "agent/base/config/settings/sinks.hpp"
+#include "agent/discovery/sinks/template.hpp"
+#include "agent/discovery/sinks/template_text.hpp"
+
+#include <boost/json.hpp>
+
+namespace agent::sinks {
+namespace {
+
+// One instance of each state, so that every name in a template is looked up.
+DesiredSet example_set() {
+    auto service = resize({.name = "example", .instances = {}}, 3);
+    service.instances[0].zone = "a";
+    service.instances[0].tags = {"blue"};
+    service.instances[1].backup = true;
+    service.instances[2].draining = true;
+    return {std::make_shared<const DesiredService>(std::move(service))};
+}
+
+Parsed<std::string> fill_in_file(const std::filesystem::path& source, const DesiredSet& set) {
+    const auto read = read_template(source);
+    if (!read.value) return read;
+    auto checked = fill_in(*read.value, to_json(example_set()));
+    if (!checked.value) return checked;
+    return fill_in(*read.value, to_json(set));
+}
+
+}  // namespace
+
+TemplateSink::TemplateSink(boost::asio::io_context& io,
+                           boost::asio::thread_pool& disk,
+                           const config::SinkConfig& config)
+    : disk_(disk),
+      source_(config.source),
+      placing_(io,
+               disk,
+               {config.into, config.validate, config.reload, config.timeout, config.pid_file}) {}
+
+coord::Task<Parsed<std::string>> TemplateSink::render(DesiredSet set) {
+    co_return co_await on_disk(disk_, [this, &set] { return fill_in_file(source_, set); });
+}
+
+coord::Task<Outcome> TemplateSink::apply(DesiredSet set) {
+    auto rendered = co_await render(std::move(set));
+    if (!rendered.value) co_return Outcome{std::move(rendered.error)};
+    co_return co_await placing_.place(std::move(*rendered.value));
+}
+
+}  // namespace agent::sinks

@@ -1,0 +1,31 @@
+#pragma once
+// A file made from a template: nginx' upstreams, targets of Prometheus, /etc/hosts, and the like.
+//
+// Fed by:  Sinks.
+// Thread:  agent; the template is read and filled in on a thread of `disk`.
+// Holds:   the template is read each time, so a changed template takes effect within seconds.
+// Fails:   see Placing. Also if the template cannot be read or filled in.
+
+#include "agent/discovery/sinks/placing.hpp"
+#include "agent/discovery/sinks/sink.hpp"
+
+#include <filesystem>
+
+namespace agent::sinks {
+
+class TemplateSink : public Sink {
+public:
+    TemplateSink(boost::asio::io_context& io,
+                 boost::asio::thread_pool& disk,
+                 const config::SinkConfig& config);
+
+    coord::Task<Parsed<std::string>> render(DesiredSet set) override;
+    coord::Task<Outcome> apply(DesiredSet set) override;
+
+private:
+    boost::asio::thread_pool& disk_;
+    std::filesystem::path source_;
+    Placing placing_;
+};
+
+}  // namespace agent::sinks

@@ -1,0 +1,108 @@
+#include "agent/discovery/sinks/workers.hpp"
+
+#include "agent/base/host/descendants.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <ctime>
+#include <fstream>
+#include <iterator>
+#include <sstream>
+#include <string_view>
+#include <unistd.h>
+
+namespace agent::sinks {
+namespace {
+
+namespace fs = std::filesystem;
+using std::chrono::milliseconds;
+
+std::vector<::pid_t> read_processes(const fs::path& list) {
+    std::ifstream in(list);
+    return {std::istream_iterator<::pid_t>(in), {}};
+}
+
+// Empty if it runs in no service.
+fs::path find_service_of(::pid_t process) {
+    for (const auto* slice :
+         {"/sys/fs/cgroup/system.slice", "/sys/fs/cgroup/unified/system.slice"}) {
+        std::error_code ended;
+        for (auto group = fs::recursive_directory_iterator(slice, ended);
+             !ended && group != fs::recursive_directory_iterator();
+             group.increment(ended)) {
+            if (group->path().extension() != ".service") continue;
+            const auto processes = read_processes(group->path() / "cgroup.procs");
+            if (std::find(processes.begin(), processes.end(), process) != processes.end())
+                return group->path();
+        }
+    }
+    return {};
+}
+
+// Empty if /proc hides the process.
+std::string name_of(::pid_t process) {
+    std::ifstream in("/proc/" + std::to_string(process) + "/comm");
+    std::string name;
+    std::getline(in, name);
+    return name;
+}
+
+std::optional<milliseconds> age_of(::pid_t process) {
+    constexpr int start_time =
+        20;  // in ticks since the boot; counted from after the name, which may have spaces
+    std::ifstream in("/proc/" + std::to_string(process) + "/stat");
+    std::string line;
+    std::getline(in, line);
+    std::istringstream fields(line.substr(std::min(line.rfind(')') + 1, line.size())));
+    std::string field;
+    for (int i = 0; i < start_time && fields >> field; ++i) {
+    }
+    if (!fields) return std::nullopt;
+    ::timespec now{};
+    ::clock_gettime(CLOCK_BOOTTIME, &now);
+    const auto started = 1000 * std::stoll(field) / ::sysconf(_SC_CLK_TCK);
+    return milliseconds(1000 * now.tv_sec + now.tv_nsec / 1'000'000 - started);
+}
+
+}  // namespace
+
+bool Workers::has(::pid_t process) const {
+    return std::any_of(
+        all.begin(), all.end(), [&](const auto& worker) { return worker.process == process; });
+}
+
+Workers find_workers(const fs::path& pid_file) {
+    ::pid_t program = 0;
+    std::ifstream(pid_file) >> program;
+    Workers found;
+    found.is_running = program > 0 && (::kill(program, 0) == 0 || errno != ESRCH);
+    if (!found.is_running) return found;
+    found.program = name_of(program);
+    if (!found.program.empty()) {
+        for (const auto process : host::children_of(program))
+            found.all.push_back({process, age_of(process)});
+        return found;
+    }
+    const auto service = find_service_of(program);
+    found.is_hidden = service.empty();
+    found.program = service.stem();
+    if (found.is_hidden) return found;
+    for (const auto process : read_processes(service / "cgroup.procs"))
+        if (process != program) found.all.push_back({process});
+    return found;
+}
+
+std::string program_of(::pid_t process) {
+    const auto name = name_of(process);
+    return name.empty() ? find_service_of(process).stem().string() : name;
+}
+
+bool replaces_workers(const std::string& program) {
+    constexpr std::array<std::string_view, 5> known{
+        "nginx", "angie", "haproxy", "apache2", "httpd"};
+    return std::find(known.begin(), known.end(), program) != known.end();
+}
+
+}  // namespace agent::sinks

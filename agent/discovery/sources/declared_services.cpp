@@ -1,0 +1,161 @@
+#include "agent/discovery/sources/declared_services.hpp"
+
+#include "agent/base/config/services.hpp"
+#include "agent/base/config/spelling.hpp"
+#include "coord/base/log.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::sources {
+namespace {
+
+// Returns why a repair cannot run this action; empty if it can.
+std::string find_action_fault(const std::string& action,
+                              const std::vector<config::CommandConfig>& commands) {
+    if (action == config::restart_action) return {};
+    auto fault = config::find_repair_fault(action, commands);
+    if (fault.empty() || config::nearest(action, {config::restart_action}).empty()) return fault;
+    return "unknown action \"" + action + "\": did you mean \"restart\"?";
+}
+
+}  // namespace
+
+DeclaredServices::DeclaredServices(boost::asio::io_context& io,
+                                   registry::Registrar& registrar,
+                                   DeclaredServicesOptions options)
+    : io_(io),
+      registrar_(registrar),
+      options_(std::move(options)),
+      directory_(
+          io,
+          options_.directory,
+          [this](const auto& all) {
+              in_files_ = all;
+              coord::spawn(io_, "apply files", [this]() -> coord::Task<void> { co_await apply(); });
+          },
+          options_.scripts),
+      units_(io, [this](const auto& orders) { carry_out(orders); }) {}
+
+void DeclaredServices::configure(config::ServicesFile configured,
+                                 std::vector<config::CommandConfig> commands) {
+    configured_ = std::move(configured);
+    commands_ = std::move(commands);
+}
+
+void DeclaredServices::start() {
+    directory_.start();
+    std::vector<ServiceDefinition> registered;
+    for (const auto& [id, service] : registrar_.services()) {
+        if (service.source == Source::unit) registered.push_back(service.definition);
+    }
+    units_.start(registered);
+}
+
+void DeclaredServices::stop() {
+    directory_.stop();
+    units_.stop();
+}
+
+std::string DeclaredServices::find_declaration(const std::string& id) const {
+    auto file = directory_.find_file(id);
+    return file.empty() ? "the configuration" : file;
+}
+
+std::vector<config::Repairable> DeclaredServices::list_repairables() const {
+    auto all = units_.followed().list_repairables(repairs_);
+    all.insert(all.end(), repairables_.begin(), repairables_.end());
+    return all;
+}
+
+coord::Task<std::string> DeclaredServices::apply() {
+    auto services = configured_.services;
+    services.insert(services.end(), in_files_.services.begin(), in_files_.services.end());
+    auto checks = configured_.node_checks;
+    checks.insert(checks.end(), in_files_.node_checks.begin(), in_files_.node_checks.end());
+    std::erase_if(checks, [&](const auto& check) { return config::attach_check(check, services); });
+    awaited_.clear();
+    for (const auto& check : checks) awaited_.insert(check.service_id);
+    repairs_ = configured_.repairs;
+    repairs_.insert(repairs_.end(), in_files_.repairs.begin(), in_files_.repairs.end());
+    repairables_.clear();
+    if (!repairs_.empty()) repairables_ = config::list_repairables({services, checks, repairs_});
+    const auto of_units = std::stable_partition(
+        services.begin(), services.end(), [](const auto& service) { return service.unit.empty(); });
+    units_.set_rules({of_units, services.end()});
+    services.erase(of_units, services.end());
+    // The services that a broken file declared before this start are unknown, so nothing is deregistered.
+    const auto undeclared =
+        directory_.is_whole() ? registry::Undeclared::removed : registry::Undeclared::kept;
+    const auto verdict =
+        co_await registrar_.apply_config(std::move(services), std::move(checks), undeclared);
+    auto faults = find_repair_faults();
+    if (!faults.empty())
+        coord::logger("agent").warn("a repair cannot run: {}", faults.substr(0, faults.find('\n')));
+    for (const auto& fault : unit_faults_) faults += fault + "\n";
+    if (!verdict) co_return directory_.find_errors() + faults;
+    coord::logger("agent").warn("declared in files, but not applied: {}", verdict->message);
+    co_return directory_.find_errors() + faults + verdict->message;
+}
+
+// The files of services.d are read without the commands, which are in roster.toml.
+std::string DeclaredServices::find_repair_faults() const {
+    std::string faults;
+    for (const auto& rule : in_files_.repairs) {
+        const auto fault = find_action_fault(rule.action, commands_);
+        if (fault.empty()) continue;
+        const auto file = directory_.find_file(rule.service);
+        faults += (file.empty() ? "check " + rule.check : file) + ": " + fault + "\n";
+    }
+    return faults;
+}
+
+void DeclaredServices::check_unit_repairs() {
+    const auto before = std::exchange(unit_faults_, {});
+    for (const auto& one : units_.followed().list_repairables({})) {
+        for (const auto& rule : one.rules) {
+            const auto fault = find_action_fault(rule.action, commands_);
+            if (!fault.empty()) unit_faults_.insert(one.unit + ": Repair=: " + fault);
+        }
+    }
+    for (const auto& fault : unit_faults_)
+        if (!before.contains(fault)) coord::logger("agent").warn("a repair cannot run: {}", fault);
+}
+
+void DeclaredServices::carry_out(const UnitOrders& orders) {
+    check_unit_repairs();
+    for (const auto& id : orders.to_deregister) {
+        // It looks at the registrar only now, because an earlier order may still be waiting.
+        coord::spawn(io_, "deregister unit", [this, id]() -> coord::Task<void> {
+            const auto known = registrar_.services().find(id);
+            if (known != registrar_.services().end() && known->second.source == Source::unit)
+                co_await registrar_.withdraw_service(id);
+        });
+    }
+    for (const auto& service : orders.to_register)
+        coord::spawn(io_, "register unit", register_unit(service));
+    for (const auto& [check, status] : orders.statuses) {
+        registrar_.set_check_status(check, status);
+        options_.reported(check, status);
+    }
+}
+
+coord::Task<void> DeclaredServices::register_unit(ServiceDefinition service) {
+    const auto id = service.id;
+    const auto unit = service.unit;
+    const auto known = registrar_.services().find(id);
+    const bool is_configured =
+        known != registrar_.services().end() && known->second.source == Source::config;
+    std::string why = "a service of the configuration has this id";
+    if (!is_configured) {
+        const auto refused =
+            co_await registrar_.register_service(std::move(service), Source::unit, true);
+        if (!refused && awaited_.contains(id)) co_await apply();  // adds its checks from files
+        if (!refused || refused->kind == registry::Rejection::Kind::unavailable) co_return;
+        why = refused->message;
+    }
+    coord::logger("agent.units")
+        .error("service not registered unit={} id={} why=\"{}\"", unit, id, why);
+}
+
+}  // namespace agent::sources

@@ -1,0 +1,347 @@
+#include "agent/discovery/sources/followed_units.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <fnmatch.h>
+#include <utility>
+
+namespace agent::sources {
+namespace {
+
+bool is_active(const std::optional<host::Unit>& unit) {
+    return unit && (unit->active_state == "active" || unit->active_state == "reloading" ||
+                    unit->active_state == "refreshing");
+}
+
+// A restart passes through "inactive".
+bool is_gone(const std::optional<host::Unit>& unit) {
+    return !unit || (unit->active_state == "inactive" && !unit->has_job && !unit->may_restart);
+}
+
+bool has_failed(const host::Unit& unit) { return !unit.result.empty() && unit.result != "success"; }
+
+// "failed: exit-code 3", "activating: signal 9", in systemd's words.
+std::string describe(const host::Unit& unit) {
+    auto text = unit.active_state;
+    if (has_failed(unit)) text += ": " + unit.result;
+    const bool has_status = unit.result == "exit-code" || unit.result == "signal";
+    // The status is that of the main process. It is 0 if another command has failed.
+    if (has_status && unit.exit_status != 0) text += " " + std::to_string(unit.exit_status);
+    return text;
+}
+
+// Returns the service that a rule declares for one of its units.
+ServiceDefinition instantiate(ServiceDefinition service, const std::string& unit) {
+    const auto is_default = service.id == config::expand_specifiers("%N", service.unit);
+    service.id = config::expand_specifiers(is_default ? "%N" : service.id, unit);
+    service.name = config::expand_specifiers(service.name, unit);
+    for (auto& tag : service.tags) tag = config::expand_specifiers(tag, unit);
+    for (auto& [key, value] : service.meta) value = config::expand_specifiers(value, unit);
+    // Each instance of a template needs its own checks.
+    for (auto& check : service.checks) check.id.clear();
+    service.unit = unit;
+    return service;
+}
+
+CheckDefinition check_of(const std::string& service_id, const std::string& unit) {
+    CheckDefinition check;
+    check.id = "systemd:" + service_id;
+    check.name = "Unit " + unit;
+    check.kind = CheckKind::systemd;
+    check.systemd = unit;
+    check.initial_status = Health::passing;
+    return check;
+}
+
+// For systemd, such a unit is active as soon as the command runs.
+bool starts_container(const host::Unit& unit) {
+    const bool tells_readiness = unit.type == "notify" || unit.type == "notify-reload" ||
+                                 unit.type == "forking" || unit.type == "oneshot";
+    const auto program = unit.program.substr(unit.program.rfind('/') + 1);
+    return !tells_readiness &&
+           (program.starts_with("docker") || program.starts_with("podman") || program == "nerdctl");
+}
+
+constexpr int looks_before_complaint = 10;
+constexpr int container_looks_before_complaint = 60;  // about a minute
+
+std::string join(const std::set<std::uint16_t>& ports) {
+    std::string text;
+    for (const auto port : ports) text += (text.empty() ? "" : ", ") + std::to_string(port);
+    return text;
+}
+
+}  // namespace
+
+// ---- what is reported
+
+void FollowedUnits::restore(const ServiceDefinition& service) {
+    auto& followed = units_[service.unit];
+    followed.ids.insert(service.id);
+    followed.port = service.port;
+    followed.open_ports.insert(service.port);
+    owners_[service.id] = service.unit;
+}
+
+void FollowedUnits::set_rules(std::vector<ServiceDefinition> rules) {
+    rules_ = std::move(rules);
+    for (const auto& [name, followed] : units_) {
+        if (followed.unit) refresh(name);
+    }
+}
+
+void FollowedUnits::set_checks(const std::vector<Check>& checks) {
+    const auto before = std::exchange(checks_, {});
+    for (const auto& [definition, status] : checks) {
+        if (definition.kind == CheckKind::systemd)
+            checks_[definition.systemd].insert(definition.id);
+    }
+    for (const auto& [unit, ids] : checks_) {
+        const auto known = before.find(unit);
+        if (known == before.end() || known->second != ids) refresh_checks(unit);
+    }
+}
+
+void FollowedUnits::load(const host::Unit& unit, config::UnitDeclaration declared) {
+    auto& followed = units_[unit.name];
+    followed.repairs = std::move(declared.repairs);
+    if (declared.fault.empty())
+        followed.declared = std::move(declared.service);
+    else
+        complain(followed, std::move(declared.fault));
+    change(unit);
+}
+
+void FollowedUnits::change(const host::Unit& unit) {
+    auto& followed = units_[unit.name];
+    const bool was_active = is_active(followed.unit);
+    followed.unit = unit;
+    if (was_active && !is_active(unit)) {
+        // The next process may listen on another port.
+        followed.registered.clear();
+        followed.ports.clear();
+        followed.open_ports.clear();
+        followed.port = 0;
+        followed.looks = 0;
+        const bool is_told = has_failed(unit) && !followed.ids.empty();
+        if (is_told && std::has_single_bit(++followed.failures)) {
+            complain(followed,
+                     unit.name + " is " + describe(unit) +
+                         " (failures so far: " + std::to_string(followed.failures) + ")");
+        }
+    }
+    refresh(unit.name);
+}
+
+void FollowedUnits::unload(const std::string& name) {
+    units_[name].unit.reset();
+    refresh(name);
+    if (!held_.contains(name)) units_.erase(name);
+}
+
+void FollowedUnits::hold(const std::string& name, bool is_held) {
+    if (is_held) {
+        held_.insert(name);
+        return;
+    }
+    held_.extract(name);
+    if (find(name) == nullptr)
+        unload(name);
+    else
+        refresh(name);
+}
+
+void FollowedUnits::listed() {
+    is_listed_ = true;
+    std::vector<std::string> gone;
+    for (const auto& [name, followed] : units_) {
+        if (!followed.unit) gone.push_back(name);
+    }
+    for (const auto& name : gone) unload(name);
+    for (const auto& [name, ids] : checks_) refresh_checks(name);
+}
+
+bool FollowedUnits::take_ports(const std::string& name, const std::set<std::uint16_t>& ports) {
+    const auto found = units_.find(name);
+    if (found == units_.end() || !is_active(found->second.unit)) return true;
+    auto& followed = found->second;
+    // A program may open several ports, one after the other.
+    const bool is_settled = !ports.empty() && ports == followed.ports;
+    followed.ports = ports;
+    const auto set_port = "set it with 'roster register --unit " + name + " --port PORT'";
+    if (++followed.looks == looks_before_complaint && ports.empty())
+        complain(followed, name + " is not registered: it listens on no port; " + set_port);
+    if (!is_settled) return false;
+    followed.port = ports.size() == 1 ? *ports.begin() : 0;
+    if (followed.port == 0) {
+        complain(followed,
+                 name + " is not registered: it listens on the ports " + join(ports) + "; " +
+                     set_port);
+    }
+    refresh(name);
+    return true;
+}
+
+bool FollowedUnits::take_open_ports(const std::string& name, const std::set<std::uint16_t>& ports) {
+    const auto found = units_.find(name);
+    if (found == units_.end() || !is_active(found->second.unit)) return true;
+    auto& followed = found->second;
+    followed.open_ports = ports;
+    refresh(name);
+    if (followed.lacks_container && ++followed.looks == container_looks_before_complaint)
+        complain(followed, name + " is not registered: its container has not opened the port yet");
+    return !followed.lacks_container;
+}
+
+UnitOrders FollowedUnits::take_orders() {
+    // Another unit may be waiting for an id that is free now.
+    if (std::exchange(is_id_free_, false)) {
+        for (auto& [name, followed] : units_)
+            if (is_active(followed.unit)) offer(name, followed);
+    }
+    return std::exchange(orders_, {});
+}
+
+// ---- what follows
+
+void FollowedUnits::refresh(const std::string& name) {
+    auto& followed = units_[name];
+    if (is_active(followed.unit)) {
+        offer(name, followed);
+    } else if (!held_.contains(name)) {
+        // A unit that has failed or restarts keeps the services that are still declared.
+        std::set<std::string> kept;
+        if (!is_gone(followed.unit))
+            for (const auto& service : services_of(name, followed)) kept.insert(service.id);
+        withdraw(followed, kept);
+    }
+    refresh_checks(name);
+}
+
+void FollowedUnits::refresh_checks(const std::string& name) {
+    const auto checks = checks_.find(name);
+    const auto found = units_.find(name);
+    const bool is_known = is_listed_ || (found != units_.end() && found->second.unit);
+    if (checks == checks_.end() || !is_known) return;
+    for (const auto& id : checks->second) orders_.statuses[id] = status_of(name);
+}
+
+const host::Unit* FollowedUnits::find(const std::string& name) const {
+    const auto found = units_.find(name);
+    return found == units_.end() || !found->second.unit ? nullptr : &*found->second.unit;
+}
+
+std::vector<config::Repairable>
+FollowedUnits::list_repairables(const std::vector<config::RepairRule>& repairs) const {
+    std::vector<config::Repairable> all;
+    const auto add = [&](const auto& declared, ServiceDefinition service, const auto& rules) {
+        service.checks.push_back(check_of(service.id, service.unit));
+        if (auto found = config::find_repairable(declared, std::move(service), rules))
+            all.push_back(std::move(*found));
+    };
+    for (const auto& [name, followed] : units_) {
+        if (!followed.unit) continue;
+        if (followed.declared && !followed.repairs.empty())
+            add(*followed.declared, *followed.declared, followed.repairs);
+        if (repairs.empty()) continue;
+        for (const auto& rule : rules_)
+            if (::fnmatch(rule.unit.c_str(), name.c_str(), 0) == 0)
+                add(rule, instantiate(rule, name), repairs);
+    }
+    return all;
+}
+
+CheckStatus FollowedUnits::status_of(const std::string& name) const {
+    const auto found = units_.find(name);
+    if (found == units_.end() || !found->second.unit) return {Health::critical, "not loaded"};
+    const auto& followed = found->second;
+    if (!is_active(followed.unit)) return {Health::critical, describe(*followed.unit)};
+    if (followed.lacks_port) return {Health::critical, "active, but its port is not known yet"};
+    if (followed.lacks_container)
+        return {Health::critical, "active, but its container has not opened the port yet"};
+    return {Health::passing, {}};
+}
+
+std::vector<ServiceDefinition> FollowedUnits::services_of(const std::string& name,
+                                                          const Followed& followed) const {
+    std::vector<ServiceDefinition> services;
+    if (followed.declared) services.push_back(*followed.declared);
+    for (const auto& rule : rules_) {
+        if (::fnmatch(rule.unit.c_str(), name.c_str(), 0) == 0)
+            services.push_back(instantiate(rule, name));
+    }
+    for (auto& service : services) service.checks.push_back(check_of(service.id, name));
+    return services;
+}
+
+void FollowedUnits::offer(const std::string& name, Followed& followed) {
+    std::set<std::string> ids;
+    std::vector<ServiceDefinition> complete;
+    followed.lacks_port = false;
+    followed.lacks_container = false;
+    const bool awaits_container = starts_container(*followed.unit);
+    bool has_any_port = false;  // the service uses the port on which the unit listens
+    for (auto& service : services_of(name, followed)) {
+        const auto [owner, is_new] = owners_.emplace(service.id, name);
+        if (owner->second != name || !ids.insert(service.id).second) {
+            complain(followed,
+                     "service \"" + service.id + "\" of " + name +
+                         " is not registered: " + owner->second + " has one with this id");
+            continue;
+        }
+        has_any_port = has_any_port || service.port == 0;
+        if (service.port == 0) service.port = followed.port;
+        const auto other = offerer_of(service, name);
+        if (!other.empty()) {
+            complain(followed,
+                     "service \"" + service.id + "\" of " + name + " has port " +
+                         std::to_string(service.port) + ", like " + other +
+                         ": one of them may be wrong");
+        }
+        if (service.port == 0)
+            followed.lacks_port = true;
+        else if (awaits_container && !followed.open_ports.contains(service.port))
+            followed.lacks_container = true;
+        else
+            complete.push_back(std::move(service));
+    }
+    if (followed.lacks_container) orders_.without_container.insert(name);
+    if (has_any_port && followed.looks == 0) orders_.without_port.insert(name);
+    withdraw(followed, ids);
+    followed.ids = std::move(ids);
+    if (complete == followed.registered) return;
+    followed.registered = complete;
+    std::move(complete.begin(), complete.end(), std::back_inserter(orders_.to_register));
+}
+
+std::string FollowedUnits::offerer_of(const ServiceDefinition& service,
+                                      const std::string& except) const {
+    const auto is_same = [&](const ServiceDefinition& other) {
+        return other.port == service.port && other.address == service.address;
+    };
+    for (const auto& [name, followed] : units_) {
+        if (name != except && std::ranges::any_of(followed.registered, is_same)) return name;
+    }
+    return {};
+}
+
+void FollowedUnits::withdraw(Followed& followed, const std::set<std::string>& kept) {
+    for (const auto& id : std::exchange(followed.ids, {})) {
+        if (kept.contains(id)) {
+            followed.ids.insert(id);
+            continue;
+        }
+        std::erase_if(followed.registered, [&](const auto& one) { return one.id == id; });
+        orders_.to_deregister.insert(id);
+        owners_.erase(id);
+        is_id_free_ = true;
+    }
+}
+
+void FollowedUnits::complain(Followed& followed, std::string complaint) {
+    if (complaint == followed.complaint) return;
+    followed.complaint = complaint;
+    orders_.complaints.push_back(std::move(complaint));
+}
+
+}  // namespace agent::sources

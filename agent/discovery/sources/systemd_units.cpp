@@ -1,0 +1,117 @@
+// Tested by: tests/system/units_test.py
+
+#include "agent/discovery/sources/systemd_units.hpp"
+
+#include "agent/base/host/sockets.hpp"
+#include "coord/base/log.hpp"
+
+#include <algorithm>
+#include <fstream>
+#include <utility>
+
+namespace agent::sources {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::size_t file_bytes_max = std::size_t{64} << 10U;
+constexpr std::chrono::milliseconds pause_min{25};
+constexpr std::chrono::milliseconds pause_max{1'000};
+
+// systemd has read the file before. A file that we cannot read declares nothing.
+std::string read_file(const std::string& path) {
+    std::ifstream in(path, std::ios::binary);
+    std::string text(file_bytes_max, '\0');
+    in.read(text.data(), static_cast<std::streamsize>(text.size()));
+    text.resize(static_cast<std::size_t>(in.gcount()));
+    return text;
+}
+
+}  // namespace
+
+SystemdUnits::SystemdUnits(asio::io_context& io, Carry carry)
+    : carry_(std::move(carry)),
+      units_(io,
+             {.loaded = [this](const auto& unit) { load(unit); },
+              .changed = [this](const auto& unit) { followed_.change(unit); },
+              .unloaded = [this](const auto& name) { followed_.unload(name); },
+              .listed = [this] { followed_.listed(); },
+              .settled = [this] { carry_out(); }}),
+      timer_(io) {}
+
+void SystemdUnits::start(const std::vector<ServiceDefinition>& registered) {
+    for (const auto& service : registered) followed_.restore(service);
+    units_.start();
+}
+
+void SystemdUnits::stop() {
+    units_.stop();
+    timer_.cancel();
+}
+
+void SystemdUnits::set_rules(std::vector<ServiceDefinition> rules) {
+    followed_.set_rules(std::move(rules));
+    carry_out();
+}
+
+void SystemdUnits::set_checks(const std::vector<Check>& checks) {
+    followed_.set_checks(checks);
+    carry_out();
+}
+
+void SystemdUnits::hold(const std::string& name, bool is_held) {
+    followed_.hold(name, is_held);
+    carry_out();
+}
+
+void SystemdUnits::load(const host::Unit& unit) {
+    const auto searched = without_port_.find(unit.name);
+    if (searched != without_port_.end()) {
+        searched->second = unit.control_group;
+        // The unit has already ended. Its ports are looked up again when it next starts.
+        if (unit.control_group.empty() && unit.active_state != "active")
+            without_port_.erase(searched);
+    }
+    std::vector<config::UnitFile> files;
+    for (const auto& path : unit.files) files.push_back({path, read_file(path)});
+    followed_.load(unit, config::read_unit_files(unit.name, files));
+}
+
+void SystemdUnits::carry_out() {
+    const auto orders = followed_.take_orders();
+    for (const auto& complaint : orders.complaints)
+        coord::logger("agent.units").warn("{}", complaint);
+    for (const auto& unit : orders.without_port) {
+        if (!without_port_.emplace(unit, std::string()).second) continue;
+        units_.look_at(unit);  // Reports do not include the control group.
+        pause_ = pause_min;
+        look_for_ports();
+    }
+    for (const auto& unit : orders.without_container) {
+        if (!without_container_.insert(unit).second) continue;
+        pause_ = pause_min;
+        look_for_ports();
+    }
+    carry_(orders);
+}
+
+void SystemdUnits::look_for_ports() {
+    timer_.expires_after(pause_);
+    timer_.async_wait([this](const auto& cancelled) {
+        if (cancelled) return;
+        std::erase_if(without_port_, [this](const auto& unit) {
+            return !unit.second.empty() &&
+                   followed_.take_ports(unit.first, host::listening_ports(unit.second));
+        });
+        if (!without_container_.empty()) {
+            std::erase_if(without_container_, [this, ports = host::open_ports()](const auto& unit) {
+                return followed_.take_open_ports(unit, ports);
+            });
+        }
+        pause_ = std::min(pause_ * 2, pause_max);
+        if (!without_port_.empty() || !without_container_.empty()) look_for_ports();
+        carry_out();
+    });
+}
+
+}  // namespace agent::sources

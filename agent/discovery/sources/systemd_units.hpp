@@ -1,0 +1,56 @@
+#pragma once
+// Registers the services of systemd's units, and keeps systemd checks current.
+//
+// Fed by:  systemd, through Units; the files of its units; the configuration.
+// Read by: Agent, which passes the orders to the registrar.
+// Thread:  agent.
+// Holds:   all decisions are made in FollowedUnits.
+
+#include "agent/base/host/units.hpp"
+#include "agent/discovery/sources/followed_units.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace agent::sources {
+
+class SystemdUnits {
+public:
+    using Carry = std::function<void(const UnitOrders& orders)>;
+
+    SystemdUnits(boost::asio::io_context& io, Carry carry);
+
+    // `registered`: the services that a previous process has registered for units.
+    void start(const std::vector<ServiceDefinition>& registered);
+    void stop();
+    // The services of the configuration that have a unit.
+    void set_rules(std::vector<ServiceDefinition> rules);
+    void set_checks(const std::vector<Check>& checks);
+    void hold(const std::string& name, bool is_held);
+    [[nodiscard]] const host::Unit* find(const std::string& name) const {
+        return followed_.find(name);
+    }
+    [[nodiscard]] const FollowedUnits& followed() const { return followed_; }
+
+private:
+    void load(const host::Unit& unit);
+    void carry_out();
+    void look_for_ports();
+    [[nodiscard]] bool find_port(const std::string& unit);
+
+    Carry carry_;
+    FollowedUnits followed_;
+    host::Units units_;
+    boost::asio::steady_timer timer_;
+    std::map<std::string, std::string> without_port_;  // units, and their control groups
+    std::set<std::string> without_container_;          // units whose container opens no port yet
+    std::chrono::milliseconds pause_{0};               // until the next look for ports
+};
+
+}  // namespace agent::sources

@@ -1,0 +1,415 @@
+#include "agent/fleet/files/keeper.hpp"
+
+#include "agent/discovery/registry/znode_writer.hpp"
+#include "agent/discovery/sinks/root_sink.hpp"
+#include "agent/fleet/files/install.hpp"
+#include "agent/fleet/files/rollout.hpp"
+#include "agent/fleet/files/root_install.hpp"
+#include "agent/fleet/files/service_trial.hpp"
+#include "agent/fleet/files/turnstile.hpp"
+#include "coord/base/encoding.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <fstream>
+#include <utility>
+
+namespace agent::files {
+namespace {
+
+constexpr std::chrono::milliseconds first_retry{500};
+constexpr std::chrono::milliseconds look_interval{300'000};  // finds edits; the longest retry
+constexpr std::chrono::seconds report_patience{2};
+// An offer lists the names that the host takes, as far as they fit into its znode.
+constexpr std::size_t offered_name_bytes_max = jobs::offers_bytes_max / 2;
+constexpr std::size_t bytes_per_offered_name = 6;  // of JSON; escapes may double a name
+
+// One set of this host.
+struct KeptSet {
+    KeptSet(boost::asio::io_context& io, config::FilesConfig given)
+        : config(std::move(given)), turnstile(io), timer(io) {}
+
+    void wake() {
+        is_due = true;
+        retry = first_retry;
+        timer.cancel();
+    }
+
+    config::FilesConfig config;
+    Turnstile turnstile;
+    boost::asio::steady_timer timer;  // until the next look
+    std::chrono::milliseconds retry = first_retry;
+    std::optional<Holding> holding;
+    SetReport report;
+    std::string awaited;  // why its services are critical; empty: they are not
+    bool is_returning = false;
+    bool is_due = false;
+    bool is_removed = false;
+};
+using SetPtr = std::shared_ptr<KeptSet>;
+
+}  // namespace
+
+struct Keeper::State : std::enable_shared_from_this<State> {
+    State(coord::Client& of_agent,
+          jobs::Orders& engine,
+          registry::Registrar& services,
+          checks::CheckRunner& runner,
+          KeeperOptions given)
+        : client(of_agent),
+          orders(engine),
+          registrar(services),
+          checks(runner),
+          options(std::move(given)),
+          writer(
+              client.io(),
+              client,
+              {},
+              [this](const auto&) { return report(); },
+              [](const auto&) {}) {}
+
+    // ---- the sets, and their services
+
+    void configure(const std::vector<config::FilesConfig>& configs) {
+        auto former = std::exchange(sets, {});
+        std::vector<jobs::Offer> offers;
+        std::size_t name_bytes = 0;
+        for (const auto& config : configs) {
+            auto known = former.extract(config.set);
+            const auto& set = sets[config.set] = known ? known.mapped() : add(config);
+            set->config = config;
+            set->wake();
+            jobs::Params taken;
+            for (const auto& [name, target] : config.into) {
+                taken[name] = "";
+                name_bytes += 2 * name.size() + bytes_per_offered_name;
+            }
+            if (name_bytes > offered_name_bytes_max) taken.clear();
+            offers.push_back({order_kind, config.set, std::move(taken)});
+        }
+        for (const auto& [name, set] : former) {
+            set->is_removed = true;
+            set->wake();
+        }
+        orders.offer(order_kind, std::move(offers));
+        if (!sets.empty() || !former.empty()) publish();
+    }
+
+    // A service that already serves goes on until the set is known to be behind.
+    SetPtr add(const config::FilesConfig& config) {
+        if (!disk) disk.emplace(1);
+        auto set = std::make_shared<KeptSet>(client.io(), config);
+        const auto is_served = [this](const auto& entry) {
+            return registrar.services().contains(entry);
+        };
+        if (std::none_of(config.services.begin(), config.services.end(), is_served) && is_started)
+            begin_return(*set);
+        boost::asio::post(client.io(), [self = shared_from_this(), set] {
+            coord::spawn(self->client.io(), "files", follow(self, set));
+        });
+        return set;
+    }
+
+    static void begin_return(KeptSet& set) {
+        set.is_returning = true;
+        set.awaited = "Waits for the decided version of the files \"" + set.config.set + "\"";
+    }
+
+    // A host that has kept its session has missed no push: so a restart takes no service out.
+    void meet_session(std::string id) {
+        const bool is_new = id != session || id.empty();
+        session = std::move(id);
+        for (const auto& [name, set] : sets) {
+            if (is_new) begin_return(*set);
+            set->wake();
+        }
+        if (!sets.empty()) publish();
+    }
+
+    void publish() {
+        std::map<std::string, std::string> reasons;
+        for (const auto& [name, set] : sets) {
+            if (set->awaited.empty()) continue;
+            for (const auto& service : set->config.services) reasons[service] = set->awaited;
+        }
+        waiting.set(reasons.size());
+        keep_session(reasons.empty() ? session : std::string());
+        registrar.set_awaiting_files(std::move(reasons));
+        writer.changed(report_path(options.node));
+    }
+
+    // The file names the session in which no service waits.
+    void keep_session(const std::string& id) {
+        if (std::exchange(kept_session, id) == id) return;
+        boost::asio::post(*disk, [file = session_file(), id] { std::ofstream(file) << id; });
+    }
+
+    [[nodiscard]] std::filesystem::path session_file() const {
+        return options.data_dir / "files-session";
+    }
+
+    [[nodiscard]] std::optional<std::string> report() const {
+        Report all;
+        for (const auto& [name, set] : sets) all.sets[name] = set->report;
+        return sets.empty() ? std::nullopt : std::optional(encode(std::move(all)));
+    }
+
+    // ---- catching up
+
+    static coord::Task<void> follow(std::shared_ptr<State> self, SetPtr set) {
+        while (!set->is_removed) {
+            const bool is_settled = co_await self->catch_up(*set);
+            if (set->is_due || set->is_removed) continue;
+            set->timer.expires_after(is_settled ? look_interval : set->retry);
+            set->retry = is_settled ? first_retry : std::min(2 * set->retry, look_interval);
+            co_await set->timer.async_wait(coord::use_tuple);
+        }
+    }
+
+    // Returns false if it must be tried again soon.
+    coord::Task<bool> catch_up(KeptSet& set) {
+        const auto passage = co_await set.turnstile.enter();
+        set.is_due = false;
+        if (client.state() != coord::SessionState::connected)
+            co_return true;  // A connect wakes it.
+        std::string error = orders.why_off();
+        if (!error.empty()) {
+            settle(set, Decision(), std::move(error));
+            co_return false;
+        }
+        const auto decision = co_await read_decision(set);
+        if (!decision) co_return false;
+        const InstallRequest look{InstallVerb::look};
+        error = (co_await ask(set, look)).error;
+        const auto course = steer(*decision, options.node, set.holding, set.is_returning);
+        if (course.take && error.empty()) {
+            settle(set, *decision, set.report.error);
+            if (!options.knows_servers()) co_return false;
+            error = co_await take(set, *course.take);
+        }
+        if (!error.empty() && error != set.report.error)
+            coord::logger("agent.files").error("behind set={} why=\"{}\"", set.config.set, error);
+        settle(set, *decision, error);
+        co_return error.empty();
+    }
+
+    // Tells the cluster what the host has now, and lets its services wait or pass.
+    void settle(KeptSet& set, const Decision& decision, std::string error) {
+        if (set.is_removed) return;
+        const auto course = steer(decision, options.node, set.holding, set.is_returning);
+        set.report.error = std::move(error);
+        if (set.is_due && set.is_returning) return publish();  // The decision may be out of date.
+        set.awaited.clear();
+        if (course.must_wait)
+            set.awaited = "Waits for " + describe(decided_for(decision, options.node)) +
+                          " of the files \"" + set.config.set + "\"" +
+                          (set.report.error.empty() ? "" : ": " + set.report.error);
+        if (!course.must_wait) set.is_returning = false;
+        publish();
+    }
+
+    // Also sets the watch. A set that was never pushed has an empty decision.
+    coord::Task<std::optional<Decision>> read_decision(const KeptSet& set) {
+        const auto path = decision_path(set.config.set);
+        // The server of a new session may be behind the others.
+        if (set.is_returning) {
+            const auto synced = co_await client.sync(std::string(files_root));
+            if (!synced) co_return std::nullopt;
+        }
+        const auto found = co_await client.get_data(path, true);
+        if (found) co_return decode_decision(found->data).value;
+        const auto missing = co_await client.exists(path, true);
+        if (missing || missing.error() != coord::Errc::no_node) co_return std::nullopt;
+        co_return Decision();
+    }
+
+    // ---- installing
+
+    coord::Task<InstallReply> ask(KeptSet& set, InstallRequest request) {
+        if (set.is_removed) co_return InstallReply{"the host no longer takes this set"};
+        request.set = set.config.set;
+        auto& io = client.io();
+        auto task = set.config.as_root
+                        ? install_as_root(io, sinks::root_helper_socket, set.config, request)
+                        : install(io, *disk, set.config, request);
+        auto reply = co_await std::move(task);
+        if (reply.holding) {
+            set.holding = reply.holding;
+            set.report.label = reply.holding->label;
+            set.report.edits = describe_edits(reply.holding->edits);
+        }
+        co_return reply;
+    }
+
+    coord::Task<std::string> stage(KeptSet& set, Label label, bool overwrites) {
+        const auto found = co_await client.get_data(version_path(set.config.set, label.number));
+        if (!found) co_return "cannot read " + describe(label) + ": " + found.error().message();
+        InstallRequest request{
+            InstallVerb::stage, {}, label, coord::to_base64(found->data), overwrites};
+        co_return (co_await ask(set, std::move(request))).error;
+    }
+
+    // Activates the version, and goes back if that breaks a service.
+    coord::Task<std::string> take(KeptSet& set, Label label) {
+        ServiceTrial trial(client.io(), checks);
+        if (!set.config.services.empty())
+            co_await trial.begin(
+                find_checks(set.config.services, registrar.services(), registrar.checks()));
+        const InstallRequest activate{InstallVerb::activate, {}, label};
+        auto reply = co_await ask(set, activate);
+        if (reply.is_unstaged) {
+            auto refusal = co_await stage(set, label, true);
+            if (!refusal.empty()) co_return refusal;
+            reply = co_await ask(set, activate);
+        }
+        if (reply.error.empty() && reply.holding->is_approved) co_return std::string();
+        set.report.note = reply.note;
+        if (reply.error.empty()) reply.error = co_await confirm(set, trial);
+        co_await trial.refresh();
+        (reply.error.empty() ? activations : failures).add();
+        if (reply.error.empty())
+            coord::logger("agent.files")
+                .info("activated set={} version={} note=\"{}\"",
+                      set.config.set,
+                      label.number,
+                      reply.note);
+        co_return reply.error;
+    }
+
+    coord::Task<std::string> confirm(KeptSet& set, ServiceTrial& trial) {
+        const auto failure = co_await trial.await_passing(set.config.timeout);
+        const InstallRequest next{failure.empty() ? InstallVerb::approve : InstallVerb::restore};
+        auto again = (co_await ask(set, next)).error;
+        if (failure.empty()) co_return again;
+        if (again.empty()) again = co_await trial.await_passing(set.config.timeout);
+        co_return "went back, because after the reload " + failure +
+            (again.empty() ? "" : "; then " + again);
+    }
+
+    // ---- turns
+
+    // Both steps may be repeated, so a restarted agent simply begins the step again.
+    coord::Task<void> perform(jobs::Duty& duty) {
+        auto& turn = duty.turn;
+        const auto found = sets.find(turn.name);
+        const auto label = label_in(turn.params);
+        if (found == sets.end() || !label) {
+            turn.state = jobs::TurnState::refused;
+            turn.why = label ? "the host no longer takes this set" : "the order names no version";
+            co_return;
+        }
+        const auto set = found->second;
+        const auto passage = co_await set->turnstile.enter();
+        const bool is_vote = turn.step == stage_step;
+        if (is_vote)
+            turn.why = co_await stage(*set, *label, turn.params.contains(overwrite_param));
+        else
+            turn.why = co_await activate(*set, *label, duty);
+        const auto failed = is_vote ? jobs::TurnState::refused : jobs::TurnState::failed;
+        turn.state = turn.why.empty() ? jobs::TurnState::done : failed;
+        if (!turn.why.empty())
+            coord::logger("agent.files")
+                .warn("{} failed set={} why=\"{}\"", turn.step, turn.name, turn.why);
+        if (!turn.why.empty()) set->wake();
+    }
+
+    coord::Task<std::string> activate(KeptSet& set, Label label, jobs::Duty& duty) {
+        auto decision = co_await read_decision(set);
+        while (!decision && !duty.is_abandoned()) {
+            boost::asio::steady_timer pause(client.io(), first_retry);
+            co_await pause.async_wait(coord::use_tuple);
+            decision = co_await read_decision(set);
+        }
+        if (!decision || !may_activate(*decision, options.node, label))
+            co_return describe(label) + " is no longer decided";
+        set.report.note.clear();
+        auto failure = co_await take(set, label);
+        duty.turn.output = set.report.note;
+        duty.turn.output_bytes = std::ssize(set.report.note);
+        if (failure.empty()) settle(set, *decision, {});
+        co_await writer.reached(report_path(options.node), report_patience);
+        co_return failure;
+    }
+
+    coord::Client& client;
+    jobs::Orders& orders;
+    registry::Registrar& registrar;
+    checks::CheckRunner& checks;
+    const KeeperOptions options;
+    std::optional<boost::asio::thread_pool> disk;  // once there is a set
+    registry::Reconciler writer;                   // of the report
+    std::map<std::string, SetPtr> sets;
+    std::string session;       // its id; empty: none yet
+    std::string kept_session;  // what session_file() holds
+    bool is_started = false;
+    coord::MetricSet metrics;
+    coord::Counter activations{
+        metrics, "roster_files_activations_total", "Versions that this host has activated."};
+    coord::Counter failures{
+        metrics, "roster_files_activations_failed_total", "Activations that failed on this host."};
+    coord::Gauge waiting{metrics,
+                         "roster_files_services_waiting",
+                         "Services of this host that wait for the decided version of their files."};
+};
+
+Keeper::Keeper(coord::Client& client,
+               jobs::Orders& orders,
+               registry::Registrar& registrar,
+               checks::CheckRunner& checks,
+               KeeperOptions options)
+    : state_(std::make_shared<State>(client, orders, registrar, checks, std::move(options))) {
+    orders.add(order_kind, *this);
+    client.on_event([weak = std::weak_ptr(state_)](const coord::WatcherEvent& event) {
+        const auto state = weak.lock();
+        if (!state || !event.path.starts_with(files_root)) return;
+        for (const auto& [name, set] : state->sets) {
+            if (event.path == decision_path(name)) set->wake();
+        }
+    });
+}
+
+Keeper::~Keeper() {
+    stop();
+    if (state_->disk) state_->disk->join();
+}
+
+void Keeper::start() {
+    auto& state = *state_;
+    std::ifstream(state.session_file()) >> state.kept_session;
+    state.session = state.kept_session;
+    if (!state.session.empty()) state.writer.restored(report_path(state.options.node));
+    state.configure(state.options.sets);
+    state.meet_session(state.session);
+    state.is_started = true;
+}
+
+void Keeper::stop() {
+    for (const auto& [name, set] : state_->sets) {
+        set->is_removed = true;
+        set->wake();
+    }
+    state_->writer.stop();
+}
+
+void Keeper::on_session_state(coord::SessionState state) {
+    state_->writer.on_session_state(state);
+    if (state != coord::SessionState::connected) return;
+    state_->meet_session(std::to_string(static_cast<std::int64_t>(state_->client.session().id)));
+}
+
+void Keeper::configure(const std::vector<config::FilesConfig>& sets) { state_->configure(sets); }
+
+coord::Task<void> Keeper::perform(std::shared_ptr<jobs::Duty> duty) {
+    const auto state = state_;
+    co_await state->perform(*duty);
+}
+
+coord::Task<void> Keeper::resume(std::shared_ptr<jobs::Duty> duty) {
+    return perform(std::move(duty));
+}
+
+std::vector<coord::Metric> Keeper::metrics() const { return state_->metrics.read(); }
+
+}  // namespace agent::files

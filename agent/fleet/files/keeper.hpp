@@ -1,0 +1,62 @@
+#pragma once
+// Keeps this host's sets at their decided versions: votes and activates in its turns, and catches up
+// by itself after an absence or a withdrawn push.
+//
+// Fed by:  Orders, with turns; the decision of each set, through a watch; the configuration.
+// Read by: Library, through the host's report; Registrar, which learns which services must wait.
+// Thread:  agent. metrics() may be called from any thread.
+// Holds:   a version is activated only if the decision, read at that moment, allows it. In a new
+//          session, the services of a set are critical until the host has its decided version.
+// Fails:   the turn and the report say why. Catching up is retried, at least every five minutes.
+
+#include "agent/base/config/settings/files.hpp"
+#include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "agent/fleet/jobs/orders.hpp"
+#include "agent/fleet/jobs/performer.hpp"
+#include "coord/client/client.hpp"
+
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace agent::files {
+
+struct KeeperOptions {
+    std::string node;
+    std::vector<config::FilesConfig> sets;
+    std::filesystem::path data_dir;
+    std::function<bool()> knows_servers;  // so that Orders::why_off() is reliable
+};
+
+class Keeper final : public jobs::Performer {
+public:
+    // Call it before Client::start() and Orders::start().
+    Keeper(coord::Client& client,
+           jobs::Orders& orders,
+           registry::Registrar& registrar,
+           checks::CheckRunner& checks,
+           KeeperOptions options);
+    ~Keeper() override;
+    Keeper(const Keeper&) = delete;
+    Keeper& operator=(const Keeper&) = delete;
+
+    void start();  // after the registrar, and before the session is connected
+    void stop();
+    void on_session_state(coord::SessionState state);
+    // Takes new settings, and looks at all sets again.
+    void configure(const std::vector<config::FilesConfig>& sets);
+
+    coord::Task<void> perform(std::shared_ptr<jobs::Duty> duty) override;
+    coord::Task<void> resume(std::shared_ptr<jobs::Duty> duty) override;
+
+    [[nodiscard]] std::vector<coord::Metric> metrics() const;
+
+private:
+    struct State;
+    std::shared_ptr<State> state_;
+};
+
+}  // namespace agent::files

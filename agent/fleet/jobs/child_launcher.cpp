@@ -1,0 +1,116 @@
+#include "agent/fleet/jobs/child_launcher.hpp"
+
+#include "agent/base/host/child_process.hpp"
+#include "agent/base/net/decimal.hpp"
+#include "agent/base/net/short_duration.hpp"
+#include "agent/discovery/sinks/root_helper.hpp"
+#include "agent/discovery/sinks/sink.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <csignal>
+#include <utility>
+
+namespace agent::jobs {
+
+struct ChildLauncher::Run : std::enable_shared_from_this<Run> {
+    Run(boost::asio::io_context& io, host::ChildOptions options)
+        : child(io, std::move(options)), deadline(io) {}
+
+    static coord::Task<void> wait(std::shared_ptr<Run> self) {
+        self->end = co_await self->child.wait();
+        self->deadline.cancel();
+    }
+
+    void stop_after(std::chrono::milliseconds timeout) {
+        deadline.expires_after(timeout);
+        deadline.async_wait([self = shared_from_this(), timeout](const auto& cancelled) {
+            if (cancelled || self->end) return;
+            self->why_stopped = "timed out after " + net::short_duration(timeout);
+            self->stop();
+        });
+    }
+
+    void stop() {
+        if (end || std::exchange(is_stopping, true)) return;
+        child.send(SIGTERM);
+        deadline.expires_after(stop_patience);
+        deadline.async_wait([self = shared_from_this()](const auto& cancelled) {
+            if (!cancelled) self->child.kill();
+        });
+    }
+
+    // The cursor counts the bytes that the caller has got.
+    [[nodiscard]] RunStatus look(const std::string& cursor) const {
+        const auto& known = end ? *end : child.so_far();
+        const auto seen = static_cast<std::size_t>(net::parse_decimal(cursor).value_or(0));
+        const auto news = known.output_bytes - std::min(seen, known.output_bytes);
+        RunStatus status{.state = end ? RunState::ended : RunState::running,
+                         .output = known.output.substr(known.output.size() -
+                                                       std::min(news, known.output.size())),
+                         .output_bytes = static_cast<std::int64_t>(news),
+                         .cursor = std::to_string(known.output_bytes)};
+        if (!end) return status;
+        if (end->signal == 0) status.exit_code = end->exit_code;
+        status.error =
+            why_stopped.empty() ? describe_exit(status.exit_code, end->signal) : why_stopped;
+        return status;
+    }
+
+    host::ChildProcess child;
+    boost::asio::steady_timer deadline;
+    std::optional<host::ChildEnd> end;
+    std::string why_stopped;
+    bool is_stopping = false;
+};
+
+ChildLauncher::ChildLauncher(boost::asio::io_context& io,
+                             boost::asio::thread_pool& disk,
+                             std::filesystem::path config,
+                             std::function<std::string()> find_api)
+    : io_(io), disk_(disk), config_(std::move(config)), find_api_(std::move(find_api)) {}
+
+ChildLauncher::~ChildLauncher() {
+    for (const auto& [id, run] : runs_) run->child.kill();
+}
+
+coord::Task<RunStatus> ChildLauncher::call(RunRequest request) {
+    RunStatus status{RunState::missing};
+    const auto found = runs_.find(request.id);
+    if (request.verb == RunVerb::check || request.verb == RunVerb::start) {
+        auto trusted =
+            co_await sinks::on_disk(disk_, [this] { return sinks::read_trusted_config(config_); });
+        status = start(request, std::move(trusted));
+    } else if (found != runs_.end()) {
+        const auto run = found->second;
+        if (request.verb != RunVerb::look) run->stop();
+        if (request.verb == RunVerb::release) runs_.erase(found);
+        status = run->look(request.cursor);
+    }
+    status.boot = boot_id();
+    co_return status;
+}
+
+RunStatus ChildLauncher::start(const RunRequest& request, Parsed<config::Config> trusted) {
+    if (!trusted.value) return {RunState::refused, std::move(trusted.error)};
+    auto command = allow_command(trusted.value->commands, request);
+    if (!command.value) return {RunState::refused, std::move(command.error)};
+    if (runs_.contains(request.id)) return {RunState::refused, "it has been started before"};
+    if (request.verb == RunVerb::check) return {RunState::missing};
+    const auto run = std::make_shared<Run>(
+        io_,
+        host::ChildOptions{.args = std::move(command.value->run),
+                           .environment = environment_of(request, find_api_()),
+                           .own_group = true,
+                           .capture = true,
+                           .output_bytes_max = output_bytes_max,
+                           .keeps_daemons = true});
+    if (auto error = run->child.start(); !error.empty()) return {RunState::ended, std::move(error)};
+    runs_.emplace(request.id, run);
+    run->stop_after(command.value->timeout);
+    coord::spawn(io_, "command", Run::wait(run));
+    return {RunState::running};
+}
+
+}  // namespace agent::jobs

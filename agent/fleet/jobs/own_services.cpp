@@ -1,0 +1,35 @@
+#include "agent/fleet/jobs/own_services.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace agent::jobs {
+
+Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_point> since) const {
+    std::set<std::string> unconfirmed;  // ids; empty for the host itself
+    for (const auto& [id, check] : registrar.checks())
+        if (since && !runner.confirm(id, *since)) unconfirmed.insert(check.definition.service_id);
+    std::set<std::string> names;
+    for (const auto& [id, service] : registrar.services()) names.insert(service.definition.name);
+    Serving serving;
+    if (unconfirmed.contains("")) return serving;
+    for (const auto& name : names) {
+        const auto service = catalog.find_service(name);
+        if (!service) continue;
+        for (const auto& instance : service->instances) {
+            if (instance.record.node() != node) continue;
+            const std::string id(instance.record.id());
+            // The catalog may lag behind this host, in both directions.
+            const bool serves = instance.health != Health::critical &&
+                                instance.hold == catalog::Hold::none &&
+                                registrar.services().contains(id) && !unconfirmed.contains(id) &&
+                                registrar.service_health(id) != Health::critical;
+            if (!serves) continue;
+            ++serving.instances[name];
+            serving.since_ms = std::max(serving.since_ms, instance.since_ms);
+        }
+    }
+    return serving;
+}
+
+}  // namespace agent::jobs

@@ -1,0 +1,40 @@
+#pragma once
+// Tells which services of this host serve, so that an order can wait for them.
+//
+// Fed by:  Registrar, CheckRunner and the catalog.
+// Read by: CommandPerformer.
+// Thread:  agent.
+// Holds:   an instance serves if the catalog has it in its answers, so other hosts can use it, too.
+
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace agent::jobs {
+
+struct Serving {
+    // By service. Ids may change with a restart, so only the number counts.
+    std::map<std::string, std::size_t> instances = {};
+    std::int64_t since_ms = 0;  // when the last of them began to serve
+
+    bool operator==(const Serving&) const = default;
+};
+
+struct OwnServices {
+    std::string node;
+    const registry::Registrar& registrar;
+    checks::CheckRunner& runner;
+    const catalog::Catalog& catalog;
+
+    // With `since`, an instance also needs a good result of each check from that time on. Checks
+    // that lack one are run.
+    Serving operator()(std::optional<std::chrono::steady_clock::time_point> since) const;
+};
+
+}  // namespace agent::jobs

@@ -1,0 +1,34 @@
+#include "agent/fleet/repair/attempts.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::repair {
+
+Leave Attempts::ask(Time now, const config::RepairConfig& budget) {
+    if (spent_at_ && now - *spent_at_ < budget.cool_down) return Leave::spent;
+    const bool has_cooled = std::exchange(spent_at_, std::nullopt).has_value();
+    if (has_cooled) in_vain_ = 0;
+    while (!recent_.empty() && now - recent_.front() >= budget.window) recent_.pop_front();
+    const auto used = std::max<std::size_t>(recent_.size(), in_vain_);
+    if (used >= budget.attempts_max) {
+        spent_at_ = now;
+        return Leave::spent;
+    }
+    if (recent_.empty()) return Leave::granted;
+    constexpr std::size_t doublings_max = 16;
+    const auto pause = budget.pause * (1U << std::min(used - 1, doublings_max));
+    return now - recent_.back() < pause ? Leave::pausing : Leave::granted;
+}
+
+void Attempts::add(Time now, bool has_helped) {
+    recent_.push_back(now);
+    in_vain_ = has_helped ? 0 : in_vain_ + 1;
+}
+
+bool Attempts::matters(Time now, const config::RepairConfig& budget) const {
+    return (spent_at_ && now - *spent_at_ < budget.cool_down) ||
+           (!recent_.empty() && now - recent_.back() < budget.window);
+}
+
+}  // namespace agent::repair

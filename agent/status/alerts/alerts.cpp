@@ -1,0 +1,96 @@
+#include "agent/status/alerts/alerts.hpp"
+
+#include "agent/base/model/field_json.hpp"
+#include "agent/discovery/sinks/command.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/log.hpp"
+
+#include <chrono>
+#include <map>
+#include <utility>
+
+namespace agent::alerts {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr std::size_t commands_max = 4;
+constexpr std::chrono::minutes retry_after{1};
+
+}  // namespace
+
+std::string encode_alert(const bulletins::Finding& finding) {
+    boost::json::object out{{"state", finding.ended_ms == 0 ? "found" : "ended"}};
+    for (auto& [key, value] : fields_json(finding, &Keys::znode, Defaults::written))
+        if (key != "told") out[key] = std::move(value);
+    return boost::json::serialize(out) + "\n";
+}
+
+struct Alerts::State : std::enable_shared_from_this<State> {
+    State(boost::asio::io_context& context, config::AlertsConfig given)
+        : io(context), config(std::move(given)) {}
+
+    void tell(const bulletins::Finding& finding, std::function<void()> told) {
+        const auto key = (finding.ended_ms == 0 ? "found " : "ended ") + finding.id;
+        const auto now = Clock::now();
+        std::erase_if(not_before, [&](const auto& one) { return one.second <= now; });
+        if (config.command.empty() || is_stopped || running >= commands_max ||
+            not_before.contains(key))
+            return;
+        ++running;
+        not_before[key] = Clock::time_point::max();
+        coord::spawn(io, "alert", run(shared_from_this(), key, finding, std::move(told)));
+    }
+
+    static coord::Task<void> run(std::shared_ptr<State> self,
+                                 std::string key,
+                                 bulletins::Finding finding,
+                                 std::function<void()> told) {
+        sinks::Command command;
+        command.args = self->config.command;
+        command.timeout = self->config.timeout;
+        command.input = encode_alert(finding);
+        const auto failure = co_await sinks::run_command(self->io, std::move(command));
+        --self->running;
+        self->not_before.erase(key);
+        if (self->is_stopped) co_return;
+        if (failure.empty()) {
+            self->sent.add();
+            told();
+            co_return;
+        }
+        self->failed.add();
+        self->not_before[key] = Clock::now() + retry_after;
+        coord::logger("agent.alerts")
+            .error("alert not delivered finding=\"{}\" why=\"{}\"", finding.id, failure);
+    }
+
+    boost::asio::io_context& io;
+    config::AlertsConfig config;
+    std::map<std::string, Clock::time_point> not_before;  // by finding and state
+    std::size_t running = 0;
+    bool is_stopped = false;
+    coord::MetricSet metrics;
+    coord::Counter sent{
+        metrics, "roster_alerts_total", "Findings and ends that the command of [alerts] took."};
+    coord::Counter failed{
+        metrics, "roster_alerts_failed_total", "Failed runs of the command of [alerts]."};
+};
+
+Alerts::Alerts(boost::asio::io_context& io, config::AlertsConfig config)
+    : state_(std::make_shared<State>(io, std::move(config))) {}
+Alerts::~Alerts() { stop(); }
+
+void Alerts::configure(config::AlertsConfig config) { state_->config = std::move(config); }
+
+bool Alerts::is_on() const { return !state_->config.command.empty(); }
+
+void Alerts::tell(const bulletins::Finding& finding, std::function<void()> told) {
+    state_->tell(finding, std::move(told));
+}
+
+void Alerts::stop() { state_->is_stopped = true; }
+
+std::vector<coord::Metric> Alerts::metrics() const { return state_->metrics.read(); }
+
+}  // namespace agent::alerts

@@ -1,0 +1,75 @@
+#pragma once
+// The ill instances and hosts of the cluster, and the ports that lost hosts offered.
+//
+// Fed by:  the catalog's publications.
+// Read by: Witness and Investigation, which look into each.
+// Thread:  agent.
+// Holds:   an instance is ill if a check of its own fails, unless it is out of service. One whose
+//          check has not run yet is starting. A host is ill if a check of its own fails, or if its
+//          disk is full or a repair has failed. All agents have the same list of the same catalog, with ill_max entries at
+//          most.
+
+#include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/views.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+namespace agent::diagnosis {
+
+// Empty `service` and `id`: the host itself.
+struct Patient {
+    std::string service = {};
+    std::string id = {};
+    std::string host = {};
+
+    auto operator<=>(const Patient&) const = default;
+};
+
+struct Illness {
+    net::HostPort at = {};   // port 0: none is registered
+    std::string check = {};  // what the failed check says
+    std::int64_t since_ms = 0;
+
+    bool operator==(const Illness&) const = default;
+};
+
+class IllList {
+public:
+    static constexpr std::size_t ill_max = 200;
+    static constexpr std::size_t ports_max = 3;  // that are remembered of each host
+
+    void publish(const catalog::Publication& publication);
+
+    [[nodiscard]] const std::map<Patient, Illness>& all() const { return ill_; }
+    // Where services of this host were registered when it was lost.
+    [[nodiscard]] std::vector<net::HostPort> ports_of_lost(std::string_view host) const;
+    // The hosts with an agent, in order.
+    [[nodiscard]] const std::set<std::string, std::less<>>& hosts() const { return hosts_; }
+    // Of those, the ones that know all patients, and so can be witnesses for others.
+    [[nodiscard]] const std::set<std::string, std::less<>>& witnesses() const { return witnesses_; }
+
+private:
+    void look_at(const catalog::ServiceView& service);
+    void look_at(const catalog::NodeView& host);
+    void remember_gone(const catalog::ServiceView& before, const catalog::ServiceView* after);
+    void remember(const catalog::InstanceView& instance);
+
+    std::map<Patient, Illness> ill_;
+    std::set<std::string, std::less<>> hosts_;
+    std::set<std::string, std::less<>> witnesses_;
+    std::map<std::string, std::vector<net::HostPort>, std::less<>> gone_;  // by host
+};
+
+inline constexpr std::size_t witnesses_max = 2;
+// The agents that try the patient's port, chosen by its name, so that all agents agree.
+std::vector<std::string> choose_witnesses(const Patient& patient,
+                                          const std::set<std::string, std::less<>>& hosts);
+
+}  // namespace agent::diagnosis

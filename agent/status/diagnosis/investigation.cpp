@@ -1,0 +1,195 @@
+#include "agent/status/diagnosis/investigation.hpp"
+
+#include "coord/base/log.hpp"
+#include "coord/recipe/mirror.hpp"
+#include "coord/recipe/skipped_znodes.hpp"
+#include "coord/recipe/tree_cache.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+namespace agent::diagnosis {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds review_within{250};
+constexpr std::chrono::milliseconds heard_within{
+    50};                                         // witnesses that write together are heard together
+constexpr std::chrono::seconds retell_every{5};  // alerts that have not been delivered
+constexpr std::chrono::minutes tenure{10};       // before an ill master hands over again
+constexpr auto never = Clock::time_point::max();
+
+}  // namespace
+
+struct Investigation::State : std::enable_shared_from_this<State> {
+    State(coord::Client& its_client,
+          const IllList& all_ill,
+          bulletins::BulletinStore& store,
+          alerts::Alerts& its_alerts,
+          InvestigationOptions given)
+        : client(its_client),
+          ill(all_ill),
+          bulletins(store),
+          alerts(its_alerts),
+          options(std::move(given)),
+          timer(client.io()) {}
+
+    // The reports are read only while this agent is the master.
+    struct Hearing {
+        Hearing(coord::Client& client, coord::SkippedZnodes& malformed, std::function<void()> heard)
+            : reports(
+                  {.read = [](const auto&, const auto& znode) { return decode_report(znode.data); },
+                   .malformed = malformed}),
+              cache(client, std::string(witnesses_root), 1, reports.callbacks()) {
+            reports.subscribe([heard = std::move(heard)](const auto&) { heard(); });
+            cache.start();
+        }
+
+        coord::Mirror<Report> reports;
+        coord::TreeCache cache;
+    };
+
+    void begin(coord::Zxid its_fence) {
+        fence = static_cast<std::int64_t>(its_fence);
+        findings = {};
+        is_restored = false;
+        last.reset();
+        hearing.emplace(client, malformed, [this] { review_soon(heard_within); });
+        review_soon();
+    }
+
+    void end() {
+        fence = 0;
+        timer.cancel();
+        hearing.reset();
+        next_review = never;
+    }
+
+    void review_soon(std::chrono::milliseconds pause = review_within) {
+        const auto at = Clock::now() + pause;
+        if (fence == 0 || at >= next_review) return;
+        next_review = at;
+        timer.expires_at(at);
+        timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
+            const auto self = weak.lock();
+            if (!self || cancelled || self->fence == 0) return;
+            self->next_review = never;
+            self->review();
+        });
+    }
+
+    // Nothing is known before both the catalog and the bulletins have been read.
+    void review() {
+        if (!is_in_touch || !hosts) return;
+        if (!std::exchange(is_restored, true)) findings.restore(bulletins.now().ill.findings);
+        const auto& reports = hearing->reports.entries();
+        // First, so that the next master does not repeat an alert that this one has begun.
+        if (hand_over_if_ill(reports)) return;
+        findings.conclude({ill, reports, *hosts, options.clock_ms(), Clock::now(), servers});
+        publish();
+        tell();
+        if (findings.is_waiting()) review_soon();
+    }
+
+    void publish() {
+        if (last == findings.all()) return;
+        last = findings.all();
+        bulletins.put(bulletins::IllBulletin{.findings = *last});
+    }
+
+    void tell() {
+        if (!alerts.is_on()) return;
+        bool is_any_untold = false;
+        for (const auto& finding : findings.all()) {
+            if (finding.told != 0 && finding.ended_ms == 0) continue;
+            is_any_untold = true;
+            alerts.tell(finding, [weak = weak_from_this(), id = finding.id, fence = fence] {
+                const auto self = weak.lock();
+                if (!self || self->fence != fence) return;
+                self->findings.told(id, fence);
+                self->publish();
+                self->review_soon();
+            });
+        }
+        if (is_any_untold && !findings.is_waiting()) review_soon(retell_every);
+    }
+
+    // Returns why another agent would be a better master; empty if none would.
+    [[nodiscard]] std::string_view find_own_illness(const Reports& reports) const {
+        const auto is_ill = [this](const std::string& host) {
+            return ill.all().contains({"", "", host});
+        };
+        if (ill.hosts().size() < 2) return {};
+        if (is_cut_off(options.node, reports)) return "this host does not reach what others reach";
+        const bool is_full = options.has_full_disk();
+        if (!is_full && !is_ill(options.node)) return {};
+        if (std::all_of(ill.hosts().begin(), ill.hosts().end(), is_ill)) return {};
+        return is_full ? "a disk of this host is full" : "a check of this host fails";
+    }
+
+    bool hand_over_if_ill(const Reports& reports) {
+        const auto now = Clock::now();
+        if (handed_over && now - *handed_over < tenure) return false;
+        const auto why = find_own_illness(reports);
+        if (why.empty()) return false;
+        handed_over = now;
+        coord::logger("agent.overview").warn("another agent becomes the master why=\"{}\"", why);
+        options.step_down();
+        return true;
+    }
+
+    coord::Client& client;
+    const IllList& ill;
+    bulletins::BulletinStore& bulletins;
+    alerts::Alerts& alerts;
+    const InvestigationOptions options;
+    std::int64_t fence = 0;  // 0: this agent is not the master
+    Findings findings;
+    std::optional<std::vector<bulletins::Finding>> last;  // as published
+    std::optional<bulletins::HostsBulletin> hosts;
+    std::vector<bulletins::CoreServer> servers;
+    bool is_in_touch = false;  // with the core, and the catalog is complete
+    bool is_restored = false;  // what an earlier master has found
+    Clock::time_point next_review = never;
+    std::optional<Clock::time_point> handed_over;
+    boost::asio::steady_timer timer;
+    coord::MetricSet metrics;
+    coord::SkippedZnodes malformed{"agent.overview",
+                                   metrics,
+                                   "roster_witness_reports_malformed_total",
+                                   "Reports of witnesses skipped because they are malformed."};
+    std::optional<Hearing> hearing;
+};
+
+Investigation::Investigation(coord::Client& client,
+                             const IllList& ill,
+                             bulletins::BulletinStore& bulletins,
+                             alerts::Alerts& alerts,
+                             InvestigationOptions options)
+    : state_(std::make_shared<State>(client, ill, bulletins, alerts, std::move(options))) {}
+Investigation::~Investigation() { end(); }
+
+void Investigation::begin(coord::Zxid fence) { state_->begin(fence); }
+void Investigation::end() { state_->end(); }
+
+void Investigation::publish(const catalog::Publication& publication) {
+    state_->is_in_touch = publication.synced && publication.connected;
+    state_->review_soon();
+}
+
+void Investigation::publish(const bulletins::Bulletins& bulletins) {
+    const bool is_news = !state_->hosts || *state_->hosts != bulletins.hosts ||
+                         state_->servers != bulletins.core.servers;
+    state_->servers = bulletins.core.servers;
+    state_->hosts = bulletins.hosts;
+    if (is_news) state_->review_soon();
+}
+
+std::vector<coord::Metric> Investigation::metrics() const { return state_->metrics.read(); }
+
+}  // namespace agent::diagnosis

@@ -1,0 +1,304 @@
+#include "agent/status/journal/changes.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::journal {
+namespace {
+
+using catalog::Hold;
+using catalog::InstanceView;
+using catalog::NodeView;
+using catalog::Publication;
+using catalog::ServiceView;
+
+constexpr std::string_view deregistered = "deregistered";
+constexpr std::string_view held = "held";
+constexpr std::string_view no_longer_held = "no longer held";
+constexpr std::string_view while_away = "while this agent was away";
+
+std::uint64_t number(CatalogIndex index) { return static_cast<std::uint64_t>(index); }
+
+const Check* find_check_of(const std::vector<Check>& checks, const std::string& id) {
+    const auto found = std::find_if(
+        checks.begin(), checks.end(), [&](const Check& c) { return c.definition.id == id; });
+    return found == checks.end() ? nullptr : &*found;
+}
+
+// Returns the check that changed to the overall health; if there is none, the first that changed.
+const Check*
+culprit(const std::vector<Check>& before, const std::vector<Check>& after, Health now) {
+    const Check* changed = nullptr;
+    for (const auto& check : after) {
+        const auto* old = find_check_of(before, check.definition.id);
+        if (old != nullptr && old->status.health == check.status.health) continue;
+        if (check.status.health == now) return &check;
+        if (changed == nullptr) changed = &check;
+    }
+    return changed;
+}
+
+const std::vector<Check>& node_checks(const InstanceView& instance) {
+    static const std::vector<Check> none;
+    return instance.node ? instance.node->record.checks : none;
+}
+
+std::string why_health(const InstanceView& before, const InstanceView& after) {
+    const auto had = before.record.checks();
+    const auto has = after.record.checks();
+    const auto* own = culprit(had, has, after.health);
+    const auto* of_node = culprit(node_checks(before), node_checks(after), after.health);
+    if (own == nullptr || (of_node != nullptr && own->status.health != after.health)) own = of_node;
+    if (own != nullptr) return catalog::describe(*own);
+    if (had.size() > has.size()) return "a check was removed";
+    return after.node ? "" : "its node is not known";
+}
+
+// "passing", "draining", …
+std::string_view state_of(const InstanceView& instance) {
+    if (instance.maintenance) return "maintenance";
+    return instance.draining ? "draining" : format(instance.health);
+}
+
+std::string why_state(const InstanceView& before, const InstanceView& after) {
+    if (after.maintenance)
+        return catalog::explain({.instance = &after, .rule = catalog::Rule::maintenance});
+    if (after.draining)
+        return catalog::explain({.instance = &after, .rule = catalog::Rule::draining});
+    return before.maintenance || before.draining ? "" : why_health(before, after);
+}
+
+std::string ended_session(std::string_view host) {
+    return std::string("the session of node ").append(host).append(" ended");
+}
+
+bool has_gone(std::string_view host, const Publication& publication) {
+    const auto& nodes = publication.nodes;
+    return std::any_of(nodes.begin(), nodes.end(), [&](const auto& change) {
+        return !change.after && change.before->record.name == host;
+    });
+}
+
+// A node and its instances disappear together, but may be published one after the other.
+std::string why_gone(const InstanceView& instance, const Publication& publication) {
+    const auto host = instance.record.node();
+    const bool is_alone = !instance.node && !instance.record.external();
+    return is_alone || has_gone(host, publication) ? ended_session(host)
+                                                   : std::string(deregistered);
+}
+
+std::string why_registered(const InstanceView& instance) {
+    const auto& record = instance.record;
+    if (!record.external()) return "by node " + std::string(record.node());
+    return record.znode().find('@') == std::string_view::npos ? "by another program"
+                                                              : "through the catalog";
+}
+
+bool are_defined_alike(const std::vector<Check>& before, const std::vector<Check>& after) {
+    const auto is_alike = [](const Check& x, const Check& y) {
+        return x.definition == y.definition;
+    };
+    return std::equal(before.begin(), before.end(), after.begin(), after.end(), is_alike);
+}
+
+// Returns the names of the fields that differ, as users know them.
+std::string differences(const InstanceView& before, const InstanceView& after) {
+    std::string names;
+    const auto differs = [&](bool is_different, std::string_view name) {
+        if (is_different) names.append(names.empty() ? "" : ", ").append(name);
+    };
+    const auto& a = before.record;
+    const auto& b = after.record;
+    const bool is_new = !a.is_same(b);
+    differs(before.address() != after.address(), "address");
+    differs(is_new && a.port() != b.port(), "port");
+    differs(is_new && a.tags() != b.tags(), "tags");
+    differs(is_new && a.meta() != b.meta(), "meta");
+    differs(is_new && a.tagged_addresses() != b.tagged_addresses(), "tagged addresses");
+    differs(is_new && a.weights() != b.weights(), "weights");
+    differs(before.zone() != after.zone(), "zone");
+    differs(is_new && !are_defined_alike(a.checks(), b.checks()), "checks");
+    return names;
+}
+
+std::string place_of(const InstanceView& instance) {
+    return net::format(net::HostPort{std::string(instance.address()), instance.record.port()});
+}
+
+// The transaction that changed the instance: a write of its own znode, or of its node's.
+std::uint64_t changed_at(const InstanceView& before, const InstanceView& after) {
+    const bool is_own = before.modify_index != after.modify_index;
+    return number(is_own || !after.node ? after.modify_index
+                                        : std::max(after.modify_index, after.node->modify_index));
+}
+
+}  // namespace
+
+// One publication, compared with the one before it.
+struct Changes::Step {
+    const Publication& publication;
+    std::int64_t now_ms;
+    bool is_away;
+    std::vector<Entry> entries = {};
+    std::size_t left_out = 0;
+
+    // If nothing else was published, all agents know this transaction.
+    [[nodiscard]] std::uint64_t removed_at(std::uint64_t otherwise) const {
+        return publication.exact ? number(publication.changed_at) : otherwise;
+    }
+    void add(Entry entry) {
+        if (entries.size() == changes_at_once_max) {
+            ++left_out;
+            return;
+        }
+        if (is_away)
+            entry.why = entry.why.empty() || entry.what == gone
+                            ? std::string(while_away)
+                            : std::string(while_away) + ": " + entry.why;
+        if (entry.origin == 0) entry.origin = entry.index;
+        cut_texts(entry);
+        entries.push_back(std::move(entry));
+    }
+    [[nodiscard]] static Entry
+    about(const ServiceView& service, const InstanceView& instance, std::string_view what) {
+        return {.kind = Subject::instance,
+                .service = service.name,
+                .instance = std::string(instance.record.id()),
+                .host = std::string(instance.record.node()),
+                .what = std::string(what)};
+    }
+
+    void compare(const coord::Change<NodeView>& node) {
+        const auto& [before, after] = node;
+        Entry entry{.kind = Subject::host, .host = node.either().record.name};
+        if (!after) {
+            entry.time_ms = now_ms;
+            entry.origin = number(before->create_index);
+            entry.index = removed_at(number(publication.index));
+            entry.what = gone;
+            entry.why = before->record.external ? "" : "the session of its agent ended";
+            return add(std::move(entry));
+        }
+        entry.time_ms = after->modified_ms;
+        entry.index = number(after->modify_index);
+        if (!before) {
+            entry.what = registered;
+            const auto& version = after->record.version;
+            entry.why = version.empty() ? "" : "its agent " + version + " has started";
+            return add(std::move(entry));
+        }
+        if (before->record.version != after->record.version) {
+            auto upgraded = entry;
+            upgraded.what = "agent's version";
+            upgraded.from = before->record.version;
+            upgraded.to = after->record.version;
+            add(std::move(upgraded));
+        }
+        const auto word = [](const NodeView& of) {
+            if (!of.record.drain) return "in service";
+            return of.record.drain->now ? "maintenance" : "draining";
+        };
+        if (std::string_view(word(*before)) == word(*after)) return;
+        entry.what = new_state;
+        entry.from = word(*before);
+        entry.to = word(*after);
+        if (after->record.drain) entry.why = after->record.drain->reason;
+        add(std::move(entry));
+    }
+
+    // Both lists are sorted, so one pass is enough.
+    void compare(const ServiceView* before, const ServiceView& after) {
+        static const std::vector<InstanceView> none;
+        const auto& old = before == nullptr ? none : before->instances;
+        auto was = old.begin();
+        auto is = after.instances.begin();
+        while (was != old.end() || is != after.instances.end()) {
+            const bool is_new =
+                was == old.end() || (is != after.instances.end() && in_order(*is, *was));
+            const bool is_gone = !is_new && (is == after.instances.end() || in_order(*was, *is));
+            if (is_new)
+                note_new(after, *is++);
+            else if (is_gone)
+                note_gone(after, *was++);
+            else
+                compare(after, *was++, *is++);
+        }
+    }
+    void note_new(const ServiceView& service, const InstanceView& instance) {
+        const bool is_held = instance.hold != Hold::none;
+        auto entry = about(service, instance, is_held ? held : registered);
+        entry.time_ms = is_held ? now_ms : instance.since_ms;
+        entry.index = is_held ? removed_at(number(service.index)) : number(instance.modify_index);
+        entry.origin = number(instance.create_index);
+        entry.to = state_of(instance);
+        entry.why = is_held ? catalog::explain({.instance = &instance, .rule = catalog::Rule::held})
+                            : why_registered(instance);
+        entry.at = place_of(instance);
+        add(std::move(entry));
+    }
+    void note_gone(const ServiceView& service, const InstanceView& instance) {
+        const bool was_held = instance.hold != Hold::none;
+        auto entry = about(service, instance, was_held ? no_longer_held : gone);
+        entry.time_ms = now_ms;
+        entry.index = removed_at(number(service.index));
+        entry.origin = number(instance.create_index);
+        entry.from = state_of(instance);
+        entry.why = was_held ? "" : why_gone(instance, publication);
+        entry.at = place_of(instance);
+        add(std::move(entry));
+    }
+    void
+    compare(const ServiceView& service, const InstanceView& before, const InstanceView& after) {
+        if (state_of(before) != state_of(after)) {
+            auto entry = about(service, after, new_state);
+            entry.time_ms = after.since_ms;
+            entry.index = changed_at(before, after);
+            entry.from = state_of(before);
+            entry.to = state_of(after);
+            entry.why = why_state(before, after);
+            add(std::move(entry));
+        }
+        auto names = differences(before, after);
+        if (names.empty()) return;
+        auto entry = about(service, after, changed);
+        entry.time_ms = now_ms;
+        entry.index = changed_at(before, after);
+        entry.from = place_of(before);
+        entry.to = place_of(after);
+        if (entry.from == entry.to) entry.from = entry.to = "";
+        entry.why = std::move(names);
+        add(std::move(entry));
+    }
+};
+
+std::vector<Entry> Changes::of(const catalog::Publication& publication, std::int64_t now_ms) {
+    Step step{publication, now_ms, is_away_};
+    if (begun_)
+        for (const auto& node : publication.nodes) step.compare(node);
+    for (const auto& [before, after] : publication.services) {
+        const ServiceView empty{
+            .name = before ? before->name : "", .index = publication.index, .instances = {}};
+        if (begun_) step.compare(before.get(), after ? *after : empty);
+    }
+    if (step.left_out > 0)
+        step.entries.push_back({.time_ms = now_ms,
+                                .index = number(publication.index),
+                                .origin = number(publication.index),
+                                .what = "left out",
+                                .to = std::to_string(step.left_out) + " changes",
+                                .why = "too many at once"});
+    begun_ = begun_ || publication.synced;
+    if (publication.synced && publication.connected) is_away_ = false;
+    return std::move(step.entries);
+}
+
+void blame_session(Entry& entry, std::string_view host) {
+    if (entry.kind == Subject::instance && entry.what == gone && entry.why == deregistered &&
+        entry.host == host)
+        entry.why = ended_session(host);
+}
+
+}  // namespace agent::journal

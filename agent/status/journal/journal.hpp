@@ -1,0 +1,124 @@
+#pragma once
+// The cluster's changes, with who made them and why: the newest in memory, a week on disk.
+//
+// Fed by:  Catalog's publications; Notes, with what people did.
+// Read by: http (/v1/roster/journal).
+// Thread:  agent. Files are written on the agent's disk thread, and read on one of its own.
+// Holds:   an entry is kept once, also if an agent that restarts finds the change again. Entries
+//          are written after a moment, together.
+// Fails:   if the disk refuses the entries, they stay in memory as long as there is room, and are
+//          written later. Nothing else is affected. It is counted, and logged once.
+
+#include "agent/status/journal/changes.hpp"
+#include "agent/status/journal/segments.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/awaited.hpp"
+#include "coord/base/metrics.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <string>
+#include <unordered_set>
+#include <vector>
+
+namespace agent::journal {
+
+struct JournalOptions {
+    std::filesystem::path folder;            // empty: nothing is kept on disk
+    std::function<std::int64_t()> clock_ms;  // the core's, in milliseconds since 1970
+    std::size_t recent_max = 10'000;         // entries in memory
+    std::size_t unwritten_max = 30'000;      // while the disk refuses them
+    SegmentLimits limits = {};
+};
+
+// New entries. `revision` grows with each publication, and is never below an entry's index.
+struct News {
+    std::uint64_t revision = 0;
+    std::vector<Entry> entries;
+};
+using NewsSubscriber = std::function<void(const std::shared_ptr<const News>&)>;
+
+class Journal {
+public:
+    Journal(boost::asio::io_context& io, boost::asio::thread_pool& disk, JournalOptions options);
+    ~Journal();
+    Journal(const Journal&) = delete;
+    Journal& operator=(const Journal&) = delete;
+
+    void subscribe(NewsSubscriber subscriber) { subscribers_.push_back(std::move(subscriber)); }
+    void start();
+    void stop();  // writes what is left
+
+    // The catalog answers from a file: the next publication shows what this agent has missed.
+    void restored() { changes_.restored(); }
+    void publish(const catalog::Publication& publication);
+    void add(std::vector<Entry> entries);
+    // In the order of their index. The last run may have taken some already.
+    void add_notes(std::vector<Entry> notes);
+
+    // Finds entries by time and anything else. Older ones are read from the disk.
+    coord::Task<FoundEntries> find(EntryQuestion question);
+    [[nodiscard]] std::uint64_t revision() const { return revision_; }
+    // Callable from any thread.
+    [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
+
+private:
+    void load(std::vector<Entry> earlier);
+    void keep_early(std::vector<Entry>& early, std::vector<Entry> entries);
+    bool keep(Entry entry);
+    void forget_oldest();
+    void blame(const catalog::Publication& publication);
+    void write_soon(std::chrono::milliseconds pause);
+    void write();
+    void written(std::size_t entries, const std::string& failure);
+
+    boost::asio::io_context& io_;
+    boost::asio::thread_pool& disk_;
+    const JournalOptions options_;
+    std::vector<NewsSubscriber> subscribers_;
+    Changes changes_;
+    Segments segments_;  // used on the disk thread only
+    boost::asio::thread_pool reading_{1};
+    boost::asio::steady_timer timer_;
+
+    std::deque<Entry> recent_;
+    std::unordered_set<std::string> ids_;  // of recent_
+    std::size_t unwritten_ = 0;            // at the end of recent_
+    std::size_t in_flight_ = 0;            // the first of them, on their way to the disk
+    std::vector<Entry> early_;             // before load()
+    std::vector<Entry> early_notes_;
+    coord::Awaited<bool> loaded_;
+    bool is_loaded_ = false;
+    bool is_waiting_ = false;  // for timer_
+    bool has_failed_ = false;
+    std::int64_t since_ms_ = 0;
+    std::uint64_t revision_ = 0;
+    // The newest note of the last run. Its time counts too, because indexes begin anew when the core
+    // is restored.
+    std::uint64_t noted_index_ = 0;
+    std::int64_t noted_ms_ = 0;
+
+    coord::MetricSet metrics_;
+    coord::Counter entries_{
+        metrics_, "roster_journal_entries_total", "Changes recorded in the journal."};
+    coord::Counter lost_{metrics_,
+                         "roster_journal_lost_total",
+                         "Changes that are not in the journal on disk, because it refused them."};
+    coord::Gauge size_{metrics_, "roster_journal_bytes", "Size of the journal on disk."};
+    coord::Gauge stopped_{metrics_,
+                          "roster_journal_stopped",
+                          "1 while the disk refuses the journal; the log says why."};
+    coord::Counter damaged_{metrics_,
+                            "roster_journal_damaged_total",
+                            "Files of the journal with a part that could not be read."};
+};
+
+}  // namespace agent::journal

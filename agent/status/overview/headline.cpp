@@ -1,0 +1,77 @@
+#include "agent/status/overview/headline.hpp"
+
+#include <algorithm>
+
+namespace agent::overview {
+namespace {
+
+constexpr std::size_t named_max = 3;
+
+// "a", "a and b", "a, b and 3 more"
+std::string name_some(const std::vector<std::string>& names) {
+    const auto named = names.size() > named_max ? named_max - 1 : names.size();
+    std::string text;
+    for (std::size_t i = 0; i < named; ++i) {
+        const bool is_last = i + 1 == names.size();
+        text += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
+    }
+    if (named < names.size()) text += " and " + std::to_string(names.size() - named) + " more";
+    return text;
+}
+
+std::vector<std::string> names_of(const Overview& overview, Subject subject, Level level) {
+    std::vector<std::string> names;
+    for (const auto& line : overview.wrong)
+        if (line.subject == subject && line.level == level &&
+            std::find(names.begin(), names.end(), line.name) == names.end())
+            names.push_back(line.name);
+    return names;
+}
+
+std::string of_services(const Overview& overview) {
+    const auto down = names_of(overview, Subject::service, Level::down);
+    if (!down.empty())
+        return name_some(down) + (down.size() == 1 ? " has" : " have") + " no instance in service.";
+    const auto ill = overview.few + overview.trouble;
+    if (ill == 1) {
+        const auto line =
+            std::find_if(overview.wrong.begin(), overview.wrong.end(), [](const auto& each) {
+                return each.subject == Subject::service;
+            });
+        return line->name + " works, but not all of its instances are well.";
+    }
+    if (ill > 1)
+        return std::to_string(ill) + " of " + std::to_string(overview.services) +
+               " services work, but not with all of their instances.";
+    if (overview.services == 0) return "No service is registered.";
+    if (overview.services == 1) return "The only service works.";
+    return "All " + std::to_string(overview.services) + " services work.";
+}
+
+std::string of_hosts(const Overview& overview) {
+    const auto ill = names_of(overview, Subject::host, Level::trouble);
+    auto absent = names_of(overview, Subject::host, Level::down);
+    std::string text;
+    if (!absent.empty())
+        text += " " + name_some(absent) + (absent.size() == 1 ? " is" : " are") + " missing.";
+    if (!ill.empty())
+        text += " " + name_some(ill) + (ill.size() == 1 ? " has" : " have") + " a problem.";
+    return text;
+}
+
+std::string of_core(const Core& core) {
+    if (!core.is_reachable) return " The core is unreachable: this is the last known state.";
+    if (core.refuses_writes) return " The core refuses writes.";
+    if (!core.may_fail || core.servers.size() < 2) return "";
+    if (*core.may_fail == 0) return " The core cannot lose another server.";
+    if (*core.may_fail == 1) return " The core can lose one more server.";
+    return " The core can lose " + std::to_string(*core.may_fail) + " more servers.";
+}
+
+}  // namespace
+
+std::string headline(const Overview& overview) {
+    return of_services(overview) + of_hosts(overview) + of_core(overview.core);
+}
+
+}  // namespace agent::overview

@@ -1,0 +1,139 @@
+#include "agent/status/overview/host_watch.hpp"
+
+#include "agent/base/net/within.hpp"
+#include "coord/proto/error.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace agent::overview {
+namespace {
+
+constexpr std::chrono::seconds look_at_host_every{10};
+constexpr std::chrono::seconds disks_answer_within{2};
+constexpr std::chrono::seconds asked_looks_every{1};
+
+}  // namespace
+
+struct HostWatch::State : std::enable_shared_from_this<State> {
+    State(boost::asio::io_context& context, HostWatchOptions given)
+        : io(context), options(std::move(given)), timer(io) {}
+
+    coord::Task<HostFacts> read() {
+        const auto work = [](State* self) -> coord::Task<HostFacts> {
+            co_return read_host(self->options.data_dir, self->mounts);
+        };
+        auto reading = boost::asio::co_spawn(disk, work(this), boost::asio::use_awaitable);
+        auto read = co_await net::within(io, disks_answer_within, "host", std::move(reading));
+        auto facts = std::move(read).value_or(HostFacts());
+        facts.node = options.node;
+        facts.version = options.version;
+        const auto ahead = options.clock_ahead_ms();
+        facts.clock_ahead_ms = std::max<std::int64_t>(ahead, 0);
+        facts.clock_behind_ms = std::max<std::int64_t>(-ahead, 0);
+        co_return facts;
+    }
+
+    static coord::Task<void> look(std::shared_ptr<State> self) {
+        const auto facts = co_await self->read();
+        if (self->is_stopped) co_return;
+        self->note(facts);
+        if (self->was_write_refused) coord::spawn(self->io, "try write", try_write(self));
+        self->timer.expires_after(look_at_host_every);
+        self->timer.async_wait([self](const auto& cancelled) {
+            if (!cancelled) coord::spawn(self->io, "host", look(self));
+        });
+    }
+
+    // One at a time: without a majority, the core may take long to answer.
+    static coord::Task<void> try_write(std::shared_ptr<State> self) {
+        if (self->is_stopped || !self->options.try_write) co_return;
+        if (std::exchange(self->is_trying, true)) co_return;
+        const auto error = co_await self->options.try_write();
+        self->is_trying = false;
+        self->was_write_refused = error == coord::Errc::system_error;
+        if (!self->is_stopped && self->note_refusal()) self->options.show(self->own);
+    }
+
+    void note(const HostFacts& facts) {
+        const HostNotes notes{.disks = facts.disks,
+                              .clock_ahead_ms = options.clock_ahead_ms(),
+                              .failing_sinks = options.failing_sinks(),
+                              .refused = options.refused(),
+                              .metrics = options.metrics(),
+                              .now_ms = options.clock_ms(),
+                              .failed_repair = options.failed_repair()};
+        does_server_refuse = find_metric(notes.metrics, "roster_coord_refuses_writes") != 0;
+        auto now = note_conditions(notes, own.conditions);
+        const bool has_changed = now != own.conditions;
+        if (has_changed) {
+            own.conditions = now;
+            own.changed_ms = notes.now_ms;
+            options.publish(std::move(now));
+        }
+        if (note_refusal() || has_changed) options.show(own);
+    }
+
+    // Returns whether it has begun or ended.
+    bool note_refusal() {
+        const bool is_refused = does_server_refuse || was_write_refused;
+        if (is_refused == own.refused_since_ms.has_value()) return false;
+        own.refused_since_ms = is_refused ? std::optional(options.clock_ms()) : std::nullopt;
+        return true;
+    }
+
+    boost::asio::io_context& io;
+    const HostWatchOptions options;
+    OwnState own{.node = options.node};
+    bool does_server_refuse = false;  // this agent's own
+    bool was_write_refused = false;   // the last one that was tried
+    bool is_trying = false;
+    std::chrono::steady_clock::time_point next_asked_look;
+    boost::asio::steady_timer timer;
+    Mounts mounts;  // belongs to the thread below, which ends first
+    boost::asio::thread_pool disk{1};
+    bool is_stopped = false;
+};
+
+HostWatch::HostWatch(boost::asio::io_context& io, HostWatchOptions options)
+    : state_(std::make_shared<State>(io, std::move(options))) {}
+HostWatch::~HostWatch() { stop(); }
+
+void HostWatch::start() { coord::spawn(state_->io, "host", State::look(state_)); }
+
+void HostWatch::stop() {
+    state_->is_stopped = true;
+    state_->timer.cancel();
+}
+
+coord::Task<HostFacts> HostWatch::ask() {
+    const auto state = state_;
+    co_return co_await state->read();
+}
+
+coord::Task<void> HostWatch::look_now() {
+    const auto state = state_;
+    if (std::chrono::steady_clock::now() < state->next_asked_look) co_return;
+    state->next_asked_look = std::chrono::steady_clock::now() + asked_looks_every;
+    co_await find_full_disk();
+    co_await State::try_write(state);
+}
+
+coord::Task<std::string> HostWatch::find_full_disk() {
+    const auto state = state_;
+    const auto facts = co_await state->read();
+    if (!state->is_stopped) state->note(facts);
+    const auto full = state->own.conditions.find(std::string(disk_is_full));
+    co_return full == state->own.conditions.end() ? std::string() : full->second;
+}
+
+bool HostWatch::has_full_disk() const {
+    return state_->own.conditions.contains(std::string(disk_is_full));
+}
+
+}  // namespace agent::overview

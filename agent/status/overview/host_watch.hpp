@@ -1,0 +1,69 @@
+#pragma once
+// Looks at this host every ten seconds, and whenever somebody asks.
+//
+// Fed by:  the host; the agent's metrics, clock, sinks and configuration.
+// Read by: Registrar, which publishes the conditions; Witness and Investigation, which need to know
+//          of a full disk; http, for `roster members NODE`, and for the overview, because on a
+//          full disk the conditions may never reach the tree.
+// Thread:  agent. A thread of its own reads the file systems, because they may hang.
+// Fails:   see host_facts. A file system that does not answer within two seconds is left out.
+
+#include "agent/status/overview/conditions.hpp"
+#include "agent/status/overview/host_facts.hpp"
+#include "agent/status/overview/overview.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/result.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace agent::overview {
+
+struct HostWatchOptions {
+    std::string node;
+    std::string version;
+    std::filesystem::path data_dir;
+    std::function<std::int64_t()> clock_ms;        // milliseconds since 1970
+    std::function<std::int64_t()> clock_ahead_ms;  // of the core's clock; negative: behind
+    std::function<std::vector<std::string>()> failing_sinks;
+    std::function<std::string()> refused;  // why the configuration files are not in use
+    std::function<std::vector<coord::Metric>()> metrics;
+    std::function<void(Conditions)> publish;
+    std::function<std::string()> failed_repair = [] { return std::string(); };
+    // Gets each change of what this agent knows by itself.
+    std::function<void(OwnState)> show = [](const OwnState&) {};
+    // Sends the core a write that changes nothing. Empty on a server, whose metrics tell whether it
+    // takes writes. Others learn that only by trying.
+    std::function<coord::Task<coord::Error>()> try_write = {};
+};
+
+class HostWatch {
+public:
+    HostWatch(boost::asio::io_context& io, HostWatchOptions options);
+    ~HostWatch();
+    HostWatch(const HostWatch&) = delete;
+    HostWatch& operator=(const HostWatch&) = delete;
+
+    void start();
+    void stop();
+
+    coord::Task<HostFacts> ask();
+    // For somebody who wants to know whether all is well. Looks once a second at most.
+    coord::Task<void> look_now();
+    // Why nothing can be written here; empty if that is possible.
+    coord::Task<std::string> find_full_disk();
+    // As last seen.
+    [[nodiscard]] bool has_full_disk() const;
+
+private:
+    struct State;
+    std::shared_ptr<State> state_;
+};
+
+}  // namespace agent::overview

@@ -1,0 +1,75 @@
+#pragma once
+// The overview for people: what is wrong, what is off on purpose, and what will go wrong.
+//
+// Fed by:  Picture.
+// Read by: headline(), /v1/roster/overview.
+// Thread:  any; these are values.
+
+#include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/status/overview/service_sum.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::overview {
+
+enum class Subject : std::uint8_t { service, host, core };
+constexpr std::array<std::string_view, 3> words(Subject) { return {"service", "host", "core"}; }
+
+struct Line {
+    Subject subject{};
+    std::string name;
+    Level level = Level::trouble;
+    std::size_t serving = 0;  // of a service
+    std::size_t all = 0;
+    std::string instance = {};  // the worst one
+    std::string host = {};      // where that is
+    std::string why = {};
+    std::optional<bulletins::FindingKind> finding = {};  // the master's diagnosis
+    std::vector<bulletins::Evidence> evidence = {};
+    std::int64_t since_ms = 0;
+    std::int64_t until_ms = 0;  // when it ends by itself, or when it begins; 0: not known
+    std::string next = {};      // the command that shows more or ends it
+};
+
+struct Core {
+    bool is_reachable = false;
+    bool refuses_writes = false;               // of this agent, for lack of disk space
+    std::optional<std::size_t> may_fail = {};  // servers, before writes stop; empty: unknown
+    std::vector<bulletins::CoreServer> servers = {};
+};
+
+// What an agent knows by itself. It may be unable to write that into the tree.
+struct OwnState {
+    std::string node = {};
+    std::map<std::string, std::string> conditions = {};  // see conditions.hpp
+    std::int64_t changed_ms = 0;                         // of the conditions
+    std::optional<std::int64_t> refused_since_ms = {};   // the core has no room for its writes
+};
+
+struct Overview {
+    std::string text;  // one or two sentences for people
+    std::size_t services = 0;
+    std::size_t down = 0;  // services by their level
+    std::size_t few = 0;
+    std::size_t trouble = 0;
+    std::size_t off = 0;
+    std::size_t hosts = 0;
+    std::size_t absent = 0;
+    std::vector<Line> wrong;       // the worst first, then the oldest
+    std::vector<Line> on_purpose;  // out of service
+    std::vector<Line> soon;        // expected problems
+    std::size_t left_out = 0;
+    Core core;
+    std::string master;
+
+    [[nodiscard]] bool is_well() const { return wrong.empty(); }
+};
+
+}  // namespace agent::overview

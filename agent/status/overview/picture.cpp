@@ -1,0 +1,288 @@
+#include "agent/status/overview/picture.hpp"
+
+#include "agent/base/model/shell_word.hpp"
+#include "agent/status/overview/conditions.hpp"
+#include "agent/status/overview/headline.hpp"
+#include "agent/status/overview/majority.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace agent::overview {
+namespace {
+
+Line line_of(const std::string& name, const ServiceSum& sum) {
+    const auto& worst = sum.worst;
+    return {.subject = Subject::service,
+            .name = name,
+            .level = sum.level,
+            .serving = sum.serving,
+            .all = sum.all,
+            .instance = worst.instance,
+            .host = worst.host,
+            .why = worst.why,
+            .since_ms = worst.since_ms,
+            .until_ms = worst.until_ms,
+            .next = "roster services " + shell_word(name)};
+}
+
+Line line_of(const std::string& host, const std::string& condition, std::int64_t since_ms) {
+    return {.subject = Subject::host,
+            .name = host,
+            .host = host,
+            .why = condition,
+            .since_ms = since_ms,
+            .next = "roster members " + shell_word(host)};
+}
+
+Line line_of(const catalog::NodeView& host, const std::string& condition) {
+    return line_of(host.record.name, condition, host.modified_ms);
+}
+
+Line line_of(const bulletins::AbsentHost& host) {
+    const auto word = std::string(words(host.why).at(static_cast<std::size_t>(host.why)));
+    return {.subject = Subject::host,
+            .name = host.node,
+            .level = Level::down,
+            .host = host.node,
+            .why = word,
+            .since_ms = host.since_ms,
+            .next = "roster members"};
+}
+
+// How well a finding fits a line; 0: it is about something else.
+int closeness(const Line& line, const bulletins::Finding& finding) {
+    const bool is_summary = finding.hosts > 1;
+    if (finding.ended_ms != 0 || line.subject == Subject::core) return 0;
+    if (line.subject == Subject::service) {
+        if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
+        if (finding.service != line.name) return 0;
+        return finding.instance == line.instance ? 3 : is_summary ? 2 : 0;
+    }
+    if (!finding.service.empty()) return 0;
+    // A host that is here may have several problems, each with its own line.
+    if (line.level != Level::down) return line.name == finding.host && line.why == finding.cause;
+    return line.name == finding.host ? 2 : is_summary ? 1 : 0;
+}
+
+bool comes_first(const Line& a, const Line& b) {
+    return std::tuple(b.level, a.since_ms, a.subject, a.name) <
+           std::tuple(a.level, b.since_ms, b.subject, b.name);
+}
+
+// `lines` is a heap with the least urgent on top, which makes room if the list is full.
+void put(std::vector<Line>& lines, Line line, std::size_t& left_out) {
+    lines.push_back(std::move(line));
+    std::push_heap(lines.begin(), lines.end(), comes_first);
+    if (lines.size() <= Picture::list_max) return;
+    std::pop_heap(lines.begin(), lines.end(), comes_first);
+    lines.pop_back();
+    ++left_out;
+}
+
+bool sees(const std::function<bool(std::string_view)>& may, std::string_view name) {
+    return !may || may(name);
+}
+
+}  // namespace
+
+const Check* find_worst(const std::vector<Check>& checks) {
+    const auto worst = std::max_element(checks.begin(), checks.end(), [](auto& a, auto& b) {
+        return a.status.health < b.status.health;
+    });
+    return worst == checks.end() || worst->status.health == Health::passing ? nullptr : &*worst;
+}
+
+void Picture::apply(const catalog::Publication& publication) {
+    is_connected_ = publication.connected && publication.synced;
+    for (const auto& [before, after] : publication.services) {
+        const auto& name = (after ? after : before)->name;
+        if (name == servers_service) continue;  // The core has its own section.
+        if (after && !after->instances.empty()) {
+            services_[name].view = after;
+            changed_.insert(name);
+        } else {
+            services_.erase(name);
+            noted_.erase(name);
+            changed_.erase(name);
+        }
+    }
+    for (const auto& [before, after] : publication.nodes) {
+        const auto& name = (after ? after : before)->record.name;
+        if (after && !after->record.external)
+            hosts_[name] = after;
+        else
+            hosts_.erase(name);
+    }
+}
+
+void Picture::sum_up_changed() {
+    for (const auto& name : std::exchange(changed_, {})) {
+        auto& service = services_.at(name);
+        service.sum = overview::sum_up(*service.view, question_);
+        if (service.sum.level == Level::well)
+            noted_.erase(name);
+        else
+            noted_.insert(name);
+    }
+}
+
+void Picture::add_services(const Reader& reader, Overview& to) const {
+    to.services = services_.size();
+    if (reader.sees_service) {
+        to.services = static_cast<std::size_t>(
+            std::count_if(services_.begin(), services_.end(), [&](const auto& service) {
+                return reader.sees_service(service.first);
+            }));
+    }
+    for (const auto& name : noted_) {
+        if (!sees(reader.sees_service, name)) continue;
+        const auto& sum = services_.find(name)->second.sum;
+        auto line = line_of(name, sum);
+        if (!sees(reader.sees_host, line.host)) line.host.clear();
+        if (sum.level == Level::off) {
+            ++to.off;
+            if (!sum.worst.is_of_host) put(to.on_purpose, std::move(line), to.left_out);
+            continue;
+        }
+        ++(sum.level == Level::down ? to.down : sum.level == Level::few ? to.few : to.trouble);
+        put(to.wrong, std::move(line), to.left_out);
+    }
+}
+
+void Picture::add_hosts(const Reader& reader, Overview& to) const {
+    for (const auto& [name, host] : hosts_) {
+        if (!sees(reader.sees_host, name)) continue;
+        ++to.hosts;
+        const auto& record = host->record;
+        Line line{.subject = Subject::host, .name = name, .host = name};
+        if (record.drain) {
+            line.level = Level::off;
+            line.why = record.drain->reason;
+            line.until_ms = record.drain->until_ms;
+            line.since_ms = host->modified_ms;
+            line.next = "roster undrain --node " + shell_word(name);
+            put(to.on_purpose, std::move(line), to.left_out);
+        } else if (const auto* check = find_worst(record.checks)) {
+            line.why = catalog::describe(*check);
+            line.since_ms = host->modified_ms;
+            line.next = "roster members";
+            put(to.wrong, std::move(line), to.left_out);
+        }
+        for (const auto& [condition, text] : record.conditions) {
+            auto& list = is_wrong_now(condition) ? to.wrong : to.soon;
+            put(list, line_of(*host, text), to.left_out);
+        }
+    }
+    for (const auto& absent : bulletins_.hosts.absent) {
+        if (!sees(reader.sees_host, absent.node) || hosts_.contains(absent.node)) continue;
+        ++to.hosts;
+        ++to.absent;
+        const bool is_on_purpose =
+            absent.why == bulletins::Absence::stopped || absent.why == bulletins::Absence::revoked;
+        put(is_on_purpose ? to.on_purpose : to.wrong, line_of(absent), to.left_out);
+    }
+}
+
+// Adds what this agent has not been able to write into the tree.
+void Picture::add_own_host(const Reader& reader, Overview& to) const {
+    if (!sees(reader.sees_host, own_.node)) return;
+    const auto host = hosts_.find(own_.node);
+    for (const auto& [condition, text] : own_.conditions) {
+        if (host != hosts_.end() && host->second->record.conditions.contains(condition)) continue;
+        auto& list = is_wrong_now(condition) ? to.wrong : to.soon;
+        put(list, line_of(own_.node, text, own_.changed_ms), to.left_out);
+    }
+}
+
+void Picture::add_core(const Reader& reader, Overview& to) const {
+    to.core.is_reachable = is_connected_;
+    if (!is_connected_) {
+        Line line{.subject = Subject::core, .name = "core", .level = Level::down};
+        line.why = "this agent has no connection to it";
+        line.next = "roster servers";
+        put(to.wrong, std::move(line), to.left_out);
+    }
+    to.core.refuses_writes = own_.refused_since_ms.has_value();
+    if (own_.refused_since_ms) {
+        Line line{.subject = Subject::core, .name = "core", .level = Level::down};
+        line.why = "it refuses this agent's writes: the disk of a server is full";
+        line.since_ms = *own_.refused_since_ms;
+        line.next = "roster members SERVER";  // It shows the host's disks.
+        put(to.wrong, std::move(line), to.left_out);
+    }
+    if (!reader.sees_core) return;
+    to.core.servers = bulletins_.core.servers;
+    to.master = bulletins_.core.by;
+    if (to.core.servers.empty()) return;
+    to.core.may_fail = count_majority(to.core.servers).may_fail;
+    for (const auto& server : to.core.servers) {
+        const auto host = hosts_.find(server.node);
+        if (server.is_stuck && host != hosts_.end() && sees(reader.sees_host, server.node))
+            put(to.wrong, line_of(*host->second, std::string(bulletins::stuck_cause)), to.left_out);
+    }
+}
+
+// The master knows the cause better than the check that failed.
+void Picture::add_findings(const Reader& reader, Overview& to) const {
+    for (auto& line : to.wrong) {
+        const bulletins::Finding* best = nullptr;
+        for (const auto& finding : bulletins_.ill.findings)
+            if (closeness(line, finding) > (best == nullptr ? 0 : closeness(line, *best)))
+                best = &finding;
+        if (best == nullptr) continue;
+        line.finding = best->kind;
+        line.why = best->cause;
+        line.evidence = best->evidence;
+        if (best->service.empty() && best->hosts == 1) line.since_ms = best->since_ms;
+        std::erase_if(line.evidence,
+                      [&](const auto& one) { return !sees(reader.sees_host, one.by); });
+    }
+}
+
+// Each change costs the servers once for every agent that follows all.
+void Picture::add_advice(Overview& to) const {
+    constexpr std::size_t followers_max = 1000;
+    constexpr std::size_t instances_max = 100'000;
+    constexpr std::size_t few_followers = 20;  // balancers and the like
+    std::size_t followers = 0;
+    for (const auto& [name, host] : hosts_)
+        if (!host->record.follows_asked && host->record.raft_id.empty()) ++followers;
+    if (followers <= few_followers) return;
+    std::size_t instances = 0;
+    for (const auto& [name, service] : services_) instances += service.view->instances.size();
+    if (followers <= followers_max && instances <= instances_max) return;
+    Line line{.subject = Subject::core, .name = "core"};
+    line.why = std::to_string(followers) + " agents each follow all " + std::to_string(instances) +
+               " instances, which costs their memory and the servers' time";
+    line.next = R"(in their roster.toml: [catalog] follow = "asked")";
+    put(to.soon, std::move(line), to.left_out);
+}
+
+Overview Picture::look(const Reader& reader) {
+    sum_up_changed();
+    Overview overview;
+    add_services(reader, overview);
+    add_hosts(reader, overview);
+    add_own_host(reader, overview);
+    add_core(reader, overview);
+    add_findings(reader, overview);
+    if (reader.sees_core) add_advice(overview);
+    std::sort(overview.wrong.begin(), overview.wrong.end(), comes_first);
+    std::sort(overview.soon.begin(), overview.soon.end(), comes_first);
+    std::sort(overview.on_purpose.begin(), overview.on_purpose.end(), comes_first);
+    overview.text = headline(overview);
+    return overview;
+}
+
+std::optional<Line> Picture::find(const std::string& service, const Reader& reader) {
+    sum_up_changed();
+    const auto found = services_.find(service);
+    if (found == services_.end()) return std::nullopt;
+    auto line = line_of(service, found->second.sum);
+    if (!sees(reader.sees_host, line.host)) line.host.clear();
+    return line;
+}
+
+}  // namespace agent::overview

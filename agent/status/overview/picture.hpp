@@ -1,0 +1,78 @@
+#pragma once
+// Tells whether everything is well. If not: what is wrong, since when and why, and what to do.
+//
+// Fed by:  the catalog's publications, the master's bulletins, and HostWatch.
+// Read by: /v1/roster/overview, for `roster status`, the web page and monitoring.
+// Thread:  the reader's. No clock: all times are absolute.
+// Holds:   every agent has the same picture of the same catalog, plus what it knows of its own
+//          host. A changed service is summed up only when somebody looks. Lists have at most
+//          list_max lines; the rest is counted.
+
+#include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/status/overview/overview.hpp"
+#include "agent/status/overview/service_sum.hpp"
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::overview {
+
+// The rights of a reader. An empty function allows everything.
+struct Reader {
+    std::function<bool(std::string_view)> sees_service = {};
+    std::function<bool(std::string_view)> sees_host = {};
+    bool sees_core = true;
+};
+
+// The worst check that does not pass; null: all do.
+const Check* find_worst(const std::vector<Check>& checks);
+
+class Picture {
+public:
+    static constexpr std::size_t list_max = 200;
+
+    // `question`: decides whether an instance serves, as for DNS.
+    explicit Picture(catalog::Question question) : question_(std::move(question)) {}
+
+    void apply(const catalog::Publication& publication);
+    void apply(bulletins::Bulletins bulletins) { bulletins_ = std::move(bulletins); }
+    void apply(OwnState own) { own_ = std::move(own); }
+
+    [[nodiscard]] Overview look(const Reader& reader = {});
+    // One service, also if it is well; nothing if it has no instances.
+    [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
+    [[nodiscard]] const bulletins::Bulletins& bulletins() const { return bulletins_; }
+    [[nodiscard]] const OwnState& own() const { return own_; }
+
+private:
+    struct Service {
+        std::shared_ptr<const catalog::ServiceView> view;
+        ServiceSum sum;
+    };
+
+    void sum_up_changed();
+    void add_services(const Reader& reader, Overview& to) const;
+    void add_hosts(const Reader& reader, Overview& to) const;
+    void add_own_host(const Reader& reader, Overview& to) const;
+    void add_core(const Reader& reader, Overview& to) const;
+    void add_advice(Overview& to) const;
+    void add_findings(const Reader& reader, Overview& to) const;
+
+    catalog::Question question_;
+    std::map<std::string, Service, std::less<>> services_;  // those with instances
+    std::map<std::string, std::shared_ptr<const catalog::NodeView>, std::less<>> hosts_;
+    std::set<std::string> changed_;             // services to sum up
+    std::set<std::string, std::less<>> noted_;  // services that are not well
+    bulletins::Bulletins bulletins_;
+    OwnState own_;
+    bool is_connected_ = false;
+};
+
+}  // namespace agent::overview

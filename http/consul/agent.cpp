@@ -1,0 +1,300 @@
+#include "http/consul/agent.hpp"
+
+#include "agent/base/model/record_json.hpp"
+#include "http/consul/agent_writes.hpp"
+#include "http/consul/filter.hpp"
+#include "http/consul/selection.hpp"
+#include "http/server/api.hpp"
+#include "http/server/cross_origin.hpp"
+#include "http/server/json.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+#include <boost/json.hpp>
+
+namespace http {
+namespace {
+
+json::object encode_local(const Api& api, const agent::registry::LocalService& service) {
+    auto out = encode_service(service.definition);
+    out.emplace("Datacenter", api.options.datacenter);
+    return out;
+}
+
+CheckOwner owner_of(const Api& api, const agent::ServiceDefinition* service) {
+    CheckOwner owner;
+    owner.node = api.options.node;
+    if (service == nullptr) return owner;
+    owner.service_id = service->id;
+    owner.service_name = service->name;
+    owner.tags = &service->tags;
+    return owner;
+}
+
+// Omits private fields of the check: every user of this host can read the reply.
+json::object encode_local(const agent::Check& check, const CheckOwner& owner) {
+    auto shown = check;
+    shown.definition = agent::public_part(std::move(shown.definition));
+    return encode_check(shown, owner);
+}
+
+// The checks of one service, or of the node if `local` is null. A drain appears as a check.
+json::array local_checks_of(const Api& api, const agent::registry::LocalService* local) {
+    const auto& registrar = api.backend.registrar;
+    const auto* service = local == nullptr ? nullptr : &local->definition;
+    const auto& drained = registrar.drained();
+    const auto drain = service == nullptr ? drained.host : drained.find(service->id);
+    const auto owner = owner_of(api, service);
+    json::array out;
+    if (drain) out.emplace_back(encode_drain(*drain, owner));
+    for (const auto& [id, check] : registrar.checks()) {
+        if (check.definition.service_id != owner.service_id) continue;
+        out.emplace_back(encode_local(check, owner));
+    }
+    return out;
+}
+
+// All checks of this agent, by id.
+json::object local_checks(const Api& api) {
+    const auto& registrar = api.backend.registrar;
+    json::object out;
+    const auto add = [&](json::object check) {
+        out[check.at("CheckID").as_string()] = std::move(check);
+    };
+    const auto& drained = registrar.drained();
+    if (drained.host) add(encode_drain(*drained.host, owner_of(api, nullptr)));
+    for (const auto& [id, local] : registrar.services()) {
+        const auto drain = drained.find(id);
+        if (drain) add(encode_drain(*drain, owner_of(api, &local.definition)));
+    }
+    for (const auto& [id, check] : registrar.checks()) {
+        const auto service = registrar.services().find(check.definition.service_id);
+        const bool found = service != registrar.services().end();
+        add(encode_local(check, owner_of(api, found ? &service->second.definition : nullptr)));
+    }
+    return out;
+}
+
+json::object local_services(const Api& api) {
+    json::object out;
+    for (const auto& [id, local] : api.backend.registrar.services()) {
+        out[id] = encode_local(api, local);
+    }
+    return out;
+}
+
+// Waits until the core has all services of this host; on the agent thread.
+coord::Task<agent::registry::Verdict> await_registrations(Backend& backend) {
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+    boost::asio::steady_timer pause(backend.agent_io);
+    do {
+        pause.expires_after(std::chrono::milliseconds(5));
+        co_await pause.async_wait(coord::use_tuple);
+        if (backend.registrar.settled()) co_return std::nullopt;
+    } while (std::chrono::steady_clock::now() < end);
+    co_return agent::registry::Rejection{
+        agent::registry::Rejection::Kind::unavailable,
+        "the coordination core has not committed all services yet; the agent keeps trying"};
+}
+
+struct LocalHealth {
+    std::string_view word;
+    int severity = 0;
+    json::object encoded;  // {AggregatedStatus, Service, Checks}
+};
+
+LocalHealth health_of(const Api& api, const agent::registry::LocalService& local) {
+    const auto& registrar = api.backend.registrar;
+    const auto health = registrar.service_health(local.definition.id);
+    const auto& drained = registrar.drained();
+    const auto is_now = [](const auto& drain) { return drain && drain->now; };
+    const bool maintenance = is_now(drained.host) || is_now(drained.find(local.definition.id));
+    LocalHealth out;
+    out.word = aggregate_word(health, maintenance);
+    out.severity = maintenance ? 3 : static_cast<int>(health);
+    auto checks = local_checks_of(api, nullptr);
+    for (auto& check : local_checks_of(api, &local)) checks.emplace_back(std::move(check));
+    out.encoded = {{"AggregatedStatus", json::string(out.word.data(), out.word.size())},
+                   {"Service", encode_local(api, local)},
+                   {"Checks", std::move(checks)}};
+    return out;
+}
+
+// For load balancers: the status code shows the health.
+Response health_reply(const Request& request, const LocalHealth& worst, const json::value& body) {
+    constexpr int status_of[] = {200, 429, 503, 503};
+    const bool as_text = request.query("format") == "text" ||
+                         request.find_header("Accept").starts_with("text/plain");
+    auto response = as_text ? plain(200, std::string(worst.word)) : reply(request, body);
+    response.status = status_of[worst.severity];
+    response.header.emplace_back("X-Consul-Reason", worst.word);
+    return response;
+}
+
+// Runs `encode` on the agent thread, where the registrar lives. `encode` must own what it needs.
+coord::Task<Response> read_local(Api& api, std::function<Response()> encode) {
+    std::function<coord::Task<Response>()> work =
+        [encode = std::move(encode)]() -> coord::Task<Response> { co_return encode(); };
+    return on_agent(api, std::move(work));
+}
+
+// For a service or a check. A check without a service belongs to the host.
+bool is_hidden(const Principal& who, const json::object& object) {
+    const auto* key = object.contains("CheckID") ? "ServiceName" : "Service";
+    const auto service = agent::rights::text_in(object, key);
+    return service.empty() ? who.is_hidden(agent::rights::Resource::node,
+                                           agent::rights::text_in(object, "Node"))
+                           : who.is_hidden(agent::rights::Resource::service, service);
+}
+
+// Lists on the agent thread but filters on the http thread: a slow filter must not delay the agent.
+coord::Task<Response>
+list_local(Api& api, const Request& request, Filtered what, json::object (*list)(const Api&)) {
+    const auto parsed = parse_filter(request.query("filter"), what);
+    if (!parsed.error.empty()) co_return plain(400, parsed.error);
+    std::function<coord::Task<json::object>()> work = [&api, list]() -> coord::Task<json::object> {
+        co_return list(api);
+    };
+    auto all = co_await api.agent.run<json::object>(std::move(work), agent_patience);
+    if (!all) co_return refuse_late();
+    json::object out;
+    for (auto& [id, object] : *all) {
+        if (is_hidden(*request.principal, object.as_object())) continue;
+        if (parsed.filter.matches(object.as_object())) out.emplace(id, std::move(object));
+    }
+    co_return parsed.filter.is_over() ? refuse_filter() : reply(request, out);
+}
+
+// Copies the part of a request that is safe to use on the agent thread.
+Request without_peer(const Request& request) {
+    auto copy = request;
+    copy.on_hangup = nullptr;
+    copy.body.clear();
+    return copy;
+}
+
+agent::registry::Verdict
+refuse_reading(Api& api, const Request& request, const agent::registry::LocalService& local) {
+    return api.gate.refuse(*request.principal,
+                           agent::rights::Resource::service,
+                           local.definition.name,
+                           agent::rights::Access::read);
+}
+
+Response local_service(Api& api, const Request& request) {
+    const auto& services = api.backend.registrar.services();
+    const auto found = services.find(request.parameter);
+    if (found == services.end()) {
+        return plain(404, "unknown service ID: " + request.parameter);
+    }
+    if (const auto refused = refuse_reading(api, request, found->second)) return reject(*refused);
+    auto object = encode_local(api, found->second);
+    const auto hash = std::hash<std::string>{}(json::serialize(object));
+    char digits[17] = {};
+    std::snprintf(digits, sizeof digits, "%016zx", hash);
+    object.emplace("ContentHash", digits);
+    auto response = reply(request, object);
+    response.header.emplace_back("X-Consul-ContentHash", digits);
+    return response;
+}
+
+std::string service_name_in(const Response& response) {
+    boost::system::error_code wrong;
+    const auto value = json::parse(response.body, wrong);
+    const auto* object = wrong ? nullptr : value.if_object();
+    const auto* name = object == nullptr ? nullptr : object->if_contains("Service");
+    return name == nullptr ? std::string() : std::string(name->as_string());
+}
+
+}  // namespace
+
+coord::Task<Response> get_local_services(Api& api, const Request& request) {
+    return list_local(api, request, Filtered::service, local_services);
+}
+
+coord::Task<Response> get_local_checks(Api& api, const Request& request) {
+    return list_local(api, request, Filtered::check, local_checks);
+}
+
+// Blocks on ?hash. A change of the service also changes the catalog, which wakes the query.
+coord::Task<Response> get_local_service(Api& api, const Request& request) {
+    if (request.parameter.empty()) co_return plain(400, "Missing service ID");
+    const auto options = parse_read_options(request, api.options.datacenter);
+    if (const auto* refusal = std::get_if<Response>(&options)) co_return *refusal;
+    std::function<Response()> encode = [&api, asked = without_peer(request)] {
+        return local_service(api, asked);
+    };
+    const auto hash = request.query("hash");
+    const auto wait = api.queries.jittered(std::get<ReadOptions>(options).wait);
+    const auto end = std::chrono::steady_clock::now() + wait;
+    for (;;) {
+        auto response = co_await read_local(api, encode);
+        const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
+            end - std::chrono::steady_clock::now());
+        const bool same = !response.header.empty() && response.header.back().second == hash;
+        if (hash.empty() || !same || left.count() <= 0 || api.queries.full()) co_return response;
+        const bool open = co_await api.queries.park_until_touched(
+            service_key(service_name_in(response)), left, request.on_hangup);
+        if (!open) co_return response;
+    }
+}
+
+coord::Task<Response> get_health_by_id(Api& api, const Request& request) {
+    if (request.parameter.empty()) co_return plain(400, "Missing serviceID");
+    std::function<Response()> encode = [&api, asked = without_peer(request)] {
+        const auto& services = api.backend.registrar.services();
+        const auto found = services.find(asked.parameter);
+        if (found == services.end())
+            return plain(404, "ServiceId " + asked.parameter + " not found");
+        if (const auto refused = refuse_reading(api, asked, found->second)) return reject(*refused);
+        const auto health = health_of(api, found->second);
+        return health_reply(asked, health, health.encoded);
+    };
+    co_return co_await read_local(api, std::move(encode));
+}
+
+coord::Task<Response> get_health_by_name(Api& api, const Request& request) {
+    if (request.parameter.empty()) co_return plain(400, "Missing service Name");
+    std::function<Response()> encode = [&api, asked = without_peer(request)] {
+        json::array all;
+        LocalHealth worst;
+        worst.severity = -1;
+        for (const auto& [id, local] : api.backend.registrar.services()) {
+            const auto& name = local.definition.name;
+            if (!agent::catalog::is_same_name(name, asked.parameter)) continue;
+            if (asked.principal->is_hidden(agent::rights::Resource::service, name)) continue;
+            auto health = health_of(api, local);
+            all.emplace_back(std::move(health.encoded));
+            if (health.severity > worst.severity) worst = std::move(health);
+        }
+        if (all.empty()) return plain(404, "ServiceName " + asked.parameter + " not found");
+        return health_reply(asked, worst, all);
+    };
+    co_return co_await read_local(api, std::move(encode));
+}
+
+coord::Task<Response> put_leave(Api& api, const Request&) {
+    if (!api.options.leave) co_return plain(500, "This agent does not support leaving");
+    Response response;
+    response.sent = api.options.leave;  // Only after the reply is sent.
+    co_return response;
+}
+
+coord::Task<Response> put_reload(Api& api, const Request&) {
+    if (!api.options.reload) co_return plain(500, "This agent has no configuration to reload");
+    const auto done = co_await api.agent.run<Reloaded>(api.options.reload, agent_patience);
+    if (!done) co_return refuse_late();
+    if (!done->failure.empty()) co_return plain(500, done->failure);
+    std::string keys;
+    for (const auto& key : done->awaiting_restart) keys += (keys.empty() ? "" : ", ") + shown(key);
+    Write write = [&backend = api.backend] { return await_registrations(backend); };
+    Response response;
+    const auto written = co_await carry_out(api, std::move(write), response);
+    auto warning = written.body;
+    if (!keys.empty())
+        warning +=
+            (warning.empty() ? "" : "; ") + ("restart the agent to apply these changes: " + keys);
+    if (!warning.empty()) response.header.emplace_back("X-Roster-Warning", warning);
+    co_return response;
+}
+
+}  // namespace http

@@ -1,0 +1,152 @@
+#include "http/consul/bodies.hpp"
+
+#include "http/server/body_reader.hpp"
+
+#include <algorithm>
+
+namespace http {
+namespace body {
+
+void read(const Value& in, agent::TaggedAddress& out) {
+    in.json.is_string() ? read(in, out.address) : Members(in).take_fields(out);
+}
+
+// The kinds of check that Consul knows and this agent does not run.
+constexpr std::string_view foreign_kinds[] = {
+    "UDP", "GRPC", "H2PING", "DockerContainerID", "AliasService", "AliasNode"};
+
+void refuse_foreign_kinds(Members& members) {
+    for (const auto kind : foreign_kinds) {
+        std::string value;
+        members.take(kind, value);
+        if (value.empty()) continue;
+        members.findings().error =
+            "Invalid check: " + std::string(kind) + " checks are not supported by this agent";
+    }
+}
+
+// The field that is set determines the kind of the check.
+agent::CheckKind kind_of(const agent::CheckDefinition& check) {
+    auto kind = agent::CheckKind::ttl;
+    agent::each_field<agent::CheckDefinition>([&](const auto& field) {
+        const auto& value = check.*field.member;
+        const bool is_given = value != std::remove_cvref_t<decltype(value)>{};
+        if (kind == agent::CheckKind::ttl && is_given && !field.rule.missing.empty())
+            kind = *field.rule.kind;
+    });
+    return kind;
+}
+
+void take_check(Members& members, agent::CheckDefinition& check) {
+    members.take_fields(check);
+    refuse_foreign_kinds(members);
+    members.ignore({"Token", "Namespace", "Partition"});
+    check.kind = kind_of(check);
+    const agent::CheckDefinition blank;
+    if (check.method.empty()) check.method = blank.method;
+    if (check.output_bytes_max == 0) check.output_bytes_max = blank.output_bytes_max;
+}
+
+void read(const Value& in, agent::CheckDefinition& out) {
+    Members members(in);
+    take_check(members, out);
+}
+
+// As in Consul, a blank "Check" is ignored, but a blank one in the list is an error.
+bool is_blank(const json::value& check) {
+    const auto* members = check.if_object();
+    return members != nullptr &&
+           std::all_of(members->begin(), members->end(), [](const auto& each) {
+               return each.value().is_null() || each.value() == json::value("");
+           });
+}
+
+void read(const Value& in, agent::ServiceDefinition& out) {
+    Members members(in);
+    members.take_fields(out);
+    if (const auto check = members.find("Check"); check && !is_blank(check->json))
+        read(*check, out.checks.emplace_back());
+    members.take("Checks", out.checks);
+    if (const auto locality = members.find("Locality")) {
+        Members fields(*locality);
+        fields.take("Region", out.region);
+        fields.take("Zone", out.zone);
+    }
+    std::string kind;
+    members.take("Kind", kind);
+    if (!kind.empty() && kind != "typical")
+        in.findings.error = "Invalid service kind: '" + kind + "' is not supported";
+    members.ignore({"Token", "Namespace", "Partition"});
+}
+
+// In the catalog, a check's Definition has the fields that say what to check.
+agent::Check read_catalog_check(const Value& in, const agent::NodeRecord& node) {
+    agent::Check check;
+    Members members(in);
+    members.take("Definition", check.definition);
+    take_check(members, check.definition);
+    members.take("Output", check.status.output);
+    if (const auto of = members.find("Node")) {
+        std::string name;
+        read(*of, name);
+        if (!name.empty() && !node.name.empty() && name != node.name)
+            of->fail("the same as the registered node");
+    }
+    members.ignore({"ServiceName", "ServiceTags", "Type", "CreateIndex", "ModifyIndex"});
+    check.status.health = check.definition.initial_status.value_or(agent::Health::critical);
+    if (check.definition.id.empty()) check.definition.id = check.definition.name;
+    return check;
+}
+
+void read(const Value& in, CatalogRegistration& out) {
+    Members members(in);
+    members.take_fields(out.node);
+    members.take("NodeMeta", out.node.meta);
+    members.take("SkipNodeUpdate", out.skip_node_update);
+    out.datacenter = out.node.datacenter;
+    out.node.external = true;
+    if (const auto service = members.find("Service")) read(*service, out.service.emplace());
+    const auto add = [&](const Value& check) {
+        out.checks.push_back(read_catalog_check(check, out.node));
+    };
+    if (const auto check = members.find("Check")) add(*check);
+    if (const auto checks = members.find("Checks")) each_element(*checks, add);
+}
+
+void read(const Value& in, TtlReport& out) {
+    Members members(in);
+    members.take("Status", out.status);
+    members.take("Output", out.output);
+}
+
+void read(const Value& in, CatalogDeregistration& out) {
+    Members members(in);
+    members.take("Datacenter", out.datacenter);
+    members.take("Node", out.node);
+    members.take("ServiceID", out.service_id);
+    members.take("CheckID", out.check_id);
+}
+
+}  // namespace body
+
+Decoded<agent::ServiceDefinition> decode_service(std::string_view body) {
+    return body::decode<agent::ServiceDefinition>(body);
+}
+
+Decoded<agent::CheckDefinition> decode_check(std::string_view body) {
+    return body::decode<agent::CheckDefinition>(body);
+}
+
+Decoded<TtlReport> decode_ttl_report(std::string_view body) {
+    return body::decode<TtlReport>(body);
+}
+
+Decoded<CatalogRegistration> decode_catalog_registration(std::string_view body) {
+    return body::decode<CatalogRegistration>(body);
+}
+
+Decoded<CatalogDeregistration> decode_catalog_deregistration(std::string_view body) {
+    return body::decode<CatalogDeregistration>(body);
+}
+
+}  // namespace http

@@ -1,0 +1,364 @@
+#include "http/consul/catalog.hpp"
+
+#include "agent/base/model/addresses.hpp"
+#include "agent/base/model/check_rules.hpp"
+#include "http/consul/agent_writes.hpp"
+#include "http/consul/bodies.hpp"
+#include "http/consul/selection.hpp"
+#include "http/roster/excerpt.hpp"
+#include "http/server/cross_origin.hpp"
+#include "http/server/deed.hpp"
+#include "http/server/json.hpp"
+
+#include <boost/json.hpp>
+
+#include <set>
+
+namespace http {
+namespace {
+
+json::array node_list(const Api& api, const Selection& selection) {
+    std::vector<const agent::catalog::NodeView*> nodes;
+    for (const auto& [name, node] : api.catalog.nodes()) {
+        if (selection.has_node_meta(node.get()) &&
+            !selection.hides(agent::rights::Resource::node, name))
+            nodes.push_back(node.get());
+    }
+    std::stable_partition(nodes.begin(), nodes.end(), [&](const auto* node) {
+        return node->record.name == selection.read.near;
+    });
+    json::array out;
+    for (const auto* node : nodes) {
+        auto object = encode_node(*node);
+        if (selection.filter.matches(object)) out.emplace_back(std::move(object));
+    }
+    return out;
+}
+
+using Instances = std::vector<const agent::catalog::InstanceView*>;
+
+Instances matching_instances(const agent::catalog::ServiceView& view, const Selection& selection) {
+    auto instances = selection.all_of(view);
+    if (selection.filter.empty()) return instances;
+    std::erase_if(instances, [&](const auto* instance) {
+        return !selection.filter.matches(encode_catalog_service(*instance));
+    });
+    return instances;
+}
+
+std::set<std::string_view> tags_of(const Instances& instances) {
+    std::set<std::string_view> tags;
+    for (const auto* instance : instances)
+        for (const auto tag : instance->record.tags()) tags.insert(tag);
+    return tags;
+}
+
+json::array encode_tags(const auto& tags) {
+    json::array out;
+    for (const std::string_view tag : tags) out.emplace_back(text(tag));
+    return out;
+}
+
+bool asks_for_instances(const Selection& selection) {
+    return !selection.read.node_meta.empty() || !selection.filter.empty();
+}
+
+// Returns each service with the tags of its selected instances.
+json::object service_names(const Api& api, const Selection& selection) {
+    json::object out;
+    // Listed even if the core is an existing ensemble: Consul's clients expect it.
+    const auto servers = text(agent::servers_service);
+    if (!api.catalog.find_service(agent::servers_service) &&
+        !selection.hides(agent::rights::Resource::service, agent::servers_service) &&
+        selection.filter.matches({{"ServiceName", servers}, {"ServiceTags", json::array()}}))
+        out.emplace(servers, json::array());
+    for (const auto& [name, service] : api.catalog.services()) {
+        if (service.view->instances.empty() ||
+            selection.hides(agent::rights::Resource::service, name))
+            continue;
+        if (!asks_for_instances(selection)) {
+            out.emplace(text(name), encode_tags(service.tags));
+            continue;
+        }
+        if (selection.filter.is_over()) break;  // The request is refused then.
+        const auto instances = matching_instances(*service.view, selection);
+        if (!instances.empty()) out.emplace(text(name), encode_tags(tags_of(instances)));
+    }
+    return out;
+}
+
+// The catalog's contents for one node. `node` is null if it has neither a znode nor an instance.
+struct NodeContents {
+    json::value node;
+    std::vector<const agent::catalog::InstanceView*> instances;
+};
+
+NodeContents contents_of(const Api& api, const std::string& name, const Selection& selection) {
+    NodeContents contents;
+    for (const auto& [service, entry] : api.catalog.services()) {
+        if (selection.hides(agent::rights::Resource::service, service)) continue;
+        for (const auto& instance : entry.view->instances) {
+            if (agent::catalog::is_same_name(instance.record.node(), name))
+                contents.instances.push_back(&instance);
+        }
+    }
+    if (const auto node = api.catalog.find_node(name)) {
+        contents.node = encode_node(*node);
+    } else if (!contents.instances.empty()) {
+        contents.node = encode_node_of(*contents.instances.front());
+    }
+    return contents;
+}
+
+json::value services_by_id(const Api& api, const std::string& node, const Selection& selection) {
+    auto contents = contents_of(api, node, selection);
+    if (contents.node.is_null()) return nullptr;
+    json::object services;
+    for (const auto* instance : contents.instances) {
+        auto object = encode_service(*instance);
+        if (selection.filter.matches(object))
+            services[std::string(instance->record.id())] = std::move(object);
+    }
+    return json::object{{"Node", std::move(contents.node)}, {"Services", std::move(services)}};
+}
+
+json::value services_in_list(const Api& api, const std::string& node, const Selection& selection) {
+    auto contents = contents_of(api, node, selection);
+    if (contents.node.is_null()) return nullptr;
+    json::array services;
+    for (const auto* instance : contents.instances) {
+        auto object = encode_service(*instance);
+        if (selection.filter.matches(object)) services.emplace_back(std::move(object));
+    }
+    return json::object{{"Node", std::move(contents.node)}, {"Services", std::move(services)}};
+}
+
+using ByNode = json::value (*)(const Api&, const std::string&, const Selection&);
+
+coord::Task<Response> answer_node(Api& api, const Request& request, ByNode encode) {
+    if (request.parameter.empty()) co_return plain(400, "Missing node name");
+    auto selection = parse_selection(api, request, Filtered::service);
+    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
+    const auto& wanted = std::get<Selection>(selection);
+    Query query{node_key(request.parameter), [&api, &request, &wanted, encode] {
+                    const auto value = encode(api, request.parameter, wanted);
+                    return Answer{api.catalog.index(), reply(request, value)};
+                }};
+    co_return co_await read(api, request, wanted, std::move(query));
+}
+
+// Returns the error in a catalog registration, in Consul's words; empty if there is none.
+std::string wrong_with(const CatalogRegistration& registration, std::string_view datacenter) {
+    if (registration.node.name.empty()) return "Must provide node";
+    if (registration.node.address.empty() && !registration.skip_node_update) {
+        return "Must provide address if SkipNodeUpdate is not set";
+    }
+    if (registration.service && registration.service->name.empty()) {
+        return "Must provide service name with ID";
+    }
+    if (!registration.datacenter.empty() && registration.datacenter != datacenter) {
+        return "No path to datacenter";
+    }
+    auto of_addresses = agent::find_address_fault(registration.node);
+    if (of_addresses.empty() && registration.service)
+        of_addresses = agent::find_address_fault(*registration.service);
+    if (!of_addresses.empty()) return of_addresses;
+    for (const auto& check : registration.checks) {
+        const auto fault = agent::find_fault_of_external(check.definition);
+        if (!fault.empty()) return "Invalid check: " + fault;
+    }
+    return {};
+}
+
+// The services with this id on the node.
+std::set<std::string_view>
+services_of(const Api& api, const std::string& node, const std::string& service_id) {
+    std::set<std::string_view> names;
+    for (const auto& [name, service] : api.catalog.services())
+        for (const auto& instance : service.view->instances)
+            if (instance.record.id() == service_id && instance.record.node() == node)
+                names.emplace(name);
+    return names;
+}
+
+agent::registry::Verdict
+refuse_registration(Api& api, const Principal& who, const CatalogRegistration& registration) {
+    using agent::rights::Resource;
+    constexpr auto write = agent::rights::Access::write;
+    const auto& node = registration.node.name;
+    if (auto refused = api.gate.refuse(who, Resource::node, node, write)) return refused;
+    if (who.rules->covers(Resource::service, "", write)) return {};
+    if (registration.service) {
+        const auto& name = registration.service->name;
+        if (auto refused = api.gate.refuse(who, Resource::service, name, write)) return refused;
+    }
+    for (const auto& check : registration.checks) {
+        const auto& id = check.definition.service_id;
+        if (id.empty()) continue;
+        for (const auto name : services_of(api, node, id))
+            if (auto refused = api.gate.refuse(who, Resource::service, name, write)) return refused;
+    }
+    return {};
+}
+
+bool has_check_of_node(const CatalogRegistration& registration) {
+    const auto& checks = registration.checks;
+    return std::any_of(checks.begin(), checks.end(), [](const auto& check) {
+        return check.definition.service_id.empty();
+    });
+}
+
+// Returns the node's entry to write. Without an address, only its checks are written.
+agent::NodeRecord entry_to_write(const Api& api, CatalogRegistration& from) {
+    auto node = std::move(from.node);
+    if (from.skip_node_update && api.catalog.find_node(node.name)) node.address.clear();
+    return node;
+}
+
+std::optional<agent::InstanceRecord> instance_of(const Api& api, CatalogRegistration& from) {
+    if (!from.service) return std::nullopt;
+    agent::InstanceRecord instance;
+    instance.service = std::move(*from.service);
+    if (instance.service.id.empty()) instance.service.id = instance.service.name;
+    instance.node = from.node.name;
+    instance.node_address = from.node.address;
+    instance.datacenter = api.options.datacenter;
+    if (api.options.clock_ms) instance.registered_ms = api.options.clock_ms();
+    instance.external = true;
+    return instance;
+}
+
+// Only the body says what the request is about.
+coord::Task<void>
+tell_of_entry(Api& api, const Request& request, const std::string& node, const std::string& id) {
+    auto deed = name_deed(request);
+    deed.host = node;
+    deed.instance = id;
+    return tell_deed(api, request, std::move(deed));
+}
+
+}  // namespace
+
+coord::Task<Response> get_datacenters(Api& api, const Request& request) {
+    co_return reply(request, json::array{json::string(api.options.datacenter)});
+}
+
+coord::Task<Response> get_nodes(Api& api, const Request& request) {
+    auto selection = parse_selection(api, request, Filtered::node);
+    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
+    const auto& wanted = std::get<Selection>(selection);
+    Query query{std::string(nodes_key), [&api, &request, &wanted] {
+                    return Answer{api.catalog.index(), reply(request, node_list(api, wanted))};
+                }};
+    co_return co_await read(api, request, wanted, std::move(query));
+}
+
+coord::Task<Response> get_services(Api& api, const Request& request) {
+    auto selection = parse_selection(api, request, Filtered::catalog_service);
+    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
+    const auto& wanted = std::get<Selection>(selection);
+    Query query{std::string(asks_for_instances(wanted) ? all_key : services_key),
+                [&api, &request, &wanted] {
+                    return Answer{api.catalog.index(), reply(request, service_names(api, wanted))};
+                }};
+    co_return co_await read(api, request, wanted, std::move(query));
+}
+
+coord::Task<Response> get_catalog_service(Api& api, const Request& request) {
+    if (request.parameter.empty()) co_return plain(400, "Missing service name");
+    auto selection = parse_selection(api, request, Filtered::catalog_service);
+    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
+    const auto& wanted = std::get<Selection>(selection);
+    Query query{
+        service_key(request.parameter), [&api, &request, &wanted] {
+            json::array out;
+            const auto view = api.catalog.find_service(request.parameter);
+            for (const auto* instance : view ? wanted.of(*view) : decltype(wanted.of(*view)){}) {
+                auto object = encode_catalog_service(*instance);
+                if (wanted.filter.matches(object)) out.emplace_back(std::move(object));
+            }
+            return Answer{api.catalog.service_index(request.parameter), reply(request, out)};
+        }};
+    co_return co_await read(api, request, wanted, std::move(query));
+}
+
+coord::Task<Response> get_node(Api& api, const Request& request) {
+    return answer_node(api, request, services_by_id);
+}
+
+coord::Task<Response> get_node_services(Api& api, const Request& request) {
+    return answer_node(api, request, services_in_list);
+}
+
+coord::Task<Response> get_mesh_services(Api& api, const Request& request) {
+    auto options = parse_read_options(request, api.options.datacenter);
+    if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
+    Query query{"mesh", [&api, &request] {
+                    return Answer{api.catalog.index(), reply(request, json::array())};
+                }};
+    co_return co_await read(api, request, std::get<ReadOptions>(options), std::move(query));
+}
+
+coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
+    auto decoded = told(request, decode_catalog_registration(request.body));
+    if (!decoded.value) co_return plain(400, std::move(decoded.error));
+    agent::mend_addresses(decoded.value->node);
+    if (decoded.value->service) agent::mend_addresses(*decoded.value->service);
+    auto wrong = wrong_with(*decoded.value, api.options.datacenter);
+    const int status = wrong.starts_with("No path") ? 500 : 400;
+    if (!wrong.empty()) co_return plain(status, std::move(wrong));
+    auto& registration = *decoded.value;
+    // Checks may name any service of the node.
+    const auto needed = registration.checks.empty() ? SubjectKind::node : SubjectKind::host;
+    if (auto refusal = co_await learn(api, needed, registration.node.name))
+        co_return std::move(*refusal);
+    if (const auto refused = refuse_registration(api, *request.principal, registration))
+        co_return reject(*refused);
+    auto done = reply(request, json::value(true));
+    const auto& name = registration.node.name;
+    const auto known = api.catalog.find_node(name);
+    if (has_check_of_node(registration)) {
+        if (!known && registration.node.address.empty())
+            co_return plain(400,
+                            "Must provide address: there is no node \"" + shown(name) + "\" yet");
+        if (known && !known->record.external)
+            done.header.emplace_back(
+                "X-Roster-Warning",
+                "the node's check was ignored: the node's agent manages its checks");
+    }
+    registration.node.datacenter = api.options.datacenter;
+    auto instance = instance_of(api, registration);
+    const auto node = entry_to_write(api, registration);
+    auto& registrar = api.backend.registrar;
+    Write write = [&registrar, node, instance, checks = registration.checks] {
+        return registrar.register_external(node, instance, checks);
+    };
+    auto response = co_await carry_out(api, std::move(write), std::move(done));
+    const auto id = instance ? instance->service.id : std::string();
+    if (response.status == 200) co_await tell_of_entry(api, request, name, id);
+    co_return response;
+}
+
+coord::Task<Response> put_catalog_deregister(Api& api, const Request& request) {
+    auto decoded = told(request, decode_catalog_deregistration(request.body));
+    if (!decoded.value) co_return plain(400, std::move(decoded.error));
+    auto& entry = *decoded.value;
+    if (entry.node.empty()) co_return plain(400, "Must provide node");
+    if (!entry.datacenter.empty() && entry.datacenter != api.options.datacenter) {
+        co_return plain(500, "No path to datacenter");
+    }
+    if (const auto known = api.catalog.find_node(entry.node)) entry.node = known->record.name;
+    const auto refused = api.gate.refuse(*request.principal,
+                                         agent::rights::Resource::node,
+                                         entry.node,
+                                         agent::rights::Access::write);
+    if (refused) co_return reject(*refused);
+    Write write = [&registrar = api.backend.registrar, entry] {
+        return registrar.deregister_external(entry.node, entry.service_id, entry.check_id);
+    };
+    auto response = co_await carry_out(api, std::move(write), reply(request, json::value(true)));
+    if (response.status == 200) co_await tell_of_entry(api, request, entry.node, entry.service_id);
+    co_return response;
+}
+
+}  // namespace http

@@ -1,0 +1,266 @@
+#include "http/consul/kv.hpp"
+
+#include "coord/base/encoding.hpp"
+#include "http/consul/session.hpp"
+#include "http/server/api.hpp"
+#include "http/server/deed.hpp"
+#include "http/server/json.hpp"
+#include "http/server/read.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <charconv>
+
+namespace http {
+namespace {
+
+Response missing() {
+    Response response;
+    response.status = 404;
+    return response;
+}
+
+std::optional<std::uint64_t> parse_number(std::string_view text) {
+    std::uint64_t number = 0;
+    const auto* end = text.data() + text.size();
+    const auto parsed = std::from_chars(text.data(), end, number);
+    if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
+    return number;
+}
+
+// As Consul does: a stored value must not be shown as a web page of the agent's origin.
+Response raw(const agent::keys::KvEntry& entry) {
+    Response response;
+    response.content_type = "text/plain; charset=utf-8";
+    response.header = {{"X-Content-Type-Options", "nosniff"},
+                       {"Content-Security-Policy", "sandbox"}};
+    response.body = entry.value;
+    return response;
+}
+
+Answer read_one(const KvView& kv, const Request& request) {
+    const auto entry = kv.find(request.parameter);
+    if (!entry) return {kv.index(), missing()};
+    const auto index = std::max<std::uint64_t>(1, static_cast<std::uint64_t>(entry->modify_index));
+    if (request.has("raw")) return {index, raw(*entry)};
+    return {index, reply(request, json::array{encode_kv(*entry)})};
+}
+
+Answer read_tree(const KvView& kv, const Request& request) {
+    constexpr std::size_t overhead = 200;  // of an entry, as JSON
+    const auto& prefix = request.parameter;
+    std::vector<const agent::keys::KvEntry*> found;
+    std::size_t bytes = 2;
+    for (auto at = kv.lower_bound(prefix); at != kv.end() && at->first.starts_with(prefix); ++at) {
+        if (request.principal->is_hidden(agent::rights::Resource::key, at->first)) continue;
+        found.push_back(at->second.get());
+        bytes += overhead + at->first.size() + at->second->value.size() * 4 / 3;
+    }
+    if (found.empty()) return {kv.index(), missing()};
+    ListReply list(request, bytes);
+    for (const auto* entry : found) list.add(encode_kv(*entry));
+    return {kv.index(), list.finish()};
+}
+
+// The keys, each cut off after the first separator that follows the prefix.
+Answer read_keys(const KvView& kv, const Request& request) {
+    const auto& prefix = request.parameter;
+    const auto separator =
+        request.has("separator") ? request.query("separator") : request.query("seperator");
+    json::array out;
+    std::string last;
+    for (auto at = kv.lower_bound(prefix); at != kv.end() && at->first.starts_with(prefix); ++at) {
+        if (request.principal->is_hidden(agent::rights::Resource::key, at->first)) continue;
+        const auto fold =
+            separator.empty() ? std::string::npos : at->first.find(separator, prefix.size());
+        auto name =
+            fold == std::string::npos ? at->first : at->first.substr(0, fold + separator.size());
+        if (!out.empty() && name == last) continue;
+        out.emplace_back(text(name));
+        last = std::move(name);
+    }
+    if (out.empty() && !prefix.empty()) return {kv.index(), missing()};
+    return {kv.index(), reply(request, out)};
+}
+
+// Parses ?cas, ?acquire, ?release and ?flags. Returns a Response if it refuses.
+struct WriteOptions {
+    std::optional<std::uint64_t> cas;
+    std::optional<agent::consul::KvVerb> lock;  // or unlock
+    std::string session;
+    std::uint64_t flags = 0;
+};
+
+// Consul's text has the sorted parameters.
+Response refuse_conflict(const Request& request) {
+    auto query = request.target.query;
+    std::sort(query.begin(), query.end());
+    std::string flags;
+    for (const auto& [key, value] : query) {
+        if (key == "token") continue;
+        flags += (flags.empty() ? "" : "&") + coord::percent_encode(key) + "=" +
+                 coord::percent_encode(value);
+    }
+    return plain(400, "Conflicting flags: " + flags + "\n");
+}
+
+std::variant<WriteOptions, Response> parse_write_options(const Api& api, const Request& request) {
+    WriteOptions options;
+    auto scope = parse_read_options(request, api.options.datacenter);
+    if (auto* refusal = std::get_if<Response>(&scope)) return std::move(*refusal);
+    const bool locks = request.has("acquire") || request.has("release");
+    if (locks && (request.has("cas") || (request.has("acquire") && request.has("release")))) {
+        return refuse_conflict(request);
+    }
+    if (locks) {
+        options.lock =
+            request.has("acquire") ? agent::consul::KvVerb::lock : agent::consul::KvVerb::unlock;
+        options.session = request.query(request.has("acquire") ? "acquire" : "release");
+    }
+    if (request.has("cas")) {
+        options.cas = parse_number(request.query("cas"));
+        if (!options.cas) return plain(400, "Invalid cas: it must be a number");
+    }
+    if (request.has("flags")) {
+        const auto flags = parse_number(request.query("flags"));
+        if (!flags) return plain(400, "Invalid flags: it must be a number");
+        options.flags = *flags;
+    }
+    return options;
+}
+
+using Change =
+    std::function<coord::Task<coord::Result<bool>>(agent::keys::KvStore&, const PreparedNote&)>;
+
+Response verdict(bool is_done, bool pretty) {
+    Response response;
+    response.content_type = "application/json";
+    response.body = is_done ? "true" : "false";
+    if (pretty) response.body += '\n';
+    return response;
+}
+
+// Locks or unlocks a key.
+coord::Task<Response> change_lock(Api& api, const Request& request, const WriteOptions& options) {
+    std::vector<agent::consul::KvOperation> operations;
+    operations.push_back(
+        {*options.lock, request.parameter, request.body, options.flags, 0, options.session});
+    auto deed = name_deed(request);
+    auto note = co_await prepare_note(api, request, std::move(deed));
+    std::function<coord::Task<Response>()> work =
+        [&backend = api.backend,
+         note = std::move(note),
+         pretty = request.has("pretty"),
+         operations = std::move(operations)]() -> coord::Task<Response> {
+        auto changes = name_key_changes(note.deed, operations, backend.kv.entries());
+        const auto done = co_await backend.consul.run(operations);
+        if (!done) co_return plain(500, "rpc error: " + done.error().message());
+        const auto& failures = done->failures;
+        if (!failures.empty() && !failures.front().is_conflict)
+            co_return plain(500, failures.front().what);
+        if (failures.empty()) note.write(std::move(changes));
+        co_return verdict(failures.empty(), pretty);
+    };
+    std::string taken;
+    if (options.lock == agent::consul::KvVerb::unlock)
+        taken = co_await find_foreign_lock(api, request, request.parameter, false);
+    auto response = co_await on_agent(api, std::move(work));
+    if (response.body.starts_with("true")) co_await tell_taken(api, request, taken);
+    co_return response;
+}
+
+// These are several writes, so the notes come after them.
+coord::Task<coord::Result<bool>>
+remove_keys_below(agent::keys::KvStore& kv, std::string prefix, PreparedNote note) {
+    const auto synced = co_await kv.sync();
+    if (!synced) co_return coord::Result<bool>(boost::system::in_place_error, synced.error());
+    std::vector<agent::consul::KvOperation> operations;
+    operations.push_back({agent::consul::KvVerb::remove_tree, prefix});
+    auto changes = name_key_changes(note.deed, operations, kv.entries());
+    const auto done = co_await kv.remove_prefix(prefix);
+    if (done) note.write(std::move(changes));
+    co_return done;
+}
+
+coord::Task<Response> carry_out(Api& api, const Request& request, Change change) {
+    const bool pretty = request.has("pretty");
+    auto deed = name_deed(request);
+    const auto before = api.kv.find(request.parameter);
+    if (before) deed.from = name_size(before->value);
+    if (request.method != "DELETE") deed.to = name_size(request.body);
+    auto note = co_await prepare_note(api, request, std::move(deed));
+    std::function<coord::Task<Response>()> work =
+        [&kv = api.backend.kv,
+         pretty,
+         note = std::move(note),
+         change = std::move(change)]() -> coord::Task<Response> {
+        const auto done = co_await change(kv, note);
+        if (!done && done.error() == coord::Errc::bad_arguments) co_return refuse_key();
+        if (!done) co_return plain(500, "rpc error: " + done.error().message());
+        co_return verdict(done.value(), pretty);
+    };
+    co_return co_await on_agent(api, std::move(work));
+}
+
+}  // namespace
+
+Response refuse_key() {
+    return plain(400,
+                 "Invalid key: the limit is " + std::to_string(agent::keys::kv_key_bytes_max) +
+                     " bytes");
+}
+
+coord::Task<Response> get_kv(Api& api, const Request& request) {
+    auto options = parse_read_options(request, api.options.datacenter);
+    if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
+    const bool keys = request.has("keys");
+    const bool tree = keys || request.has("recurse");
+    if (request.parameter.empty() && !tree) co_return plain(400, "Missing key name");
+    const auto read_it = keys ? read_keys : (tree ? read_tree : read_one);
+    Query query{tree ? kv_prefix_key(request.parameter) : kv_key(request.parameter),
+                [&kv = api.kv, &request, read_it] { return read_it(kv, request); }};
+    co_return co_await read(api, request, std::get<ReadOptions>(options), std::move(query));
+}
+
+coord::Task<Response> put_kv(Api& api, const Request& request) {
+    if (request.parameter.empty()) co_return plain(400, "Missing key name");
+    const auto limit = api.options.limits.kv_value_bytes_max;
+    if (request.body.size() > limit) {
+        co_return plain(413,
+                        "Request body(" + std::to_string(request.body.size()) +
+                            " bytes) too large, max size: " + std::to_string(limit) + " bytes.");
+    }
+    auto options = parse_write_options(api, request);
+    if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
+    const auto& wanted = std::get<WriteOptions>(options);
+    if (wanted.lock && request.parameter.size() > agent::keys::kv_key_bytes_max)
+        co_return refuse_key();
+    if (wanted.lock) co_return co_await change_lock(api, request, wanted);
+    Change change = [key = request.parameter, value = request.body, wanted](auto& kv,
+                                                                            const auto& note) {
+        return kv.put(key, value, wanted.flags, wanted.cas, note.make());
+    };
+    co_return co_await carry_out(api, request, std::move(change));
+}
+
+coord::Task<Response> delete_kv(Api& api, const Request& request) {
+    const bool tree = request.has("recurse");
+    if (request.parameter.empty() && !tree) co_return plain(400, "Missing key name");
+    auto options = parse_write_options(api, request);
+    if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
+    const auto cas = std::get<WriteOptions>(options).cas;
+    if (tree && cas) co_return refuse_conflict(request);
+    // As in Consul, a delete with cas=0 does nothing: no key has that index.
+    if (cas == std::uint64_t{0}) co_return reply(request, json::value(false));
+    Change change = [key = request.parameter, cas, tree](auto& kv, const auto& note) {
+        return tree ? remove_keys_below(kv, key, note) : kv.remove(key, cas, note.make());
+    };
+    std::string taken;
+    if (tree) taken = co_await find_foreign_lock(api, request, request.parameter, tree);
+    auto response = co_await carry_out(api, request, std::move(change));
+    if (response.body.starts_with("true")) co_await tell_taken(api, request, taken);
+    co_return response;
+}
+
+}  // namespace http

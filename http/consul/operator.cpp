@@ -1,0 +1,236 @@
+#include "http/consul/operator.hpp"
+
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/status/overview/core_state.hpp"
+#include "agent/status/overview/majority.hpp"
+#include "http/server/api.hpp"
+#include "http/server/deed.hpp"
+#include "http/server/json.hpp"
+#include "http/server/read.hpp"
+
+#include <boost/json.hpp>
+#include <fmt/format.h>
+
+#include <array>
+#include <charconv>
+#include <optional>
+
+namespace http {
+namespace {
+
+using agent::catalog::is_same_name;
+using Kind = coord::MembershipOrder::Kind;
+
+constexpr std::array<int, 5> statuses{200, 400, 404, 409, 503};  // by verdict
+constexpr std::array<std::string_view, 4> role_names{"stand-by", "voter", "spare", "waiting"};
+
+std::string id_of(std::uint64_t member) { return fmt::format("{:016x}", member); }
+
+std::optional<std::uint64_t> parse_id(std::string_view text) {
+    std::uint64_t id = 0;
+    const auto* const end = text.data() + text.size();
+    const auto [stop, error] = std::from_chars(text.data(), end, id, 16);
+    if (error != std::errc{} || stop != end || id == 0) return {};
+    return id;
+}
+
+// The node whose agent runs this server; null while it is not in the catalog.
+const agent::NodeRecord* node_of(const CatalogView& catalog, const std::string& raft_id) {
+    for (const auto& [name, node] : catalog.nodes()) {
+        if (node->record.raft_id == raft_id) return &node->record;
+    }
+    return nullptr;
+}
+
+// Finds a server by its node's ID or name, or by the ID that the log has for it. Returns 0 if
+// unknown.
+std::uint64_t find_member(const CatalogView& catalog, std::string_view id) {
+    for (const auto& [name, node] : catalog.nodes()) {
+        const auto& record = node->record;
+        if (!record.raft_id.empty() && (record.id == id || name == id))
+            return parse_id(record.raft_id).value_or(0);
+    }
+    for (const auto& [server, name] : catalog.server_nodes())
+        if (name == id) return parse_id(server).value_or(0);
+    // Last, because two servers of an earlier release may differ only in case.
+    for (const auto& [server, name] : catalog.server_nodes())
+        if (is_same_name(name, id)) return parse_id(server).value_or(0);
+    return parse_id(id).value_or(0);
+}
+
+json::object encode_server(const CatalogView& catalog, const coord::ListedServer& server) {
+    const auto raft_id = id_of(server.member);
+    const auto* node = node_of(catalog, raft_id);
+    const auto lost = catalog.server_nodes().find(raft_id);
+    json::object object{
+        {"ID", node != nullptr && !node->id.empty() ? node->id : raft_id},
+        {"Node",
+         node != nullptr                        ? node->name
+         : lost != catalog.server_nodes().end() ? lost->second
+                                                : "(unknown)"},
+        {"RaftID", raft_id},
+        {"Address", server.address},
+        {"Leader", server.leads},
+        {"ProtocolVersion", "3"},
+        {"Voter", server.role == coord::ListedServer::Role::voter},
+        {"Role", json::string(role_names.at(static_cast<std::size_t>(server.role)))},
+        {"Connected", server.connected}};
+    if (server.behind) object["Behind"] = *server.behind;
+    if (server.agents) object["Agents"] = *server.agents;
+    return object;
+}
+
+json::object encode_upgrade(const CatalogView& catalog, const coord::PendingUpgrade& upgrade) {
+    json::array waits_for;
+    for (const auto member : upgrade.waits_for) {
+        const auto raft_id = id_of(member);
+        const auto* node = node_of(catalog, raft_id);
+        waits_for.emplace_back(node != nullptr ? node->name : raft_id);
+    }
+    return {{"SecondsLeft", upgrade.left.count()}, {"WaitsFor", std::move(waits_for)}};
+}
+
+// Servers that wait to be added have their own list: Consul's clients treat all of `Servers` as
+// members.
+json::object encode_configuration(const CatalogView& catalog,
+                                  const coord::MembershipAnswer& answer) {
+    const agent::overview::ServerNodes nodes(catalog.server_nodes().begin(),
+                                             catalog.server_nodes().end());
+    const auto core = agent::overview::describe_core(answer, nodes, {}, 0).servers;
+    json::array servers;
+    json::array waiting;
+    for (const auto& server : answer.servers) {
+        auto one = encode_server(catalog, server);
+        const bool waits = server.role == coord::ListedServer::Role::waiting;
+        const auto warning =
+            waits ? "" : agent::overview::warn_of_removal(core, core.at(servers.size()));
+        if (!warning.empty()) one["IfRemoved"] = warning;
+        (waits ? waiting : servers).push_back(std::move(one));
+    }
+    json::object object{{"Servers", std::move(servers)},
+                        {"Index", answer.index},
+                        {"Cluster", id_of(answer.cluster)},
+                        {"Waiting", std::move(waiting)}};
+    // A removed server has no leader, but that says nothing about the cluster.
+    object["Advice"] = answer.why.empty() ? agent::overview::advise(core) : std::string();
+    if (!answer.why.empty()) object["State"] = answer.why;
+    if (answer.upgrade) object["Upgrade"] = encode_upgrade(catalog, *answer.upgrade);
+    return object;
+}
+
+coord::Task<Response> carry_out(Api& api, const Request& request, coord::MembershipOrder order) {
+    if (!api.backend.core.order) co_return refuse_without_core(api);
+    std::function<coord::Task<coord::MembershipAnswer>()> work =
+        [&backend = api.backend, order = std::move(order)] { return backend.core.order(order); };
+    auto answer = co_await api.agent.run(std::move(work), agent_patience);
+    if (!answer) {
+        co_return plain(
+            503,
+            "the core did not answer in time: check with 'roster servers' if the change was made");
+    }
+    const auto status = statuses.at(static_cast<std::size_t>(answer->verdict));
+    if (status != 200) co_return plain(status, std::move(answer->why));
+    co_return reply(request, encode_configuration(api.catalog, *answer));
+}
+
+// Returns the host of the order's server; if that is unknown, its address or ID.
+std::string name_server(const Api& api, const coord::MembershipOrder& order) {
+    if (order.member != 0) {
+        const auto& nodes = api.catalog.server_nodes();
+        const auto found = nodes.find(id_of(order.member));
+        return found == nodes.end() ? id_of(order.member) : found->second;
+    }
+    for (const auto& [name, node] : api.catalog.nodes())
+        if (node->record.raft_address == order.address) return name;
+    for (const auto& server : api.picture.bulletins().core.servers)
+        if (server.address == order.address && !server.node.empty()) return server.node;
+    return order.address;
+}
+
+coord::Task<Response> carry_out_of(Api& api, const Request& request, Kind kind) {
+    const auto address = request.query("address");
+    const bool has_port = address.find(':') != std::string_view::npos;
+    auto id = request.query("id");
+    if (id.empty() && !has_port && kind != Kind::add)
+        id = address;  // Older clients send the ID here.
+    coord::MembershipOrder order{kind, 0, std::string(address)};
+    if (!id.empty()) {
+        order.member = find_member(api.catalog, id);
+        if (order.member == 0) {
+            co_return plain(404,
+                            "no server \"" + std::string(id) + "\": 'roster servers' lists them");
+        }
+    }
+    if (order.member == 0 && order.address.empty()) {
+        co_return plain(400,
+                        "Must specify either ?id with the server's ID or ?address with its "
+                        "IP:port");
+    }
+    auto deed = name_deed(request);
+    deed.host = name_server(api, order);  // A removed server is soon forgotten.
+    auto response = co_await carry_out(api, request, std::move(order));
+    if (response.status == 200) co_await tell_deed(api, request, std::move(deed));
+    co_return response;
+}
+
+// Includes everything committed before the request, unless `stale` is enough.
+coord::Task<coord::Result<coord::SavedSnapshot>> save(Backend& backend, bool stale) {
+    if (!stale) {
+        const auto synced = co_await backend.kv.sync();
+        if (!synced) co_return synced.error();
+    }
+    co_return co_await backend.core.save_snapshot();
+}
+
+}  // namespace
+
+coord::Task<Response> get_raft_configuration(Api& api, const Request& request) {
+    coord::MembershipOrder order;
+    co_return co_await carry_out(api, request, std::move(order));
+}
+
+coord::Task<Response> put_raft_peer(Api& api, const Request& request) {
+    if (request.query("address").empty()) {
+        co_return plain(400, "Must specify ?address with the new server's IP:port");
+    }
+    co_return co_await carry_out_of(api, request, Kind::add);
+}
+
+coord::Task<Response> delete_raft_peer(Api& api, const Request& request) {
+    co_return co_await carry_out_of(api, request, Kind::remove);
+}
+
+coord::Task<Response> put_raft_promote(Api& api, const Request& request) {
+    co_return co_await carry_out_of(api, request, Kind::promote);
+}
+
+coord::Task<Response> put_raft_demote(Api& api, const Request& request) {
+    co_return co_await carry_out_of(api, request, Kind::demote);
+}
+
+coord::Task<Response> put_finish_upgrade(Api& api, const Request& request) {
+    coord::MembershipOrder order;
+    order.kind = Kind::finish_upgrade;
+    co_return co_await carry_out(api, request, std::move(order));
+}
+
+coord::Task<Response> get_snapshot(Api& api, const Request& request) {
+    if (!api.backend.core.save_snapshot) co_return refuse_without_core(api);
+    std::function<coord::Task<coord::Result<coord::SavedSnapshot>>()> work =
+        [&backend = api.backend, stale = request.has("stale")] { return save(backend, stale); };
+    auto saved = co_await api.agent.run(std::move(work), snapshot_patience);
+    if (!saved) co_return plain(503, "the snapshot took too long: try again");
+    if (!*saved) {
+        co_return plain(503,
+                        "cannot save a snapshot: " + saved->error().message() +
+                            " (without a leader, use ?stale to save this server's data)");
+    }
+    Response response;
+    response.content_type = "application/octet-stream";
+    response.header = {{"X-Roster-Index", std::to_string(saved->value().index)}};
+    add_read_headers(api, request.has("stale") ? "stale" : "leader", api.catalog.index(), response);
+    response.stream = Stream{saved->value().bytes, saved->value().read};
+    co_return response;
+}
+
+}  // namespace http

@@ -1,0 +1,86 @@
+#include "http/consul/selection.hpp"
+
+namespace http {
+
+std::optional<bool> parse_flag(std::string_view text) {
+    for (const std::string_view yes : {"", "1", "t", "T", "true", "TRUE", "True"}) {
+        if (text == yes) return true;
+    }
+    for (const std::string_view no : {"0", "f", "F", "false", "FALSE", "False"}) {
+        if (text == no) return false;
+    }
+    return std::nullopt;
+}
+
+bool Selection::has_node_meta(const agent::catalog::NodeView* node) const {
+    return std::all_of(read.node_meta.begin(), read.node_meta.end(), [&](const auto& wanted) {
+        if (node == nullptr) return false;
+        const auto found = node->record.meta.find(wanted.first);
+        return found != node->record.meta.end() && found->second == wanted.second;
+    });
+}
+
+std::vector<const agent::catalog::InstanceView*>
+Selection::of(const agent::catalog::ServiceView& view) const {
+    auto selected = all_of(view);
+    if (principal)
+        std::erase_if(selected, [this](const auto* instance) {
+            const auto& record = instance->record;
+            return principal->is_hidden(record.service(), record.node());
+        });
+    return selected;
+}
+
+std::vector<const agent::catalog::InstanceView*>
+Selection::all_of(const agent::catalog::ServiceView& view) const {
+    std::vector<const agent::catalog::InstanceView*> selected;
+    selected.reserve(view.instances.size());
+    for (const auto& choice : agent::catalog::select(view, question)) {
+        if (!agent::catalog::is_in(choice.rule) || !has_node_meta(choice.instance->node.get()))
+            continue;
+        selected.push_back(choice.instance);
+    }
+    if (!read.near.empty()) {
+        std::stable_partition(selected.begin(), selected.end(), [&](const auto* instance) {
+            return agent::catalog::is_same_name(instance->record.node(), read.near);
+        });
+    }
+    return selected;
+}
+
+Response refuse_filter() {
+    return plain(400, "The filter takes too long on this much data: simplify it, or ask for less");
+}
+
+coord::Task<Response> read(Api& api, const Request& request, const Selection& wanted, Query query) {
+    query.evaluate = [&wanted, evaluate = std::move(query.evaluate)] {
+        wanted.filter.start();
+        auto answer = evaluate();
+        if (wanted.filter.is_over()) answer.response = refuse_filter();
+        return answer;
+    };
+    return read(api, request, wanted.read, std::move(query));
+}
+
+std::variant<Selection, Response>
+parse_selection(const Api& api, const Request& request, Filtered what) {
+    auto read = parse_read_options(request, api.options.datacenter);
+    if (auto* refusal = std::get_if<Response>(&read)) return std::move(*refusal);
+    Selection selection;
+    selection.principal = request.principal;
+    selection.read = std::move(std::get<ReadOptions>(read));
+    if (selection.read.near == "_agent") selection.read.near = api.options.node;
+    auto parsed = parse_filter(request.query("filter"), what);
+    if (!parsed.error.empty()) return plain(400, std::move(parsed.error));
+    selection.filter = std::move(parsed.filter);
+    selection.question.tags = request.all("tag");
+    std::erase(selection.question.tags, "");
+    if (request.has("passing")) {
+        const auto flag = parse_flag(request.query("passing"));
+        if (!flag) return plain(400, "Invalid value for ?passing");
+        if (*flag) selection.question.worst = agent::Health::passing;
+    }
+    return selection;
+}
+
+}  // namespace http

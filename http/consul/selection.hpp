@@ -1,0 +1,54 @@
+#pragma once
+// Which instances, nodes and checks a read asks for: tag, passing, node-meta, near and filter.
+//
+// Fed by:  the query parameters of catalog and health reads.
+// Read by: catalog, health.
+// Thread:  any; a Selection is a value.
+// Holds:   instances keep the catalog's order (node name, then service id) unless `near` is given,
+//          because clients pair catalog/service and health/service by position.
+
+#include "agent/discovery/catalog/selection.hpp"
+#include "http/consul/filter.hpp"
+#include "http/server/api.hpp"
+#include "http/server/read.hpp"
+
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace http {
+
+struct Selection {
+    ReadOptions read;
+    Filter filter;
+    agent::catalog::Question question = {.worst = agent::Health::critical};
+    std::shared_ptr<const Principal> principal = {};
+
+    // Whether lists hide the item from the caller.
+    [[nodiscard]] bool hides(agent::rights::Resource resource, std::string_view name) const {
+        return principal && principal->is_hidden(resource, name);
+    }
+
+    [[nodiscard]] bool has_node_meta(const agent::catalog::NodeView* node) const;
+    // Returns the selected instances, except those whose host or service is hidden from the caller.
+    [[nodiscard]] std::vector<const agent::catalog::InstanceView*>
+    of(const agent::catalog::ServiceView& view) const;
+    // Includes the hidden ones, for responses that show neither host nor service.
+    [[nodiscard]] std::vector<const agent::catalog::InstanceView*>
+    all_of(const agent::catalog::ServiceView&) const;
+};
+
+// Answers a read of the selection; refuses it if its filter takes too long.
+coord::Task<Response> read(Api& api, const Request& request, const Selection& wanted, Query query);
+
+// The reply if the filter is_over().
+Response refuse_filter();
+
+// Returns a Response if a parameter is invalid.
+std::variant<Selection, Response>
+parse_selection(const Api& api, const Request& request, Filtered what);
+
+// Reads a boolean as Go does: "1", "t", "true" and so on; "" is true. Empty if malformed.
+std::optional<bool> parse_flag(std::string_view text);
+
+}  // namespace http

@@ -1,0 +1,280 @@
+#include "http/roster/drain.hpp"
+
+#include "agent/base/net/moment.hpp"
+#include "agent/base/net/short_duration.hpp"
+#include "coord/base/encoding.hpp"
+#include "http/consul/agent_writes.hpp"
+#include "http/roster/excerpt.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <set>
+
+namespace http {
+namespace {
+
+using agent::registry::DrainTarget;
+
+constexpr std::size_t hosts_named_max = 5;  // in a message
+
+bool is_of(const agent::catalog::InstanceView& instance, const DrainTarget& target) {
+    return (target.node.empty() || instance.record.node() == target.node) &&
+           (target.service_id.empty() || instance.record.id() == target.service_id);
+}
+
+std::set<std::string> hosts_of(const Api& api, const DrainTarget& target) {
+    std::set<std::string> hosts;
+    for (const auto& [name, service] : api.catalog.services()) {
+        for (const auto& instance : service.view->instances)
+            if (is_of(instance, target)) hosts.emplace(instance.record.node());
+    }
+    return hosts;
+}
+
+Response refuse_several(const std::string& id, const std::set<std::string>& hosts) {
+    std::string names;
+    std::size_t named = 0;
+    for (const auto& host : hosts) {
+        if (named++ == hosts_named_max) break;
+        names += (names.empty() ? "" : ", ") + host;
+    }
+    if (hosts.size() > hosts_named_max) names += ", ...";
+    return plain(400, "Service ID \"" + id + "\" is on several hosts, choose one: " + names);
+}
+
+DrainTarget named_target(const Api& api, const Request& request) {
+    const auto node = request.query("node");
+    if (node == "_agent") return {api.options.node, request.parameter};
+    const auto known = api.catalog.find_node(node);
+    return {known ? known->record.name : std::string(node), request.parameter};
+}
+
+// The default host is this one if it has the service, or else the only one that has it.
+std::variant<DrainTarget, Response> find_target(const Api& api, const Request& request) {
+    auto target = named_target(api, request);
+    const auto& here = api.options.node;
+    const auto& id = target.service_id;
+    if (target.node.empty() && id.empty()) return plain(400, "Missing service ID or node");
+    if (target.node == here) return target;  // The registrar knows its services.
+    const auto hosts = hosts_of(api, target);
+    if (target.node.empty()) {
+        const bool is_here = hosts.empty() || hosts.contains(here);
+        if (!is_here && hosts.size() > 1) return refuse_several(id, hosts);
+        target.node = is_here ? here : *hosts.begin();
+        if (is_here) return target;
+    }
+    const auto node = api.catalog.find_node(target.node);
+    const bool has_agent = node && !node->record.external;
+    if (!has_agent && hosts.empty())
+        return plain(404, "No agent runs on host \"" + target.node + "\", and it has no services");
+    if (!id.empty() && hosts.empty())
+        return plain(404, "Host \"" + target.node + "\" has no service ID \"" + id + "\"");
+    return target;
+}
+
+coord::Task<bool> is_registered_here(Api& api, std::string id) {
+    std::function<coord::Task<bool>()> work = [&registrar = api.backend.registrar,
+                                               id]() -> coord::Task<bool> {
+        co_return registrar.services().contains(id);
+    };
+    const auto is_here = co_await api.agent.run<bool>(std::move(work), agent_patience);
+    co_return is_here.value_or(false);
+}
+
+// Finds a service of this host without searching the whole catalog.
+coord::Task<std::variant<DrainTarget, Response>> search_target(Api& api, const Request& request) {
+    const auto& id = request.parameter;
+    if (request.has("node") && request.query("node").empty())
+        co_return plain(400, "Missing value for node");
+    if (id.empty() || !request.query("node").empty()) {
+        const auto node = named_target(api, request).node;
+        if (node != api.options.node) {
+            if (auto refusal = co_await learn(api, SubjectKind::host, node))
+                co_return std::move(*refusal);
+        }
+        co_return find_target(api, request);
+    }
+    const bool is_here = co_await is_registered_here(api, id);
+    if (is_here) co_return DrainTarget{api.options.node, id};
+    if (auto refusal = co_await learn(api, SubjectKind::instance, id))
+        co_return std::move(*refusal);
+    co_return find_target(api, request);
+}
+
+bool is_out(const Api& api, const DrainTarget& target) {
+    for (const auto& [name, service] : api.catalog.services()) {
+        for (const auto& instance : service.view->instances)
+            if (is_of(instance, target) && (instance.maintenance || instance.draining)) return true;
+    }
+    return false;
+}
+
+// Agents of the first release cannot be drained from other hosts. `out`: true for a drain.
+std::optional<Response> refuse_first_release(const Api& api, const DrainTarget& target, bool out) {
+    const auto node = api.catalog.find_node(target.node);
+    if (!node || node->record.follows_drains || is_out(api, target) == out) return std::nullopt;
+    const auto& id = target.service_id;
+    const auto of = id.empty() ? "" : "/service";
+    const auto which = id.empty() ? "" : "/" + coord::percent_encode(id);
+    return plain(
+        409,
+        "The agent on host \"" + target.node +
+            "\" is from an earlier release, which other hosts cannot drain: upgrade it, or "
+            "run there: curl -X PUT 'http://127.0.0.1:8500/v1/agent" +
+            of + "/maintenance" + which + "?enable=" + (out ? "true" : "false") + "'");
+}
+
+std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& request) {
+    agent::Drain drain{.reason = std::string(request.query("reason"))};
+    if (drain.reason.size() > agent::registry::reason_bytes_max)
+        return plain(400,
+                     "The reason exceeds " + std::to_string(agent::registry::reason_bytes_max) +
+                         " bytes");
+    if (request.has("until")) {
+        const auto now_ms = api.options.clock_ms();
+        const auto until_ms =
+            agent::net::parse_moment(request.query("until"), now_ms, agent::net::Tense::future);
+        if (!until_ms || *until_ms <= now_ms ||
+            *until_ms - now_ms > agent::net::duration_max.count())
+            return plain(400,
+                         "Invalid value for until: it must be a duration such as 2h, or a time "
+                         "within the next ten years");
+        drain.until_ms = *until_ms;
+    }
+    drain.now = request.has("now");
+    return drain;
+}
+
+json::object encode(const DrainTarget& target) {
+    return {{"Node", text(target.node)}, {"ServiceID", text(target.service_id)}};
+}
+
+// The sources that may still send new clients to the target.
+struct Waits {
+    json::array reasons;                 // in words
+    std::chrono::milliseconds cached{};  // how long DNS caches may do so
+};
+
+Waits find_waits(const Api& api, const DrainTarget& target) {
+    const auto now = api.options.clock_ms();
+    bool is_answered = false;
+    std::chrono::milliseconds cached{0};
+    for (const auto& [name, service] : api.catalog.services()) {
+        std::optional<std::chrono::milliseconds> ttl;
+        for (const auto& instance : service.view->instances) {
+            if (!is_of(instance, target)) continue;
+            const bool is_out = instance.maintenance || instance.draining ||
+                                instance.health == agent::Health::critical;
+            is_answered = is_answered || !is_out;
+            if (!ttl) ttl = api.options.longest_ttl(*service.view);
+            cached = std::max(cached,
+                              std::chrono::milliseconds(instance.since_ms - now) + *ttl +
+                                  agent::registry::agents_follow_within);
+        }
+    }
+    if (is_answered) return {json::array{"the agent of host \"" + target.node + "\""}, {}};
+    if (cached.count() <= 0) return {};
+    const auto left = std::chrono::ceil<std::chrono::seconds>(cached);
+    return {json::array{"DNS caches, for " + agent::net::short_duration(left)}, cached};
+}
+
+// The sinks, on any host, that have not released the target yet, in words.
+coord::Task<json::array> find_holding_sinks(Api& api, const DrainTarget& target) {
+    agent::sinks::DrainedInstances drained;
+    for (const auto& [name, service] : api.catalog.services()) {
+        for (const auto& instance : service.view->instances) {
+            const auto& record = instance.record;
+            if (is_of(instance, target) && (instance.draining || instance.maintenance))
+                drained.emplace(name, agent::instance_name(record.id(), record.node()));
+        }
+    }
+    json::array holders;
+    if (drained.empty() || api.backend.sink_reports == nullptr) co_return holders;
+    using Reports = coord::Result<agent::sinks::HostReports>;
+    std::function<coord::Task<Reports>()> work =
+        [reports = api.backend.sink_reports]() -> coord::Task<Reports> {
+        co_return co_await reports->read();
+    };
+    const auto reports = co_await api.agent.run<Reports>(std::move(work), agent_patience);
+    if (!reports || !*reports) {
+        holders.emplace_back("unknown sinks: the coordination core did not list them");
+    } else {
+        for (const auto& one : find_holders(**reports, drained)) holders.emplace_back(text(one));
+    }
+    co_return holders;
+}
+
+}  // namespace
+
+coord::Task<Response> get_drain(Api& api, const Request& request) {
+    if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
+    auto found = co_await search_target(api, request);
+    const auto* refusal = std::get_if<Response>(&found);
+    // `roster drain` of every release asks only about a target that it has found before. If that has
+    // ended meanwhile, it gets no new clients.
+    const bool may_have_ended = request.find_header("User-Agent") == "roster";
+    if (refusal != nullptr && (refusal->status != 404 || !may_have_ended)) co_return *refusal;
+    const auto target =
+        refusal == nullptr ? std::get<DrainTarget>(found) : named_target(api, request);
+    if (!may_have_ended && !target.service_id.empty() && hosts_of(api, target).empty()) {
+        const bool is_here = co_await is_registered_here(api, target.service_id);
+        if (!is_here) co_return plain(404, "Unknown service ID \"" + target.service_id + "\"");
+    }
+    auto out = encode(target);
+    auto waits = find_waits(api, target);
+    if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
+    out["Waits"] = std::move(waits.reasons);
+    out["CachedMs"] = waits.cached.count();
+    co_return reply(request, out);
+}
+
+coord::Task<Response> put_drain(Api& api, const Request& request) {
+    auto target = co_await search_target(api, request);
+    if (auto* refusal = std::get_if<Response>(&target)) co_return std::move(*refusal);
+    auto drain = parse_drain(api, request);
+    if (auto* refusal = std::get_if<Response>(&drain)) co_return std::move(*refusal);
+    if (auto refusal = refuse_first_release(api, std::get<DrainTarget>(target), true))
+        co_return std::move(*refusal);
+    Write write = [&registrar = api.backend.registrar,
+                   target = std::get<DrainTarget>(target),
+                   drain = std::get<agent::Drain>(drain)] {
+        return registrar.drain(target, drain);
+    };
+    write = if_permitted(api, request, std::get<DrainTarget>(target), std::move(write));
+    auto out = encode(std::get<DrainTarget>(target));
+    if (request.has("until")) out["NowMs"] = api.options.clock_ms();  // Client clocks may be wrong.
+    auto done = reply(request, out);
+    co_return co_await carry_out(api, std::move(write), std::move(done));
+}
+
+coord::Task<Response> delete_drain(Api& api, const Request& request) {
+    auto found = co_await search_target(api, request);
+    auto target = named_target(api, request);
+    std::string unknown;  // the error text; a drain may outlive its agent
+    if (const auto* refusal = std::get_if<Response>(&found)) {
+        if (refusal->status != 404) co_return *refusal;
+        unknown = refusal->body;
+        target.must_be_drained = true;
+    } else {
+        target = std::get<DrainTarget>(found);
+        if (auto denial = refuse_first_release(api, target, false)) co_return std::move(*denial);
+    }
+    Write write = [&registrar = api.backend.registrar,
+                   target,
+                   unknown]() -> coord::Task<agent::registry::Verdict> {
+        if (!unknown.empty() && !registrar.has_drains(target.node))
+            co_return agent::registry::Rejection{agent::registry::Rejection::Kind::not_found,
+                                                 unknown};
+        co_return co_await registrar.drain(target, std::nullopt);
+    };
+    write = if_permitted(api, request, target, std::move(write));
+    auto out = encode(target);
+    const auto node = api.catalog.find_node(target.node);
+    out["HostDrained"] = !target.service_id.empty() && node && node->record.drain;
+    co_return co_await carry_out(api, std::move(write), reply(request, out));
+}
+
+}  // namespace http

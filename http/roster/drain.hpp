@@ -1,0 +1,24 @@
+#pragma once
+// /v1/roster/drain: takes a service or a whole host out of service, on any host.
+//
+// Fed by:  Router. The path has the service's id, ?node the host; `_agent` is this one.
+// Read by: `roster drain` and `roster undrain`.
+// Thread:  http; the Registrar is called on the agent thread.
+// Fails:   404 for an unknown service or host, 400 if the id is on several hosts.
+
+#include "coord/base/async.hpp"
+#include "http/server/message.hpp"
+
+namespace http {
+
+struct Api;
+
+// Lists the sources that may still send new clients there:
+// {"Node", "ServiceID", "Waits": ["DNS caches, for 3s"]}.
+coord::Task<Response> get_drain(Api& api, const Request& request);
+// Takes `reason`, `until` (a duration) and `now`. Returns Node and ServiceID.
+coord::Task<Response> put_drain(Api& api, const Request& request);
+// The same, and HostDrained: if true, the service stays out of service with its host.
+coord::Task<Response> delete_drain(Api& api, const Request& request);
+
+}  // namespace http

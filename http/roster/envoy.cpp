@@ -1,0 +1,162 @@
+#include "http/roster/envoy.hpp"
+
+#include "agent/discovery/sinks/desired_set.hpp"
+#include "http/roster/excerpt.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
+#include "http/server/read.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <utility>
+
+namespace http {
+namespace {
+
+constexpr std::chrono::seconds hold_max{20};  // Envoy's own timeout must be longer.
+constexpr std::string_view assignment_type =
+    "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment";
+
+struct DiscoveryRequest {
+    std::string cluster;
+    std::uint64_t version = 0;  // that Envoy has; 0: none
+    std::string envoy = {};     // its node's id; empty: none
+};
+
+// Envoy sends a separate request for each cluster.
+std::optional<DiscoveryRequest> parse_discovery(const std::string& body) {
+    json::error_code malformed;
+    const auto value = json::parse(body, malformed);
+    const auto* fields = malformed ? nullptr : value.if_object();
+    const auto* names = fields == nullptr ? nullptr : fields->if_contains("resource_names");
+    if (names == nullptr || !names->is_array() || names->get_array().size() != 1) return {};
+    const auto* name = names->get_array().front().if_string();
+    if (name == nullptr || name->size() > agent::name_bytes_max) return {};
+    DiscoveryRequest question{std::string(*name)};
+    const auto* version = fields->if_contains("version_info");
+    if (version != nullptr && version->is_string()) {
+        const auto& text = version->get_string();
+        std::from_chars(text.data(), text.data() + text.size(), question.version);
+    }
+    const auto* node = fields->if_contains("node");
+    const auto* id =
+        node == nullptr || !node->is_object() ? nullptr : node->get_object().if_contains("id");
+    if (id != nullptr && id->is_string() && id->get_string().size() <= agent::name_bytes_max)
+        question.envoy = id->get_string();
+    return question;
+}
+
+json::object encode_endpoint(const agent::sinks::DesiredInstance& instance) {
+    const json::object address{{"address", instance.address}, {"port_value", instance.port}};
+    return {{"endpoint", {{"address", {{"socket_address", address}}}}},
+            {"health_status", instance.draining ? "DRAINING" : "HEALTHY"},
+            {"load_balancing_weight", instance.weight}};
+}
+
+// Standby instances get the next priority. Priorities start at 0 and have no gaps.
+// If all instances drain, Envoy would send them all traffic (its panic mode). So it gets an empty
+// list then; requests in progress still finish.
+json::array encode_localities(const std::vector<agent::sinks::DesiredInstance>& instances) {
+    const bool all_drain = std::all_of(
+        instances.begin(), instances.end(), [](const auto& instance) { return instance.draining; });
+    if (all_drain) return {};
+    const bool all_stand_by = std::all_of(
+        instances.begin(), instances.end(), [](const auto& instance) { return instance.backup; });
+    std::map<std::pair<int, std::string>, json::array> localities;
+    for (const auto& instance : instances) {
+        const int priority = instance.backup && !all_stand_by ? 1 : 0;
+        localities[{priority, instance.zone}].emplace_back(encode_endpoint(instance));
+    }
+    json::array out;
+    for (auto& [place, endpoints] : localities) {
+        const auto& [priority, zone] = place;
+        out.emplace_back(json::object{{"locality", {{"zone", text(zone)}}},
+                                      {"priority", priority},
+                                      {"load_balancing_weight", endpoints.size()},
+                                      {"lb_endpoints", std::move(endpoints)}});
+    }
+    return out;
+}
+
+agent::sinks::DesiredService find_cluster(const Api& api, const std::string& cluster) {
+    const auto view = api.catalog.find_service(cluster);
+    return view ? agent::sinks::desire(*view, {}) : agent::sinks::DesiredService{};
+}
+
+json::object encode_assignment(const std::string& cluster,
+                               const agent::sinks::DesiredService& service) {
+    return {{"@type", assignment_type},
+            {"cluster_name", text(cluster)},
+            {"endpoints", encode_localities(service.instances)}};
+}
+
+agent::sinks::SinkAnswer sink_answer(std::uint64_t version,
+                                     const agent::sinks::DesiredService& service) {
+    agent::sinks::SinkAnswer answer{version};
+    for (const auto& instance : service.instances)
+        if (!instance.draining)
+            answer.active.insert(agent::instance_name(instance.id, instance.node));
+    for (const auto& [id, node] : service.drained)
+        answer.drained.insert(agent::instance_name(id, node));
+    return answer;
+}
+
+// Reports to `roster drain` which endpoints this Envoy has. Runs on the agent thread.
+template <class Tell>
+void tell_sinks(const Api& api, Tell tell) {
+    auto* const sinks = api.backend.polling_sinks;
+    if (sinks != nullptr)
+        boost::asio::post(api.backend.agent_io, [sinks, tell = std::move(tell)] { tell(*sinks); });
+}
+
+}  // namespace
+
+coord::Task<Response> post_envoy_endpoints(Api& api, const Request& request) {
+    if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
+    const auto question = parse_discovery(request.body);
+    if (!question) co_return plain(400, "Invalid DiscoveryRequest: it must name one cluster");
+    if (auto refusal = co_await learn(api, SubjectKind::service, question->cluster, Keep::followed))
+        co_return std::move(*refusal);
+    Request asked;
+    asked.target.path = request.target.path;
+    asked.target.query = {{"cluster", question->cluster}};
+    asked.on_hangup = request.on_hangup;
+    const agent::sinks::PollingSink sink{"envoy " + question->envoy + " " + question->cluster,
+                                         question->cluster};
+    tell_sinks(api, [=, version = question->version](auto& sinks) { sinks.asked(sink, version); });
+    Query query{service_key(question->cluster), [&api, &asked, &question] {
+                    const auto& cluster = question->cluster;
+                    const auto index = api.catalog.service_index(cluster);
+                    const auto service = find_cluster(api, cluster);
+                    tell_sinks(api, [cluster, newest = sink_answer(index, service)](auto& sinks) {
+                        sinks.changed(cluster, newest);
+                    });
+                    json::object body;
+                    body["resources"] = json::array{encode_assignment(cluster, service)};
+                    return Answer{index, reply(asked, body)};
+                }};
+    ReadOptions options;
+    options.index = question->version;
+    options.wait = hold_max;
+    auto response = co_await read(api, asked, options, std::move(query));
+    if (response.status != 200) co_return response;
+    const auto version =
+        std::find_if(response.header.begin(), response.header.end(), [](const auto& field) {
+            return field.first == "X-Consul-Index";
+        })->second;
+    if (version == std::to_string(question->version)) {
+        Response unchanged;
+        unchanged.status = 304;
+        co_return unchanged;
+    }
+    tell_sinks(api, [=](auto& sinks) { sinks.answered(sink, std::stoull(version)); });
+    response.body = "{\"version_info\":\"" + version + "\"," + response.text().substr(1);
+    response.shared.reset();
+    co_return response;
+}
+
+}  // namespace http

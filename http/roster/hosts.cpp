@@ -1,0 +1,96 @@
+#include "http/roster/hosts.hpp"
+
+#include "agent/base/model/field_json.hpp"
+#include "agent/status/overview/questions.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+
+namespace http {
+namespace {
+
+using agent::overview::Answers;
+
+coord::Task<std::optional<Answers>> ask(Api& api, std::vector<std::string> hosts) {
+    auto* const questions = api.backend.questions;
+    if (questions == nullptr) co_return Answers{{}, "this agent asks no hosts"};
+    std::function<coord::Task<Answers>()> work =
+        [questions, hosts = std::move(hosts)]() -> coord::Task<Answers> {
+        co_return co_await questions->ask(hosts);
+    };
+    co_return co_await api.agent.run<Answers>(std::move(work), agent_patience);
+}
+
+json::object encode(const Api& api, const agent::overview::HostFacts& facts) {
+    auto out = fields_json(facts, &agent::Keys::consul, agent::Defaults::written);
+    json::object conditions;
+    if (const auto node = api.catalog.find_node(facts.node))
+        for (const auto& [name, condition] : node->record.conditions)
+            conditions[text(name)] = text(condition);
+    out["Conditions"] = std::move(conditions);
+    return out;
+}
+
+// The hosts that have an agent and that the caller may see.
+std::vector<std::string> find_hosts(const Api& api, const Request& request) {
+    std::vector<std::string> hosts;
+    for (const auto& [name, node] : api.catalog.nodes()) {
+        const bool is_hidden =
+            request.principal->is_hidden(agent::rights::Resource::node, node->record.name);
+        if (!node->record.external && !is_hidden) hosts.push_back(node->record.name);
+    }
+    return hosts;
+}
+
+Response refuse_others() {
+    return plain(403, "Only hosts of the cluster may do this, with their certificates");
+}
+
+}  // namespace
+
+coord::Task<Response> get_hosts(Api& api, const Request& request) {
+    auto hosts = find_hosts(api, request);
+    if (const auto& wanted = request.parameter; !wanted.empty()) {
+        const auto node = api.catalog.find_node(wanted);
+        const bool is_there =
+            node && std::find(hosts.begin(), hosts.end(), node->record.name) != hosts.end();
+        if (!is_there) co_return plain(404, "No agent runs on host \"" + wanted + "\" now");
+        hosts = {node->record.name};
+    }
+    const auto answers = co_await ask(api, std::move(hosts));
+    if (!answers) co_return refuse_late();
+    json::array out;
+    for (const auto& facts : answers->facts) out.emplace_back(encode(api, facts));
+    co_return reply(request, json::object{{"Hosts", std::move(out)}, {"Why", text(answers->why)}});
+}
+
+coord::Task<Response> put_question(Api& api, const Request& request) {
+    if (request.principal->caller.host.empty()) co_return refuse_others();
+    auto question = agent::overview::decode_question(request.body);
+    if (!question.value) co_return plain(400, "Malformed question: " + question.error);
+    const auto answers = co_await ask(api, std::move(question.value->hosts));
+    if (!answers) co_return refuse_late();
+    Response response;
+    response.content_type = "application/json";
+    response.body = agent::overview::encode(*answers);
+    co_return response;
+}
+
+coord::Task<Response> put_answer(Api& api, const Request& request) {
+    const auto host = request.principal->caller.host;
+    auto* const questions = api.backend.questions;
+    if (host.empty() || questions == nullptr) co_return refuse_others();
+    auto facts = agent::overview::decode_facts(request.body);
+    if (!facts.value) co_return plain(400, "Malformed answer: " + facts.error);
+    std::function<coord::Task<bool>()> work =
+        [questions, host, id = request.parameter, facts = std::move(*facts.value)]()
+        -> coord::Task<bool> { co_return questions->take(id, host, facts); };
+    const auto is_taken = co_await api.agent.run<bool>(std::move(work), agent_patience);
+    if (!is_taken) co_return refuse_late();
+    co_return *is_taken ? plain(200, "") : plain(404, "Nobody has asked this host, or no longer");
+}
+
+}  // namespace http

@@ -1,0 +1,23 @@
+#pragma once
+// Asks hosts about themselves: load, memory, disks, clock, version.
+//
+// Fed by:  Questions, which asks them.
+// Read by: `roster members NODE`; plain members and answering hosts, for the other two routes.
+// Thread:  http.
+// Fails:   a host that does not answer is left out, and `Why` says why.
+
+#include "coord/base/async.hpp"
+#include "http/server/message.hpp"
+
+namespace http {
+
+struct Api;
+
+// GET /v1/roster/hosts/<node>; without a node, all hosts that the caller may see.
+coord::Task<Response> get_hosts(Api& api, const Request& request);
+// PUT /v1/roster/questions: a plain member has this server ask.
+coord::Task<Response> put_question(Api& api, const Request& request);
+// PUT /v1/roster/answers/<id>: a host answers.
+coord::Task<Response> put_answer(Api& api, const Request& request);
+
+}  // namespace http

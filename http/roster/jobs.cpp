@@ -1,0 +1,284 @@
+#include "http/roster/jobs.hpp"
+
+#include "agent/base/config/commands.hpp"
+#include "agent/base/config/spelling.hpp"
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/plain_name.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
+#include "agent/fleet/jobs/board.hpp"
+#include "agent/fleet/jobs/orders.hpp"
+#include "coord/base/encoding.hpp"
+#include "http/roster/job_json.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
+#include "http/server/proxy.hpp"
+#include "http/server/read.hpp"
+
+#include <algorithm>
+
+namespace http {
+namespace {
+
+namespace jobs = agent::jobs;
+
+constexpr const char* author_header = "X-Roster-Author";
+
+// ---- reading
+
+// Reads the ledger. `since`: the stamp that the caller has; 0: none.
+struct BoardRead {
+    std::function<std::uint64_t(const jobs::Ledger&)> find_stamp;
+    std::function<Response(const jobs::Ledger&, std::uint64_t since)> answer;
+};
+
+std::uint64_t stamp_of_all(const jobs::Ledger& ledger) { return ledger.stamp(); }
+
+coord::Task<Response> read_board(Api& api, const Request& request, BoardRead read) {
+    const auto parsed = parse_read_options(request, api.options.datacenter);
+    if (const auto* refusal = std::get_if<Response>(&parsed)) co_return *refusal;
+    if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
+    const auto wait = wait_at_server(api, request);
+    std::function<coord::Task<Response>()> work =
+        [&board = *api.backend.orders->board(),
+         read,
+         wait,
+         index = std::get<ReadOptions>(parsed).index]() -> coord::Task<Response> {
+        if (!board.is_synced())
+            co_return plain(503, "No cluster leader: this agent has not read the jobs yet");
+        const auto since = board.own(index);
+        const std::function<bool()> is_changed = [&] {
+            return read.find_stamp(board.ledger()) > since;
+        };
+        if (!co_await board.wait(is_changed, wait))
+            co_return plain(429, "Too many queries wait for jobs");
+        auto response = read.answer(board.ledger(), since);
+        response.header.emplace_back("X-Consul-Index", std::to_string(board.ledger().stamp()));
+        co_return response;
+    };
+    auto response = co_await api.agent.run<Response>(std::move(work), wait + agent_patience);
+    if (!response) co_return refuse_late();
+    add_contact_headers(api, *response);
+    co_return std::move(*response);
+}
+
+Response refuse_missing_job(const Request& request) {
+    return plain(404, "There is no job \"" + agent::valid_utf8(request.parameter, 40) + "\"");
+}
+
+// ---- writing
+
+// Places or cancels an order on the agent thread, with a note for the journal.
+using OrderWork = std::function<coord::Task<jobs::Placed>(jobs::Orders&, coord::Note)>;
+
+coord::Task<Response>
+change_orders(Api& api, const Request& request, agent::journal::Entry deed, OrderWork change) {
+    request.is_noted = true;
+    const PreparedNote note{api.backend.notes, std::move(deed)};
+    std::function<coord::Task<jobs::Placed>()> work =
+        [&engine = *api.backend.orders, note, change] { return change(engine, note.make()); };
+    const auto placed = co_await api.agent.run<jobs::Placed>(std::move(work), agent_patience);
+    co_return placed ? reply_placed(request, *placed) : refuse_late();
+}
+
+agent::Parsed<jobs::Placement> read_command_order(const Request& request) {
+    return agent::decode_json<jobs::Placement>(request.body, [&](const agent::JsonReader& in) {
+        jobs::Placement placement{
+            {.kind = jobs::command_kind, .name = request.parameter, .steps = {"run"}}};
+        agent::read_fields(in, placement.targets);
+        if (const auto* params = in.find("Params"))
+            agent::read_value(in, "Params", *params, placement.order.params);
+        if (in.error().empty()) in.error() = jobs::find_fault(placement.order.params);
+        return placement;
+    });
+}
+
+// A misspelt "Batch" must not restart all hosts at once.
+std::string find_unknown_key(const std::string& body) {
+    std::vector<std::string_view> known{"Params"};
+    agent::each_field<jobs::Targets>(
+        [&known](const auto& field) { known.push_back(field.keys.consul); });
+    const auto value = json::parse(body);
+    for (const auto& member : value.as_object()) {
+        const std::string_view key = member.key();
+        if (std::find(known.begin(), known.end(), key) == known.end())
+            return "unknown field \"" + agent::valid_utf8(key, 40) + "\"" +
+                   agent::config::suggestion(key, known);
+    }
+    return {};
+}
+
+// Returns why no host can run it; empty if one may.
+std::string find_unknown_command(const jobs::Orders& engine, const std::string& name) {
+    std::set<std::string_view> names;
+    for (const auto& [host, offers] : engine.board()->ledger().offers()) {
+        if (engine.has_left(host)) continue;
+        for (const auto& offer : offers.offers)
+            if (offer.kind == jobs::command_kind) names.insert(offer.name);
+    }
+    if (names.contains(name)) return {};
+    const auto near = agent::config::nearest(name, {names.begin(), names.end()});
+    return "no host allows the command \"" + name + "\": " +
+           (near.empty() ? "'roster jobs commands' lists those that are allowed"
+                         : "did you mean \"" + std::string(near) + "\"?");
+}
+
+std::string describe_command_order(const jobs::Placement& placement) {
+    std::string text = "ordered";
+    for (const auto& [name, value] : placement.order.params) text += " " + name + "=" + value;
+    text += " on";
+    for (const auto& term : placement.targets.on) text += " " + term;
+    return text;
+}
+
+}  // namespace
+
+coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& request) {
+    auto* const engine = api.backend.orders;
+    if (engine == nullptr) co_return plain(501, "This agent takes no orders");
+    if (engine->board() != nullptr) co_return std::nullopt;
+    request.is_noted = true;
+    const auto author = co_await find_author(api, request);
+    auto passed = to_pass_on(api, request);
+    passed.header.emplace_back(author_header, coord::percent_encode(author));
+    std::function<coord::Task<Response>()> work = [engine, passed]() -> coord::Task<Response> {
+        if (!engine->is_member()) co_return plain(501, engine->why_off());
+        auto answer = co_await engine->pass_on(passed);
+        if (auto* reply = std::get_if<agent::net::HttpReply>(&answer))
+            co_return as_response(std::move(*reply));
+        co_return plain(503,
+                        "No server answers: " + std::get<agent::net::HttpFailure>(answer).message);
+    };
+    auto response = co_await api.agent.run<Response>(std::move(work), 3 * passed.timeout);
+    if (!response) co_return refuse_late();
+    if (response->status == 403 && response->body.find("grant = ") != std::string::npos)
+        response->body += ". The servers decide about orders: add it there, or use a token";
+    co_return std::move(*response);
+}
+
+coord::Task<std::string> find_author(Api& api, const Request& request) {
+    const auto who = co_await api.gate.complete(request.principal);
+    const auto& host = who->caller.host;
+    if (host.empty()) co_return who->describe() + " on " + api.options.node;
+    // The host is proven by its certificate. The rest is what it says.
+    const auto said = coord::percent_decode(request.find_header(author_header)).value_or("");
+    co_return said.ends_with(" on " + host) ? said : who->describe();
+}
+
+Response reply_placed(const Request& request, const jobs::Placed& placed) {
+    switch (placed.refusal) {
+        case jobs::Refusal::off: return plain(501, placed.why);
+        case jobs::Refusal::invalid: return plain(400, placed.why);
+        case jobs::Refusal::missing: return plain(404, placed.why);
+        case jobs::Refusal::conflict: return plain(409, placed.why);
+        case jobs::Refusal::unavailable: return plain(503, placed.why);
+        case jobs::Refusal::none: break;
+    }
+    auto out = encode_order(placed.number, placed.order);
+    out["Nodes"] = agent::value_json(placed.order.hosts, &agent::Keys::consul);
+    return reply(request, out);
+}
+
+coord::Task<Response> get_jobs(Api& api, const Request& request) {
+    using agent::rights::Resource;
+    constexpr auto access = agent::rights::Access::read;
+    const auto& who = *request.principal;
+    const auto sees = [&who](Resource resource) { return who.rules->has(resource, access); };
+    if (!sees(Resource::command) && !sees(Resource::files) && !sees(Resource::session)) {
+        if (const auto refused = api.gate.refuse(who, Resource::command, "", access))
+            co_return reject(*refused);
+    }
+    BoardRead read{stamp_of_all, [request](const jobs::Ledger& ledger, std::uint64_t) {
+                       return reply(request, encode_jobs(ledger, *request.principal));
+                   }};
+    co_return co_await read_board(api, request, std::move(read));
+}
+
+coord::Task<Response> get_job(Api& api, const Request& request) {
+    const auto number = jobs::parse_number(request.parameter).value_or(0);
+    BoardRead read;
+    read.find_stamp = [number](const jobs::Ledger& ledger) {
+        const auto* const job = ledger.find(number);
+        return job == nullptr ? ledger.stamp() + 1 : job->stamp;
+    };
+    read.answer = [request, number](const jobs::Ledger& ledger, std::uint64_t since) {
+        const auto* const job = ledger.find(number);
+        const auto& who = *request.principal;
+        if (job == nullptr ||
+            who.is_hidden(resource_of(job->order->value.kind), job->order->value.name))
+            return refuse_missing_job(request);
+        return reply(request, encode_job(ledger, number, who, request.has("changes") ? since : 0));
+    };
+    return read_board(api, request, std::move(read));
+}
+
+coord::Task<Response> get_commands(Api& api, const Request& request) {
+    const auto has_left = [engine = api.backend.orders](const std::string& host) {
+        return engine->has_left(host);
+    };
+    BoardRead read{stamp_of_all, [request, has_left](const jobs::Ledger& ledger, std::uint64_t) {
+                       return reply(request, encode_commands(ledger, *request.principal, has_left));
+                   }};
+    return read_board(api, request, std::move(read));
+}
+
+coord::Task<Response> put_command(Api& api, const Request& request) {
+    if (!agent::is_plain_name(request.parameter))
+        co_return plain(400,
+                        "The name of a command has letters, digits, hyphens and underscores only");
+    auto read = read_command_order(request);
+    if (read.value) read.error = find_unknown_key(request.body);
+    if (!read.error.empty()) co_return plain(400, "Invalid order: " + read.error);
+    if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
+    auto& placement = *read.value;
+    placement.order.by = co_await find_author(api, request);
+    agent::journal::Entry deed{.kind = agent::journal::Subject::job,
+                               .key = request.parameter,
+                               .what = describe_command_order(placement),
+                               .why = placement.targets.reason,
+                               .by = placement.order.by};
+    OrderWork place = [placement](jobs::Orders& engine,
+                                  coord::Note note) -> coord::Task<jobs::Placed> {
+        auto noted = placement;
+        noted.note = std::move(note);
+        const auto& board = *engine.board();
+        jobs::Placed unknown{jobs::Refusal::missing,
+                             find_unknown_command(engine, noted.order.name)};
+        if (!unknown.why.empty() && board.is_synced() && engine.why_off().empty())
+            co_return unknown;
+        co_return co_await engine.place(std::move(noted));
+    };
+    co_return co_await change_orders(api, request, std::move(deed), std::move(place));
+}
+
+coord::Task<Response> delete_job(Api& api, const Request& request) {
+    auto reading = request;
+    reading.method = "GET";
+    reading.target.query = {};
+    if (!request.principal->token.empty())
+        reading.target.query.emplace_back("token", token_in(request));
+    const auto found = co_await get_job(api, reading);
+    if (found.status != 200) co_return found;
+    const auto order = agent::decode_json<jobs::Order>(found.body, [](const agent::JsonReader& in) {
+                           return jobs::Order{.kind = in.text("Kind"), .name = in.text("Name")};
+                       }).value.value_or(jobs::Order());
+    const auto who = co_await api.gate.complete(request.principal);
+    if (const auto refused = api.gate.refuse(
+            *who, resource_of(order.kind), order.name, agent::rights::Access::write))
+        co_return plain(403, refused->message);
+    if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
+    const auto by = co_await find_author(api, request);
+    agent::journal::Entry deed{.kind = order.kind == jobs::command_kind
+                                           ? agent::journal::Subject::job
+                                           : agent::journal::Subject::files,
+                               .key = order.name,
+                               .what = "job " + request.parameter + " cancelled",
+                               .by = by};
+    OrderWork cancel = [number = jobs::parse_number(request.parameter).value_or(0),
+                        by](jobs::Orders& engine, coord::Note note) {
+        return engine.cancel(number, by, std::move(note));
+    };
+    co_return co_await change_orders(api, request, std::move(deed), std::move(cancel));
+}
+
+}  // namespace http

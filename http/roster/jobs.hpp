@@ -1,0 +1,35 @@
+#pragma once
+// /v1/roster/jobs and /v1/roster/commands: orders, their results, and what hosts allow.
+//
+// Fed by:  Router.
+// Thread:  http; the orders are read on the agent thread.
+// Holds:   only a server's agent answers. A plain member checks its caller's right, and passes the
+//          request on; the server then checks the right of the token, or else of that host.
+// Fails:   501 where orders are off; 400, 404, 409 and 503 with the reason.
+
+#include "agent/fleet/jobs/placement.hpp"
+#include "coord/base/async.hpp"
+#include "http/server/message.hpp"
+
+#include <optional>
+#include <string>
+
+namespace http {
+
+struct Api;
+
+coord::Task<Response> get_jobs(Api& api, const Request& request);
+coord::Task<Response> get_job(Api& api, const Request& request);
+coord::Task<Response> delete_job(Api& api, const Request& request);
+coord::Task<Response> get_commands(Api& api, const Request& request);
+coord::Task<Response> put_command(Api& api, const Request& request);
+
+// For every kind of order:
+
+// Returns nothing on a server's agent, which must answer itself.
+coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& request);
+// "user deploy on host4", also if that host has passed the request on.
+coord::Task<std::string> find_author(Api& api, const Request& request);
+Response reply_placed(const Request& request, const agent::jobs::Placed& placed);
+
+}  // namespace http

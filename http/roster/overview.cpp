@@ -1,0 +1,176 @@
+#include "http/roster/overview.hpp"
+
+#include "agent/discovery/following/following.hpp"
+#include "agent/status/overview/host_watch.hpp"
+#include "agent/status/overview/majority.hpp"
+#include "http/server/api.hpp"
+#include "http/server/json.hpp"
+#include "http/server/read.hpp"
+
+#include <boost/json.hpp>
+
+namespace http {
+namespace {
+
+namespace overview = agent::overview;
+
+template <class Word>
+std::string_view word(Word value) {
+    return words(value).at(static_cast<std::size_t>(value));
+}
+
+json::object encode_line(const overview::Line& line) {
+    json::array evidence;
+    for (const auto& [by, says] : line.evidence)
+        evidence.emplace_back(json::object{{"By", text(by)}, {"Says", text(says)}});
+    return {{"Kind", word(line.subject)},
+            {"Name", text(line.name)},
+            {"Level", word(line.level)},
+            {"Serving", line.serving},
+            {"Of", line.all},
+            {"Instance", text(line.instance)},
+            {"Host", text(line.host)},
+            {"Why", text(line.why)},
+            {"Finding", line.finding ? word(*line.finding) : ""},
+            {"Evidence", std::move(evidence)},
+            {"SinceMs", line.since_ms},
+            {"UntilMs", line.until_ms},
+            {"Next", text(line.next)}};
+}
+
+json::array encode_lines(const std::vector<overview::Line>& lines) {
+    json::array out;
+    for (const auto& line : lines) out.emplace_back(encode_line(line));
+    return out;
+}
+
+json::object encode_core(const overview::Core& core) {
+    json::array servers;
+    for (const auto& server : core.servers) {
+        servers.emplace_back(
+            json::object{{"Node", text(server.node)},
+                         {"Address", text(server.address)},
+                         {"Role", word(server.role)},
+                         {"Leader", server.leads},
+                         {"Connected", server.is_connected},
+                         {"Late", server.is_late},
+                         {"Needed", overview::why_needed(core.servers, server)},
+                         {"IfStopped", overview::foresee_stop(core.servers, server)},
+                         {"SinceMs", server.since_ms}});
+    }
+    json::value may_fail;  // null: not known
+    if (core.may_fail) may_fail = *core.may_fail;
+    return {{"Reachable", core.is_reachable},
+            {"RefusesWrites", core.refuses_writes},
+            {"MayFail", std::move(may_fail)},
+            {"Servers", std::move(servers)}};
+}
+
+json::object encode(const overview::Overview& all) {
+    return {{"Well", all.is_well()},
+            {"Text", text(all.text)},
+            {"Services",
+             {{"All", all.services},
+              {"Down", all.down},
+              {"Few", all.few},
+              {"Trouble", all.trouble},
+              {"Off", all.off}}},
+            {"Hosts", {{"All", all.hosts}, {"Absent", all.absent}}},
+            {"Wrong", encode_lines(all.wrong)},
+            {"OnPurpose", encode_lines(all.on_purpose)},
+            {"Soon", encode_lines(all.soon)},
+            {"Core", encode_core(all.core)},
+            {"Master", text(all.master)},
+            {"LeftOut", all.left_out}};
+}
+
+overview::Reader reader_of(const Who& who) {
+    using agent::rights::Resource;
+    const auto sees = [who](Resource resource) {
+        return [who, resource](std::string_view name) { return !who->is_hidden(resource, name); };
+    };
+    return {.sees_service = sees(Resource::service),
+            .sees_host = sees(Resource::node),
+            .sees_core = !who->is_hidden(Resource::operations, "")};
+}
+
+// An agent that follows only a part answers itself only if no server does.
+void admit_partial_sight(const Api& api, overview::Overview& known) {
+    overview::Line line{.subject = overview::Subject::host,
+                        .name = api.options.node,
+                        .host = api.options.node,
+                        .why = "no server's agent answers, so this picture has only what this host "
+                               "follows",
+                        .next = "roster servers"};
+    known.wrong.insert(known.wrong.begin(), std::move(line));
+    known.text = "No server's agent answers. Of what this host follows: " + known.text;
+}
+
+// Leaves out the services that the agent has only borrowed, because it gets no changes of them.
+overview::Reader within(const agent::following::Coverage& coverage, overview::Reader reader) {
+    reader.sees_service = [followed = coverage.lists()->services, sees = reader.sees_service](
+                              auto name) { return followed->contains(name) && sees(name); };
+    return reader;
+}
+
+overview::Overview look(Api& api, const Who& who) {
+    auto reader = reader_of(who);
+    if (api.backend.following != nullptr)
+        reader = within(api.backend.following->coverage(), std::move(reader));
+    auto known = api.picture.look(reader);
+    constexpr std::string_view none = "No service is registered.";
+    if (known.text.starts_with(none) && who->is_hidden(agent::rights::Resource::service, ""))
+        known.text.replace(0, none.size(), "There is no service that you may read.");
+    if (!api.catalog.synced()) known.text = "This agent has not read the catalog yet.";
+    if (api.catalog.directory() != nullptr) admit_partial_sight(api, known);
+    // Says how old the picture is.
+    const auto silence = api.catalog.last_contact(std::chrono::steady_clock::now());
+    for (auto& line : known.wrong)
+        if (line.subject == overview::Subject::core && line.since_ms == 0 && silence.count() > 0)
+            line.since_ms = api.options.clock_ms() - silence.count();
+    return known;
+}
+
+// The result reaches the picture before this returns, unless the agent is busy.
+coord::Task<void> look_at_this_host(Api& api) {
+    constexpr std::chrono::milliseconds patience{250};
+    auto* const host = api.backend.this_host;
+    if (host == nullptr) co_return;
+    std::function<coord::Task<bool>()> work = [host]() -> coord::Task<bool> {
+        co_await host->look_now();
+        co_return true;
+    };
+    co_await api.agent.run<bool>(std::move(work), patience);
+}
+
+}  // namespace
+
+coord::Task<Response> get_overview(Api& api, const Request& request) {
+    auto options = parse_read_options(request, api.options.datacenter);
+    if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
+    if (request.query("index").empty()) co_await look_at_this_host(api);
+    const auto evaluate = [&api, &request]() -> Answer {
+        return {api.catalog.index(), reply(request, encode(look(api, request.principal)))};
+    };
+    if (!api.catalog.synced()) {
+        auto response = evaluate().response;
+        add_read_headers(api, "stale", api.catalog.index(), response);
+        co_return response;
+    }
+    Query query{std::string(overview_key), evaluate};
+    co_return co_await read(api, request, std::get<ReadOptions>(std::move(options)), query);
+}
+
+std::shared_ptr<const std::string> share_overview(Api& api, const Who& who) {
+    return api.events.overview(who->view(),
+                               [&] { return json::serialize(encode(look(api, who))); });
+}
+
+std::string write_service(Api& api, const Who& who, const std::string& name) {
+    if (who->is_hidden(agent::rights::Resource::service, name)) return {};
+    if (const auto line = api.picture.find(name, reader_of(who)))
+        return json::serialize(encode_line(*line));
+    return json::serialize(json::object{{"Kind", "service"}, {"Name", text(name)}, {"Gone", true}});
+}
+
+}  // namespace http

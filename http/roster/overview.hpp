@@ -1,0 +1,30 @@
+#pragma once
+// Reports whether everything is well. If not: what is wrong, since when, why, and what to do next.
+//
+// Fed by:  Picture.
+// Read by: `roster status`, the web page, monitoring.
+// Thread:  http.
+// Holds:   the body has absolute times only, so that a blocking query returns when something has changed.
+
+#include "coord/base/async.hpp"
+#include "http/server/gate.hpp"
+#include "http/server/message.hpp"
+
+#include <memory>
+#include <string>
+
+namespace http {
+
+struct Api;
+
+// {"Well", "Text", "Services", "Hosts", "Wrong", "OnPurpose", "Soon", "Core", "Master", "LeftOut"}.
+// Blocks like every read. Also answers before the agent has read the catalog, and without the core.
+coord::Task<Response> get_overview(Api& api, const Request& request);
+
+// For event streams: the same body, written once for all callers who see the same.
+std::shared_ptr<const std::string> share_overview(Api& api, const Who& who);
+// The service's line; {"Kind", "Name", "Gone"} if it has no instances any more. Empty if the caller
+// cannot see it.
+std::string write_service(Api& api, const Who& who, const std::string& name);
+
+}  // namespace http

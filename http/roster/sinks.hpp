@@ -1,0 +1,21 @@
+#pragma once
+// /v1/roster/sinks: the sinks that follow services, and whether they have the newest change.
+//
+// Fed by:  Router.
+// Read by: operators, `roster sinks`.
+// Thread:  http; the sinks live on the agent thread.
+// Fails:   404 for an unknown sink, 400 for a bad `with`, 500 with the reason if nothing can be
+//          rendered.
+
+#include "coord/base/async.hpp"
+#include "http/server/message.hpp"
+
+namespace http {
+
+struct Api;
+
+coord::Task<Response> get_sinks(Api& api, const Request& request);
+// Returns what the sink would write. `with=web=3` assumes three instances of web.
+coord::Task<Response> get_sink_rendering(Api& api, const Request& request);
+
+}  // namespace http

@@ -1,0 +1,37 @@
+#pragma once
+// Finds the nodes and services that have an IP address, for the reverse lookups of other agents.
+//
+// Fed by:  CatalogView, with each change.
+// Read by: api/excerpt.
+// Thread:  http.
+// Holds:   an instance that has its node's address is found only as that node.
+
+#include "agent/discovery/catalog/views.hpp"
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace http {
+
+class AddressIndex {
+public:
+    void apply(const agent::catalog::Change<agent::catalog::NodeView>& change);
+    void apply(const agent::catalog::Change<agent::catalog::ServiceView>& change);
+
+    // Each returns 64 names at most.
+    [[nodiscard]] std::vector<std::string> find_nodes(std::string_view address) const;
+    [[nodiscard]] std::vector<std::string> find_services(std::string_view address) const;
+
+private:
+    using Owners = std::set<std::pair<std::string, std::string>>;  // address and name
+
+    static std::vector<std::string> find(const Owners& owners, std::string_view address);
+
+    Owners nodes_;
+    Owners services_;
+};
+
+}  // namespace http

@@ -1,0 +1,82 @@
+#pragma once
+// The parts that every handler uses: the views to read, and access to the agent thread.
+//
+// Fed by:  Server, which owns all of it.
+// Read by: every handler.
+// Thread:  http. `backend` is used on the agent thread only, through `agent`.
+
+#include "agent/status/overview/picture.hpp"
+#include "http/server/agent_door.hpp"
+#include "http/server/blocking_query.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/consul_view.hpp"
+#include "http/server/event_feed.hpp"
+#include "http/server/gate.hpp"
+#include "http/server/kv_view.hpp"
+#include "http/server/options.hpp"
+
+#include <chrono>
+#include <optional>
+
+namespace http {
+
+class Proxy;
+
+struct Api {
+    const ServerOptions& options;
+    Backend& backend;
+    CatalogView& catalog;
+    agent::overview::Picture& picture;
+    KvView& kv;
+    ConsulView& consul;
+    BlockingQueries& queries;
+    EventFeed& events;
+    AgentDoor& agent;
+    Gate& gate;
+    std::function<std::vector<coord::Metric>()> own_metrics;
+    Proxy* proxy = nullptr;                                      // null: the catalog has everything
+    std::shared_ptr<int> core_relays = std::make_shared<int>();  // Each open one has a copy.
+};
+
+// How long a handler waits for the agent thread, including writes to the ensemble.
+inline constexpr std::chrono::seconds agent_patience{30};
+// For snapshots: many gigabytes may have to be written before the first byte is sent.
+inline constexpr std::chrono::minutes snapshot_patience{10};
+// How long a write waits until it is visible in the views.
+inline constexpr std::chrono::seconds view_patience{1};
+
+// Runs `work` on the agent thread. Returns 500 if that takes too long.
+coord::Task<Response> on_agent(Api& api, std::function<coord::Task<Response>()> work);
+
+Response refuse_late();
+// For what only an agent with a server of the core can do: names those that have one.
+Response refuse_without_core(const Api& api);
+
+// Refuses callers who cannot see all hosts. For endpoints that cannot omit single hosts.
+std::optional<Response> refuse_hosts(Api& api, const Request& request);
+
+// Records who did it, on the agent thread.
+void record(Backend& backend, agent::journal::Entry deed, const Principal& who);
+// Records in the journal who changed shared state, or someone else's. `what` adds details that the
+// path lacks.
+coord::Task<void> tell_journal(Api& api, const Request& request, std::string_view what = {});
+// The same, for a handler that has completed name_deed().
+coord::Task<void> tell_deed(Api& api, const Request& request, agent::journal::Entry deed);
+
+// For a change that is one write: the note that joins it.
+struct PreparedNote {
+    agent::journal::Notes* notes = nullptr;
+    agent::journal::Entry deed = {};
+
+    [[nodiscard]] coord::Note make() const;  // on the agent thread
+    // For a change of several keys, once it is done. On the agent thread.
+    void write(std::vector<agent::journal::Entry> changes) const;
+};
+coord::Task<PreparedNote>
+prepare_note(Api& api, const Request& request, agent::journal::Entry deed);
+
+// Waits until the views have everything committed before this call. For ?consistent, and for
+// clients that read their own writes. Runs on the agent thread.
+coord::Task<coord::Result<void>> catch_up(Backend& backend);
+
+}  // namespace http

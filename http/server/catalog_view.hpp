@@ -1,0 +1,102 @@
+#pragma once
+// The HTTP face's copy of the catalog: every service and node as last published.
+//
+// Fed by:  Catalog's publications, posted from the agent thread.
+// Read by: the handlers in api/. BlockingQueries is told which keys were touched.
+// Thread:  http. The views themselves are immutable and shared.
+// Holds:   the index is never 0 and never decreases, unless the ensemble was restored. apply()
+//          reports that, and every waiting query is answered.
+
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/views.hpp"
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace http {
+
+// The keys under which blocking queries wait. Names that differ only in case share a key.
+std::string service_key(std::string_view service);
+std::string node_key(std::string_view node);
+std::string kv_key(std::string_view key);
+std::string kv_prefix_key(std::string_view prefix);
+inline constexpr std::string_view services_key = "services";  // names and tags
+inline constexpr std::string_view nodes_key = "nodes";
+inline constexpr std::string_view all_key = "all";  // any change of the catalog
+inline constexpr std::string_view journal_key = "journal";
+inline constexpr std::string_view overview_key = "overview";  // also the connection to the core
+inline constexpr std::string_view stream_key = "stream";      // the overview, and the journal
+
+// How many instances of a service have each status.
+inline constexpr std::array<std::string_view, 6> status_names{
+    "passing", "warning", "critical", "maintenance", "draining", "held"};
+using StatusCounts = std::array<std::size_t, status_names.size()>;
+
+struct Touched {
+    std::vector<std::string> keys;
+    bool restored = false;  // the index decreased: earlier results are void
+};
+
+class AddressIndex;
+
+class CatalogView {
+public:
+    struct Service {
+        std::shared_ptr<const agent::catalog::ServiceView> view;
+        std::vector<std::string> tags;  // of all instances, sorted, each once
+        StatusCounts counts{};
+    };
+    using Services = agent::catalog::ByAnyCase<Service>;
+    using Nodes = agent::catalog::ByAnyCase<std::shared_ptr<const agent::catalog::NodeView>>;
+
+    using ServerNodes = std::map<std::string, std::string, std::less<>>;
+    using TimePoint = std::chrono::steady_clock::time_point;
+
+    Touched apply(const agent::catalog::Publication& publication, TimePoint now);
+
+    [[nodiscard]] const Services& services() const { return services_; }
+    [[nodiscard]] const Nodes& nodes() const { return nodes_; }
+    // Both ignore case; see any_case.hpp.
+    [[nodiscard]] std::shared_ptr<const agent::catalog::ServiceView>
+        find_service(std::string_view) const;
+    [[nodiscard]] std::shared_ptr<const agent::catalog::NodeView> find_node(std::string_view) const;
+    // Maps the raft_id of each current or former server of the core to its node's name, so that
+    // operators can remove a lost server by name.
+    [[nodiscard]] const ServerNodes& server_nodes() const { return server_nodes_; }
+    // The names of all services, if this view has only some of them; otherwise null.
+    [[nodiscard]] const agent::catalog::NameList* directory() const { return directory_.get(); }
+    // The services with an instance that has this address of its own, and the nodes that have it.
+    // The first call builds an index, which is then kept up to date.
+    [[nodiscard]] const AddressIndex& addresses();
+    // The newest zxid that changed anything; at least 1.
+    [[nodiscard]] std::uint64_t index() const { return index_; }
+    // The index of one service; that of the catalog if there is no such service.
+    [[nodiscard]] std::uint64_t service_index(std::string_view service) const;
+    [[nodiscard]] bool synced() const { return synced_; }
+    [[nodiscard]] bool connected() const { return connected_; }
+    // How long the ensemble has been unreachable; zero while it is connected.
+    [[nodiscard]] std::chrono::milliseconds last_contact(TimePoint now) const;
+
+private:
+    void apply(const agent::catalog::Change<agent::catalog::ServiceView>& change, Touched& touched);
+
+    Services services_;
+    Nodes nodes_;
+    ServerNodes server_nodes_;
+    std::shared_ptr<const agent::catalog::NameList> directory_;
+    std::shared_ptr<AddressIndex> addresses_;
+    std::uint64_t index_ = 1;
+    bool synced_ = false;
+    bool connected_ = false;
+    TimePoint connected_at_;  // when it was last connected
+};
+
+}  // namespace http

@@ -1,0 +1,156 @@
+#pragma once
+// The options and limits of the HTTP face, and the parts of the agent behind it.
+//
+// Fed by:  main.
+// Read by: Server, and every handler through Api.
+// Thread:  any, for the options; `Backend` refers to objects of the agent thread.
+
+#include "agent/base/config/settings/http.hpp"
+#include "agent/base/host/sandbox.hpp"
+#include "agent/base/net/core_access.hpp"
+#include "agent/base/net/kept_sockets.hpp"
+#include "agent/base/net/servers.hpp"
+#include "agent/cluster/authority/cluster_door.hpp"
+#include "agent/cluster/keys/kv.hpp"
+#include "agent/cluster/rights/acl_store.hpp"
+#include "agent/cluster/rights/permissions.hpp"
+#include "agent/consul/consul_store.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/checks/quarantine.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/sinks/polling_sinks.hpp"
+#include "agent/discovery/sinks/sink_reports.hpp"
+#include "agent/discovery/sinks/sinks.hpp"
+#include "agent/status/journal/notes.hpp"
+#include "agent/status/overview/host_keeper.hpp"
+#include "agent/status/overview/questions.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/membership.hpp"
+#include "coord/base/metrics.hpp"
+#include "coord/base/result.hpp"
+#include "coord/base/saved_snapshot.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::coordination {
+class Coordination;
+}
+namespace agent::files {
+class Library;
+}
+namespace agent::following {
+class Following;
+}
+namespace agent::jobs {
+class Orders;
+}
+namespace agent::overview {
+class HostWatch;
+}
+
+namespace http {
+
+// Operators' access to the embedded core. Both are empty if there is none.
+struct CoreDoor {
+    std::function<coord::Task<coord::MembershipAnswer>(coord::MembershipOrder)> order = {};
+    std::function<coord::Task<coord::Result<coord::SavedSnapshot>>()> save_snapshot = {};
+};
+
+// The parts of the agent behind the API. The references are used on the agent thread only.
+struct Backend {
+    boost::asio::io_context& agent_io;
+    agent::registry::Registrar& registrar;
+    agent::catalog::Catalog& catalog;
+    agent::keys::KvStore& kv;
+    agent::consul::ConsulStore& consul;
+    agent::journal::Journal& journal;
+    // The newest zxid that the agent's client has seen. A registration waits until the catalog has
+    // reached it, so that a client can read its own write. Empty: registrations do not wait.
+    std::function<coord::Zxid()> last_zxid = {};
+    CoreDoor core = {};
+    agent::checks::Quarantine* quarantine = nullptr;      // null: no quarantine
+    agent::sinks::Sinks* sinks = nullptr;                 // null: no sinks
+    agent::sinks::SinkReports* sink_reports = nullptr;    // null: `roster drain` waits for no sink
+    agent::sinks::PollingSinks* polling_sinks = nullptr;  // null: it waits for no Envoy
+    agent::rights::AclStore* acl = nullptr;               // null: no tokens
+    agent::authority::ClusterDoor cluster = {};
+    agent::coordination::Coordination* coordination = nullptr;  // null: no locks, ids or queues
+    agent::overview::HostKeeper* hosts = nullptr;               // null: no absent hosts
+    agent::journal::Notes* notes = nullptr;  // null: only this agent's journal has the authors
+    agent::overview::Questions* questions = nullptr;   // null: hosts are not asked
+    agent::jobs::Orders* orders = nullptr;             // null: no jobs
+    agent::files::Library* files = nullptr;            // null: no sets of files
+    agent::following::Following* following = nullptr;  // null: the catalog has everything
+    agent::overview::HostWatch* this_host = nullptr;   // null: the overview is as last published
+};
+
+// Limits on clients. Each has a counter for how often it was reached.
+struct ServerLimits {
+    std::size_t header_bytes_max = std::size_t{64} << 10U;
+    std::size_t kv_value_bytes_max = std::size_t{512} << 10U;
+    std::size_t waiting_max = 20'000;           // blocking queries
+    std::chrono::milliseconds idle{120'000};    // between two requests on a connection
+    std::chrono::milliseconds request{30'000};  // from its first byte to its last
+    std::chrono::milliseconds reply{60'000};    // until the client has received it
+};
+
+struct CoordStatus {
+    bool known_leader = false;
+    std::string leader;  // "127.0.0.1:2181"
+    std::vector<std::string> peers;
+    bool is_server = false;      // this agent runs a server of the core
+    bool leads = false;          // that server is the leader
+    std::int64_t last_zxid = 0;  // the last that it applied
+};
+
+// The result of a reload.
+struct Reloaded {
+    std::string failure = {};                        // empty: none
+    std::vector<std::string> awaiting_restart = {};  // changed keys that need a restart
+};
+
+struct ServerOptions {
+    agent::config::HttpConfig config;
+    std::shared_ptr<const agent::rights::Permissions> permissions;  // null: access control is off
+    std::string node;
+    std::string host;  // the system's hostname
+    std::string node_id;
+    std::string address;
+    std::string datacenter;
+    std::string domain;
+    std::vector<std::string> dns_listen;  // as bound: "127.0.0.1:8600"
+    std::string version;
+    std::string commit = {};  // of the build; empty: unknown
+    bool script_checks_over_http = false;
+    agent::host::Sandbox sandbox = {};           // scripts that cannot work in it are refused
+    agent::catalog::Question dns_question = {};  // for ?explain: what DNS asks
+    // How long resolvers may cache answers that contain the service.
+    std::function<std::chrono::seconds(const agent::catalog::ServiceView&)> longest_ttl =
+        [](const auto&) { return std::chrono::seconds(0); };
+    std::vector<coord::MetricSource> metrics;       // any thread
+    std::function<CoordStatus()> coord_status;      // any thread
+    coord::ClientOptions core_access = {};          // how programs on this host reach the core
+    std::function<void()> leave;                    // PUT /v1/agent/leave; any thread
+    std::function<coord::Task<Reloaded>()> reload;  // PUT /v1/agent/reload; agent thread
+    // Whether DNS can answer for a service of this name; any thread.
+    std::function<bool(std::string_view service)> has_dns_name = [](auto) { return true; };
+    // The file that declares the service with this id; agent thread.
+    std::function<std::string(const std::string& id)> find_declaration = [](const auto&) {
+        return "the configuration";
+    };
+    std::function<std::int64_t()> clock_ms;  // milliseconds since 1970; any thread
+    ServerLimits limits;
+    agent::net::Servers servers = {};            // that answer what this agent does not follow
+    agent::net::KeptSockets* sockets = nullptr;  // null: opens new ones; for the constructor only
+};
+
+}  // namespace http

@@ -1,0 +1,54 @@
+#pragma once
+// How every endpoint reads catalog, health and kv: Consul's parameters, headers and consistency.
+//
+// Fed by:  handlers, each with a Query.
+// Read by: handlers, which get the finished reply with the headers of a read.
+// Thread:  http.
+// Fails:   429 when too many queries wait; 400 for bad parameters; 500 before the first sync.
+
+#include "coord/base/async.hpp"
+#include "http/server/blocking_query.hpp"
+#include "http/server/message.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace http {
+
+struct Api;
+
+// The parameters of a read, as every endpoint takes them.
+struct ReadOptions {
+    std::uint64_t index = 0;                  // 0: answer at once
+    std::chrono::milliseconds wait{300'000};  // clamped to 10 minutes
+    bool consistent = false;
+    bool cached = false;
+    std::string near;
+    std::vector<std::pair<std::string, std::string>> node_meta;
+};
+
+// Refuses a request for another datacenter, namespace, partition or peer.
+std::optional<Response> refuse_scope(const Request& request, std::string_view datacenter);
+
+// Returns a Response if it refuses the request. `datacenter` is this agent's.
+std::variant<ReadOptions, Response> parse_read_options(const Request& request,
+                                                       std::string_view datacenter);
+
+// A read of catalog, health or kv, with its headers; blocks when the request asks for it.
+coord::Task<Response> read(Api& api, const Request& request, ReadOptions options, Query query);
+
+// Adds whether the agent is connected to the core, and how long it has not been.
+void add_contact_headers(const Api& api, Response& response);
+// The headers without which Consul's Go client refuses the response to a read.
+void add_read_headers(const Api& api,
+                      std::string_view consistency,
+                      std::uint64_t index,
+                      Response& response);
+
+}  // namespace http

@@ -1,0 +1,216 @@
+#include "http/server/router.hpp"
+
+#include "http/roster/excerpt.hpp"
+#include "http/server/api.hpp"
+#include "http/server/cross_origin.hpp"
+#include "http/server/decoded.hpp"
+#include "http/server/proxy.hpp"
+#include "http/server/read.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cassert>
+
+namespace http {
+namespace {
+
+Method find_method(const Route& route, std::string_view name) {
+    if (name == "GET" || name == "HEAD") return route.get;
+    if (name == "PUT" || name == "POST") return route.put;
+    if (name == "DELETE") return route.remove;
+    return {};
+}
+
+std::string allowed(const Route& route) {
+    std::string methods = "OPTIONS";
+    if (route.get.handler != nullptr) methods += ",GET,HEAD";
+    if (route.put.handler != nullptr) methods += ",PUT,POST";
+    if (route.remove.handler != nullptr) methods += ",DELETE";
+    return methods;
+}
+
+bool is_printable(std::string_view path) {
+    return std::none_of(path.begin(), path.end(), [](char c) {
+        const auto byte = static_cast<unsigned char>(c);
+        return byte < 0x20 || byte == 0x7f;
+    });
+}
+
+// Bodies and files can give a service, check or key any name. Paths must then reach it, to read or
+// remove it.
+bool takes_any_name(const Request& request) {
+    const auto& path = request.target.path;
+    if (path.starts_with("/v1/kv/"))
+        return request.has("release") || (request.method != "PUT" && request.method != "POST");
+    constexpr std::array<std::string_view, 6> prefixes{"/v1/agent/",
+                                                       "/v1/catalog/",
+                                                       "/v1/health/",
+                                                       "/v1/roster/drain/",
+                                                       "/v1/roster/hosts/",
+                                                       "/v1/roster/quarantine/"};
+    return std::any_of(
+        prefixes.begin(), prefixes.end(), [&](auto prefix) { return path.starts_with(prefix); });
+}
+
+Response refuse_unprintable() {
+    return plain(400, "Invalid URL path: it contains unprintable characters");
+}
+
+Response unknown_path(std::string_view path) {
+    std::string sentence = "Invalid URL path: ";
+    sentence += path.starts_with("/v1/") ? "not a recognized HTTP API endpoint"
+                                         : "if attempting to use the HTTP API, ensure the path "
+                                           "starts with '/v1/'";
+    return plain(404, std::move(sentence));
+}
+
+// Refuses a request of which the handler would ignore a part.
+std::optional<Response>
+refuse_input(const Api& api, const Route& route, const Method& method, Request& request) {
+    const auto pattern = route.pattern;
+    // As in Consul, the agent's own routes ignore the datacenter.
+    if (pattern.starts_with("/v1/") && !pattern.starts_with("/v1/agent/") &&
+        pattern != "/v1/catalog/datacenters") {
+        if (auto refusal = refuse_scope(request, api.options.datacenter)) return refusal;
+    }
+    if (!method.inputs && !pattern.starts_with("/v1/roster/")) return std::nullopt;
+    // An empty variable in "drain/$ID?node=a" must not drain the whole host.
+    if (pattern.ends_with('/') && request.parameter.empty() && method.handler != route.get.handler)
+        return plain(400, "Missing name after " + std::string(pattern));
+    auto fault = apply_inputs(method.inputs.value_or(Inputs()), request);
+    return fault.empty() ? std::nullopt : std::optional(plain(400, std::move(fault)));
+}
+
+// Clients compare these texts of Consul. So what a handler adds to them moves into a header.
+void move_explanation(Response& response) {
+    if (response.status < 400) return;
+    for (const std::string_view text : {"ACL not found: ", "No cluster leader: "}) {
+        if (!response.body.starts_with(text)) continue;
+        response.header.emplace_back("X-Roster-Explanation",
+                                     shown(std::string_view(response.body).substr(text.size())));
+        response.body.resize(text.find(':'));
+    }
+}
+
+// For an agent that follows only a part of the catalog. Returns nothing once the handler has what it
+// needs.
+coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Request& request) {
+    if (sight == Sight::service) {
+        const bool waits = wait_at_server(api, request).count() > 0 || request.has("consistent");
+        co_return co_await learn(api,
+                                 SubjectKind::service,
+                                 request.parameter,
+                                 waits ? Keep::followed : Keep::if_asked_again);
+    }
+    if (sight == Sight::host && agent::catalog::is_same_name(request.parameter, api.options.node))
+        co_return std::nullopt;
+    auto response = co_await api.proxy->pass(request);
+    if (sight == Sight::overview && response.status == 503 && !is_passed(request))
+        co_return std::nullopt;
+    co_return response;
+}
+
+// The caller has just written something through another agent. Without the core, the last known
+// state must do.
+coord::Task<void> catch_up_for_caller(Api& api) {
+    if (!api.catalog.connected()) co_return;
+    std::function<coord::Task<bool>()> work = [&backend = api.backend]() -> coord::Task<bool> {
+        const auto caught_up = co_await catch_up(backend);
+        co_return caught_up.has_value();
+    };
+    constexpr std::chrono::milliseconds patience{400};
+    co_await api.agent.run<bool>(std::move(work), patience);
+}
+
+}  // namespace
+
+Router::Router(Api& api, std::span<const Route> routes)
+    : api_(api), table_(routes), counts_(routes.size() + 1) {}
+
+std::size_t Router::find(std::string_view path) const {
+    std::size_t found = table_.size();
+    for (std::size_t i = 0; i < table_.size(); ++i) {
+        const auto pattern = table_[i].pattern;
+        if (path == pattern) return i;
+        if (!pattern.ends_with('/') || pattern == "/" || !path.starts_with(pattern)) continue;
+        if (found == table_.size() || pattern.size() > table_[found].pattern.size()) found = i;
+    }
+    return found;
+}
+
+coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
+    if (request.method == "OPTIONS") {
+        Response response;
+        response.header.emplace_back("Allow", allowed(route));
+        co_return response;
+    }
+    const auto method = find_method(route, request.method);
+    if (method.handler == nullptr) {
+        auto response = plain(405, "method " + request.method + " not allowed");
+        response.header.emplace_back("Allow", allowed(route));
+        co_return response;
+    }
+    request.parameter = request.target.path.substr(route.pattern.size());
+    if (auto refusal = receive_passed(api_, request)) co_return std::move(*refusal);
+    if (!api_.gate.is_allowed(request, method.need)) {
+        if (auto refusal = co_await api_.gate.check(request, method.need))
+            co_return std::move(*refusal);
+    }
+    if (auto refusal = refuse_input(api_, route, method, request)) co_return std::move(*refusal);
+    // Free the body: a read may wait for minutes.
+    if (method.handler == route.get.handler) std::string().swap(request.body);
+    if (api_.proxy != nullptr && method.sight != Sight::own) {
+        if (auto answer = co_await look_beyond(api_, method.sight, request))
+            co_return std::move(*answer);
+    }
+    if (!request.find_header(agent::following::catch_up_header).empty())
+        co_await catch_up_for_caller(api_);
+    auto response = co_await method.handler(api_, request);
+    if (method.need.changes_common() && response.status < 300 && !request.is_noted)
+        co_await tell_journal(api_, request);
+    co_return response;
+}
+
+coord::Task<Response> Router::answer(Request& request) {
+    const auto route = find(request.target.path);
+    Response response;
+    const bool is_odd = !is_printable(request.target.path);
+    if (is_odd && (route == table_.size() || !takes_any_name(request))) {
+        response = refuse_unprintable();
+    } else if (route == table_.size()) {
+        response = unknown_path(request.target.path);
+    } else {
+        response = co_await dispatch(table_[route], request);
+        if (is_odd && response.status == 404) response = refuse_unprintable();
+        add_ignored(request, response);
+        move_explanation(response);
+        if (request.method == "GET" && (response.status == 200 || response.status == 404)) {
+            auto hidden = api_.gate.find_hidden(request, table_[route].get.need);
+            if (!hidden.empty()) response.header.emplace_back("X-Roster-Hidden", std::move(hidden));
+        }
+        const bool is_denied = api_.gate.has_tokens() && api_.gate.tokens()->is_in_use();
+        response.header.emplace_back("X-Consul-Default-ACL-Policy", is_denied ? "deny" : "allow");
+    }
+    assert(response.status >= 100 && response.status < 600);
+    counts_[route][static_cast<std::size_t>(response.status / 100 - 1)].add();
+    co_return response;
+}
+
+std::vector<coord::Metric> Router::metrics() const {
+    std::vector<coord::Metric> samples;
+    for (std::size_t i = 0; i < counts_.size(); ++i) {
+        const std::string route(i < table_.size() ? table_[i].pattern : "other");
+        for (std::size_t status = 0; status < counts_[i].size(); ++status) {
+            const auto count = counts_[i][status].value();
+            if (count == 0) continue;
+            samples.push_back({coord::MetricKind::counter,
+                               "roster_http_requests_total",
+                               "HTTP requests answered, by route and class of status.",
+                               static_cast<double>(count),
+                               {{"route", route}, {"class", std::to_string(status + 1) + "xx"}}});
+        }
+    }
+    return samples;
+}
+
+}  // namespace http

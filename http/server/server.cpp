@@ -1,0 +1,496 @@
+#include "http/server/server.hpp"
+
+#include "agent/base/net/endpoint.hpp"
+#include "coord/base/log.hpp"
+#include "http/consul/event.hpp"
+#include "http/page/site.hpp"
+#include "http/routes.hpp"
+#include "http/server/api.hpp"
+#include "http/server/connection.hpp"
+#include "http/server/cross_origin.hpp"
+#include "http/server/proxy.hpp"
+#include "http/server/router.hpp"
+#include "http/server/tls_relay.hpp"
+#include "http/server/tls_sessions.hpp"
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/local/connect_pair.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
+
+#include <stdexcept>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <thread>
+#include <unistd.h>
+#include <unordered_map>
+#include <unordered_set>
+
+namespace http {
+namespace {
+
+namespace asio = boost::asio;
+using Protocol = asio::generic::stream_protocol;
+using Acceptor = asio::basic_socket_acceptor<Protocol>;
+using boost::system::error_code;
+
+constexpr std::string_view unix_prefix = "unix:";
+constexpr std::size_t unix_reserve = 100;  // connections
+
+[[noreturn]] void cannot_listen(const std::string& where, std::string why) {
+    if (!why.empty() && why.front() >= 'A' && why.front() <= 'Z' &&
+        !(why.size() > 1 && why[1] >= 'A' && why[1] <= 'Z')) {
+        why.front() = static_cast<char>(why.front() - 'A' + 'a');
+    }
+    throw std::runtime_error("cannot listen on " + where + " (http): " + why);
+}
+
+std::string path_of(std::string_view listen) {
+    listen.remove_prefix(unix_prefix.size());
+    while (listen.starts_with("//")) listen.remove_prefix(1);
+    return std::string(listen);
+}
+
+// If an agent was killed, its socket still exists but refuses connections.
+void remove_stale_socket(asio::io_context& io, const std::string& where, const std::string& path) {
+    struct ::stat status {};
+    if (::lstat(path.c_str(), &status) != 0) return;
+    if (!S_ISSOCK(status.st_mode))
+        cannot_listen(where,
+                      "the file exists and is not a socket; remove it or change http.listen");
+    asio::local::stream_protocol::socket probe(io);
+    error_code refused;
+    probe.connect(asio::local::stream_protocol::endpoint(path), refused);
+    if (!refused) cannot_listen(where, "address already in use");
+    ::unlink(path.c_str());
+}
+
+struct Listener {
+    std::string where;
+    Acceptor acceptor;
+    std::string unix_path;  // empty: TCP
+    std::uint16_t port = 0;
+    bool has_tls = false;
+};
+
+Protocol::endpoint endpoint_of(asio::io_context& io, const std::string& where, Listener& listener) {
+    if (where.starts_with(unix_prefix)) {
+        listener.unix_path = path_of(where);
+        if (listener.unix_path.size() >= sizeof(::sockaddr_un::sun_path)) {
+            cannot_listen(where, "the path is too long");
+        }
+        remove_stale_socket(io, where, listener.unix_path);
+        return asio::local::stream_protocol::endpoint(listener.unix_path);
+    }
+    const auto host_port = agent::net::parse_host_port(where);
+    error_code wrong;
+    const auto address = asio::ip::make_address(host_port ? host_port->host : where, wrong);
+    if (!host_port || wrong) cannot_listen(where, "not an address and port");
+    return asio::ip::tcp::endpoint(address, host_port->port);
+}
+
+asio::ip::tcp::endpoint to_tcp(const Protocol::endpoint& generic) {
+    asio::ip::tcp::endpoint tcp;
+    std::memcpy(tcp.data(), generic.data(), generic.size());
+    return tcp;
+}
+
+Listener
+listen_on(asio::io_context& io, const std::string& where, agent::net::KeptSockets* const sockets) {
+    Listener listener{where, Acceptor(io), {}, 0};
+    const auto endpoint = endpoint_of(io, where, listener);
+    const bool is_tcp = listener.unix_path.empty();
+    error_code failed;
+    auto& acceptor = listener.acceptor;
+    const auto tcp = is_tcp ? to_tcp(endpoint) : asio::ip::tcp::endpoint();
+    const int inherited =
+        is_tcp && sockets ? sockets->take(SOCK_STREAM, tcp.address(), tcp.port()) : -1;
+    if (inherited >= 0) {
+        acceptor.assign(endpoint.protocol(), inherited, failed);
+    } else {
+        acceptor.open(endpoint.protocol(), failed);
+        if (!failed && is_tcp) acceptor.set_option(asio::socket_base::reuse_address(true), failed);
+        if (!failed) acceptor.bind(endpoint, failed);
+        if (!failed) acceptor.listen(asio::socket_base::max_listen_connections, failed);
+    }
+    if (failed) cannot_listen(where, failed.message());
+    if (is_tcp) {
+        listener.port = to_tcp(acceptor.local_endpoint()).port();
+        if (sockets) sockets->keep(acceptor.native_handle());
+    }
+    return listener;
+}
+
+// This agent's names: its node, its host, and the node's names in DNS.
+CrossOriginRules cross_origin_rules(const ServerOptions& options) {
+    CrossOriginRules rules{options.config.names, {}};
+    const auto below = options.node + ".node.";
+    rules.names.insert(rules.names.end(),
+                       {options.node,
+                        options.host,
+                        below + options.domain,
+                        below + options.datacenter + "." + options.domain});
+    std::erase(rules.names, std::string());
+    for (const auto& [name, value] : options.config.response_headers) {
+        if (equal_ignoring_case(name, "Access-Control-Allow-Origin")) rules.allow_origin = value;
+    }
+    return rules;
+}
+
+ConnectionOptions connection_options(const ServerOptions& options) {
+    ConnectionOptions connection;
+    connection.limits = options.limits;
+    connection.body_bytes_max = options.config.body_bytes_max;
+    for (const auto& [name, value] : options.config.response_headers) {
+        connection.response_headers.emplace_back(name, value);
+    }
+    return connection;
+}
+
+std::shared_ptr<const agent::rights::Permissions> nobody_is_held() {
+    return std::make_shared<const agent::rights::Permissions>(
+        agent::config::AccessControl::off, std::vector<agent::config::Grant>(), ::geteuid());
+}
+
+}  // namespace
+
+// Members are destroyed from the bottom up, except `io`: it is destroyed first, because its
+// coroutines refer to all the others.
+struct Server::Parts {
+    Parts(ServerOptions what, Backend behind)
+        : options(std::move(what)),
+          backend(std::move(behind)),
+          queries(*io, options.limits.waiting_max),
+          door(*io, backend.agent_io),
+          gate(options.permissions ? options.permissions : nobody_is_held(),
+               options.clock_ms,
+               options.node),
+          api{options, backend, catalog, picture, kv, consul, queries, events, door, gate, {}},
+          router(api, routes()),
+          cross_origin(cross_origin_rules(options)),
+          connection(connection_options(options)),
+          tls_connection(connection),
+          memory(options.config.clients_bytes_max) {}
+    ~Parts();
+    Parts(const Parts&) = delete;
+    Parts& operator=(const Parts&) = delete;
+
+    coord::Task<void> accept(Listener& listener);
+    coord::Task<void> sweep();
+    [[nodiscard]] bool has_room(std::size_t reserve, const agent::host::Caller& caller) const;
+    void begin(Connection::Socket socket, Who who, std::shared_ptr<TlsRelay> relay = nullptr);
+    void begin(std::shared_ptr<coord::EstablishedTls> client, Who who);
+    coord::Task<Response> answer(Request& request, bool has_tls);
+    coord::Task<void>
+    serve(std::shared_ptr<Connection> client, std::string account, std::shared_ptr<TlsRelay> relay);
+    void refuse(Connection::Socket socket);
+    void end_event_streams();  // after a change of the rights
+    void close_all();
+    void overview_changed() {
+        events.forget_overviews();
+        queries.touch({std::string(overview_key), std::string(stream_key)}, catalog.index());
+    }
+
+    std::unique_ptr<asio::io_context> io = std::make_unique<asio::io_context>(1);
+    ServerOptions options;
+    Backend backend;
+    CatalogView catalog;
+    agent::overview::Picture picture{options.dns_question};
+    KvView kv;
+    ConsulView consul;
+    BlockingQueries queries;
+    EventFeed events;
+    AgentDoor door;
+    Gate gate;
+    Api api;
+    std::optional<Proxy> proxy;
+    Router router;
+    CrossOrigin cross_origin;
+    ConnectionOptions connection;
+    ConnectionOptions tls_connection;
+    std::optional<TlsSessions> tls;  // for http.tls_listen
+    ClientMemory memory;
+    ConnectionCounters counters;
+    std::unordered_set<std::shared_ptr<Connection>> connections;
+    std::unordered_map<std::string, std::size_t> per_account;  // open connections
+    std::vector<Listener> listeners;
+    bool stopping = false;
+    std::thread thread;
+};
+
+Server::Parts::~Parts() {
+    for (const auto& listener : listeners) {
+        if (!listener.unix_path.empty()) ::unlink(listener.unix_path.c_str());
+    }
+    listeners.clear();
+    connections.clear();
+    tls.reset();
+    proxy.reset();
+    gate.stop();
+    io.reset();
+}
+
+coord::Task<void> Server::Parts::accept(Listener& listener) {
+    while (!stopping) {
+        auto [failed, socket] = co_await listener.acceptor.async_accept(coord::use_tuple);
+        if (stopping) break;
+        if (failed) {
+            // Usually out of file descriptors: wait until other connections close.
+            coord::logger("http.server")
+                .warn("accept failed listen={} error={}", listener.where, failed.message());
+            asio::steady_timer pause(*io, std::chrono::milliseconds(100));
+            co_await pause.async_wait(coord::use_tuple);
+            continue;
+        }
+        auto caller = gate.meet(socket.native_handle());
+        const auto reserve = listener.unix_path.empty() ? 0 : unix_reserve;
+        if (!has_room(reserve, caller->caller)) {
+            if (listener.has_tls)
+                counters.refused.add();  // An answer would need a handshake first.
+            else
+                refuse(std::move(socket));
+            continue;
+        }
+        error_code ignored;
+        if (listener.unix_path.empty()) {
+            socket.set_option(asio::ip::tcp::no_delay(true), ignored);
+        }
+        if (listener.has_tls)
+            begin(tls->begin(std::move(socket)), std::move(caller));
+        else
+            begin(std::move(socket), std::move(caller));
+    }
+}
+
+void Server::Parts::begin(Connection::Socket socket, Who who, std::shared_ptr<TlsRelay> relay) {
+    const auto account = agent::host::account_of(who->caller);
+    auto client = std::make_shared<Connection>(
+        std::move(socket), std::move(who), relay ? tls_connection : connection, memory, counters);
+    connections.insert(client);
+    ++per_account[account];
+    coord::spawn(*io, "http connection", [this, client, account, relay] {
+        return serve(client, account, relay);
+    });
+}
+
+void Server::Parts::begin(std::shared_ptr<coord::EstablishedTls> client, Who who) {
+    asio::local::stream_protocol::socket near(*io);
+    asio::local::stream_protocol::socket far(*io);
+    error_code failed;
+    if (client && has_room(0, who->caller)) asio::local::connect_pair(near, far, failed);
+    if (!near.is_open()) return counters.refused.add();
+    auto relay = std::make_shared<TlsRelay>(*io, std::move(client), std::move(far));
+    relay->start();
+    begin(std::move(near), std::move(who), std::move(relay));
+}
+
+coord::Task<Response> Server::Parts::answer(Request& request, bool has_tls) {
+    if (has_tls) request.is_local = false;  // The relay's unix socket is not the client's.
+    auto refusal = cross_origin.refuse(request);
+    if (!refusal && !has_tls && options.config.page) refusal = page::refuse_without_tls(request);
+    if (refusal) co_return std::move(*refusal);
+    try {
+        co_return co_await router.answer(request);
+    } catch (const std::exception& escaped) {  // Only this request fails, not the agent.
+        coord::logger("http.server")
+            .error("request failed method={} path={} what=\"{}\"",
+                   request.method,
+                   request.target.path,
+                   escaped.what());
+    }
+    co_return plain(500, "Internal Server Error: see the agent's log");
+}
+
+// One user or host gets at most half of the connections. Root and the agent's user are exempt.
+bool Server::Parts::has_room(std::size_t reserve, const agent::host::Caller& caller) const {
+    const auto max = options.config.connections_max;
+    if (connections.size() >= max + reserve) return false;
+    const bool is_trusted = caller.user == 0U || caller.user == ::geteuid();
+    const auto open = per_account.find(agent::host::account_of(caller));
+    return is_trusted || open == per_account.end() || open->second < (max + 1) / 2;
+}
+
+coord::Task<void> Server::Parts::serve(std::shared_ptr<Connection> client,
+                                       std::string account,
+                                       std::shared_ptr<TlsRelay> relay) {
+    co_await client->run();
+    if (relay) co_await relay->finish(options.limits.reply);
+    connections.erase(client);
+    if (--per_account[account] == 0) per_account.erase(account);
+}
+
+void Server::Parts::refuse(Connection::Socket socket) {
+    constexpr std::string_view sentence =
+        "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nConnection: close\r\n"
+        "Content-Length: 34\r\n\r\nToo many connections to this agent";
+    counters.refused.add();
+    error_code ignored;
+    socket.non_blocking(true, ignored);
+    socket.send(asio::buffer(sentence), 0, ignored);
+    socket.shutdown(Connection::Socket::shutdown_send, ignored);
+}
+
+// Closes the connections past their deadline, with one timer for all.
+coord::Task<void> Server::Parts::sweep() {
+    using std::chrono::milliseconds;
+    const auto& limits = options.limits;
+    const auto shortest = std::min({limits.idle, limits.request, limits.reply});
+    const auto period = std::clamp(shortest / 4, milliseconds(10), milliseconds(500));
+    asio::steady_timer timer(*io);
+    while (!stopping) {
+        timer.expires_after(period);
+        co_await timer.async_wait(coord::use_tuple);
+        const auto now = Connection::Clock::now();
+        for (const auto& client : connections) client->close_if_late(now);
+    }
+}
+
+void Server::Parts::end_event_streams() {
+    events.forget_overviews();
+    queries.touch({std::string(stream_key)}, catalog.index());
+}
+
+void Server::Parts::close_all() {
+    stopping = true;
+    error_code ignored;
+    for (auto& listener : listeners) listener.acceptor.close(ignored);
+    for (const auto& client : connections) client->close();
+}
+
+Server::Server(ServerOptions options, Backend backend)
+    : parts_(std::make_unique<Parts>(std::move(options), std::move(backend))) {
+    auto& parts = *parts_;
+    parts.connection.answer = [&parts](Request& request) { return parts.answer(request, false); };
+    parts.tls_connection.answer = [&parts](Request& request) {
+        return parts.answer(request, true);
+    };
+    if (parts.backend.following != nullptr)
+        parts.api.proxy = &parts.proxy.emplace(*parts.io, parts.api);
+    parts.api.own_metrics = [this] { return own_metrics(); };
+    for (const auto& where : parts.options.config.listen) {
+        parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
+    }
+    const auto& config = parts.options.config;
+    if (!config.tls_listen.empty()) parts.tls.emplace(*parts.io, config);
+    for (const auto& where : config.tls_listen) {
+        parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
+        parts.listeners.back().has_tls = true;
+    }
+}
+
+Server::~Server() { stop(); }
+
+void Server::start() {
+    auto& parts = *parts_;
+    assert(!parts.thread.joinable());
+    for (auto& listener : parts.listeners) {
+        coord::spawn(*parts.io, "http accept", [&] { return parts.accept(listener); });
+        coord::logger("http.server")
+            .info("listening address={} port={}{}",
+                  listener.where,
+                  listener.port,
+                  listener.has_tls ? " tls=true" : "");
+    }
+    coord::spawn(*parts.io, "http sweep", [&] { return parts.sweep(); });
+    parts.thread = std::thread([&io = *parts.io] { io.run(); });
+}
+
+void Server::stop() {
+    auto& parts = *parts_;
+    parts.door.close();
+    if (!parts.thread.joinable()) return;
+    asio::post(*parts.io, [&parts] { parts.close_all(); });
+    // Do not wait for work on the agent thread: stop() may be running on it.
+    asio::post(*parts.io, [&io = *parts.io] { io.stop(); });
+    parts.thread.join();
+}
+
+void Server::serve(const std::shared_ptr<coord::EstablishedTls>& client) {
+    parts_->door.post(
+        [&parts = *parts_, client] { parts.begin(client, parts.gate.meet(*client)); });
+}
+
+void Server::publish(const std::shared_ptr<const agent::catalog::Publication>& publication) {
+    parts_->door.post([&parts = *parts_, publication] {
+        const auto touched = parts.catalog.apply(*publication, std::chrono::steady_clock::now());
+        parts.picture.apply(*publication);
+        parts.events.add(*publication, parts.catalog.index());
+        if (touched.restored) parts.queries.wake_all();
+        parts.queries.touch(touched.keys, parts.catalog.index());
+        parts.queries.touch({std::string(stream_key)}, parts.catalog.index());
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::bulletins::Bulletins>& bulletins) {
+    parts_->door.post([&parts = *parts_, bulletins] {
+        parts.picture.apply(*bulletins);
+        parts.overview_changed();
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::overview::OwnState>& own) {
+    parts_->door.post([&parts = *parts_, own] {
+        parts.picture.apply(*own);
+        parts.overview_changed();
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::keys::KvPublication>& publication) {
+    parts_->door.post([&parts = *parts_, publication] {
+        const auto change = parts.kv.apply(*publication);
+        if (change.restored) parts.queries.wake_all();
+        parts.queries.touch_kv(change.keys, parts.kv.index());
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::journal::News>& news) {
+    parts_->door.post([&parts = *parts_, news] {
+        parts.events.add(*news);
+        parts.queries.touch({std::string(journal_key)}, news->revision);
+        if (!news->entries.empty())
+            parts.queries.touch({std::string(stream_key)}, parts.catalog.index());
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::rights::Permissions>& permissions) {
+    parts_->door.post([&parts = *parts_, permissions] {
+        parts.gate.replace(permissions);
+        parts.end_event_streams();
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::rights::AclTable>& tokens) {
+    parts_->door.post([&parts = *parts_, tokens] {
+        parts.gate.replace(tokens);
+        parts.end_event_streams();
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication) {
+    auto wanted = without_foreign_events(*publication, parts_->backend.registrar);
+    parts_->door.post([&parts = *parts_, wanted = std::move(wanted)] {
+        const auto touched = parts.consul.apply(wanted);
+        if (touched.restored) parts.queries.wake_all();
+        parts.queries.touch(touched.keys, parts.consul.index());
+    });
+}
+
+std::vector<std::uint16_t> Server::ports() const {
+    std::vector<std::uint16_t> ports;
+    for (const auto& listener : parts_->listeners) ports.push_back(listener.port);
+    return ports;
+}
+
+std::vector<coord::Metric> Server::own_metrics() const {
+    auto metrics = parts_->router.metrics();
+    append(metrics, parts_->counters.metrics.read());
+    append(metrics, parts_->memory.metrics());
+    append(metrics, parts_->cross_origin.metrics());
+    append(metrics, parts_->gate.metrics());
+    append(metrics, parts_->queries.metrics());
+    if (parts_->proxy) append(metrics, parts_->proxy->metrics());
+    if (parts_->tls) append(metrics, parts_->tls->metrics());
+    return metrics;
+}
+
+}  // namespace http

@@ -1,0 +1,55 @@
+#pragma once
+// The HTTP face: Consul's v1 API over Beast, on a thread of its own.
+//
+// Fed by:  HTTP clients; Catalog's and KvStore's publications, posted from the agent thread.
+// Read by: HTTP clients.
+// Thread:  http: one thread that it starts, which owns all state here. publish() may be called from
+//          the agent thread. Writes run on the agent thread, where Registrar and KvStore live.
+// Holds:   no lookup waits for coord: reads are answered from the views here. A blocking query is
+//          woken only when its own filtered result changes.
+// Fails:   the constructor throws std::runtime_error with one line, such as "port in use".
+
+#include "coord/base/established_tls.hpp"
+#include "http/server/options.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+namespace agent::overview {
+struct OwnState;
+}
+
+namespace http {
+
+class Server {
+public:
+    Server(ServerOptions options, Backend backend);  // binds
+    ~Server();
+    Server(const Server&) = delete;
+    Server& operator=(const Server&) = delete;
+
+    void start();  // starts the thread
+    void stop();   // stops answering and joins the thread
+    // Serves a host of the cluster that the core's TLS port has accepted. Call it on the agent thread.
+    void serve(const std::shared_ptr<coord::EstablishedTls>& client);
+    void publish(const std::shared_ptr<const agent::catalog::Publication>& publication);
+    void publish(const std::shared_ptr<const agent::keys::KvPublication>& publication);
+    void publish(const std::shared_ptr<const agent::bulletins::Bulletins>& bulletins);
+    void publish(const std::shared_ptr<const agent::overview::OwnState>& own);
+    void publish(const std::shared_ptr<const agent::journal::News>& news);
+    void publish(const std::shared_ptr<const agent::rights::Permissions>& permissions);
+    void publish(const std::shared_ptr<const agent::rights::AclTable>& tokens);
+    void publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication);
+
+    // The bound TCP ports, in the order of HttpConfig::listen; 0 for a unix socket.
+    [[nodiscard]] std::vector<std::uint16_t> ports() const;
+    // Without the metrics in ServerOptions, which /metrics shows as well.
+    [[nodiscard]] std::vector<coord::Metric> own_metrics() const;
+
+private:
+    struct Parts;
+    std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace http

@@ -1,0 +1,143 @@
+#include "agent/base/config/unit_file.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace {
+
+using testing::HasSubstr;
+
+agent::config::UnitDeclaration read(std::string_view unit, const std::string& text) {
+    return agent::config::read_unit_files(unit, {{"/etc/x.conf", text}});
+}
+
+TEST(UnitFile, a_section_declares_a_service) {
+    const auto declared = read("web.service", R"([Unit]
+Description=The web server
+[X-Roster]
+Name = shop
+Port=8080
+Tags=primary \
+     eu
+Meta=version=1.2 owner=team-a
+# A comment
+Check=http://127.0.0.1:8080/health 127.0.0.1:8080
+[Service]
+ExecStart=/bin/true
+Port=nonsense
+)");
+
+    ASSERT_TRUE(declared.service) << declared.fault;
+    const auto& service = *declared.service;
+    EXPECT_EQ(service.name, "shop");
+    EXPECT_EQ(service.id, "web");
+    EXPECT_EQ(service.unit, "web.service");
+    EXPECT_EQ(service.port, 8080);
+    EXPECT_EQ(service.tags, (std::vector<std::string>{"primary", "eu"}));
+    EXPECT_EQ(service.meta.at("owner"), "team-a");
+    ASSERT_EQ(service.checks.size(), 2U);
+    EXPECT_EQ(service.checks[0].http, "http://127.0.0.1:8080/health");
+    EXPECT_EQ(service.checks[1].tcp, "127.0.0.1:8080");
+}
+
+TEST(UnitFile, an_instance_of_a_template_has_a_service_of_its_own) {
+    const auto declared = read("web@81.service", "[X-Roster]\nPort=80%i\nTags=%n 100%%\n");
+
+    ASSERT_TRUE(declared.service) << declared.fault;
+    EXPECT_EQ(declared.service->name, "web");
+    EXPECT_EQ(declared.service->id, "web@81");
+    EXPECT_EQ(declared.service->port, 8081);
+    EXPECT_EQ(declared.service->tags, (std::vector<std::string>{"web@81.service", "100%"}));
+}
+
+TEST(UnitFile, later_files_replace_values_and_lengthen_lists) {
+    const auto declared =
+        agent::config::read_unit_files("web.service",
+                                       {{"a", "[X-Roster]\nPort=1\nTags=a\nMeta=k=1"},
+                                        {"b", "[X-Roster]\nPort=2\nTags=b\nMeta=\nMeta=l=2"}});
+
+    ASSERT_TRUE(declared.service) << declared.fault;
+    EXPECT_EQ(declared.service->port, 2);
+    EXPECT_EQ(declared.service->tags, (std::vector<std::string>{"a", "b"}));
+    EXPECT_EQ(declared.service->meta, (std::map<std::string, std::string>{{"l", "2"}}));
+}
+
+TEST(UnitFile, an_empty_section_is_enough) {
+    EXPECT_EQ(read("web.service", "[X-Roster]").service.value().name, "web");
+}
+
+TEST(UnitFile, a_unit_without_the_section_declares_nothing) {
+    const auto declared = read("web.service", "[Service]\nExecStart=/bin/true\n");
+
+    EXPECT_FALSE(declared.service);
+    EXPECT_EQ(declared.fault, "");
+}
+
+TEST(UnitFile, what_is_written_reads_back_as_the_same) {
+    const std::string section = "[X-Roster]\nID=w1\nName=shop\nTags=100%% b\nMeta=k=v=w\nPort=80\n"
+                                "Check=http://localhost/%%20\nCheck=localhost:80\n";
+
+    const auto declared = read("web.service", section);
+
+    ASSERT_TRUE(declared.service) << declared.fault;
+    EXPECT_EQ(declared.service->tags[0], "100%");
+    EXPECT_EQ(agent::config::write_section(*declared.service), section);
+}
+
+TEST(UnitFile, is_written_as_any_other_section_of_systemd) {
+    const auto declared = read("web@2.service", R"([X-Roster]
+Name = "shop"
+Address='[fd00::1]'
+Port=080%i
+Tags="two words" \
+# a comment
+; another
+    'id %i'
+Meta=owner="team a" 'note=x=y'
+Check="http://localhost/?q=a%%20b"
+)");
+
+    ASSERT_TRUE(declared.service) << declared.fault;
+    const auto& service = *declared.service;
+    EXPECT_EQ(service.name, "shop");
+    EXPECT_EQ(service.address, "fd00::1");
+    EXPECT_EQ(service.port, 802);
+    EXPECT_EQ(service.tags, (std::vector<std::string>{"two words", "id 2"}));
+    EXPECT_EQ(service.meta,
+              (std::map<std::string, std::string>{{"note", "x=y"}, {"owner", "team a"}}));
+    EXPECT_EQ(service.checks.at(0).http, "http://localhost/?q=a%20b");
+}
+
+TEST(UnitFile, any_text_reads_back_from_what_is_written) {
+    agent::ServiceDefinition service;
+    service.unit = "web.service";
+    service.id = "w1";
+    for (const std::string text :
+         {"a b", " a ", "it's", "\"quoted\"", "C:\\", "100% %n", "two\nlines", "#1"}) {
+        service.name = text;
+        service.tags = {text, "b"};
+        service.meta = {{"k", text}};
+
+        const auto again = read("web.service", agent::config::write_section(service));
+
+        ASSERT_TRUE(again.service) << text << ": " << again.fault;
+        EXPECT_EQ(*again.service, service);
+    }
+}
+
+TEST(UnitFile, nonsense_is_a_fault_with_its_place) {
+    const auto fault_of = [](const std::string& entry) {
+        return read("web.service", "[X-Roster]\n" + entry + "\n").fault;
+    };
+
+    EXPECT_THAT(fault_of("Prot=80"), HasSubstr("\"Port\""));
+    for (const std::string entry :
+         {"Port=http", "Port=65536", "Check=localhost", "Address=0.0.0.0", "Tags=\"a b"}) {
+        const auto key = entry.substr(0, entry.find('=') + 1);
+        EXPECT_TRUE(fault_of(entry).starts_with("/etc/x.conf:2: " + key)) << fault_of(entry);
+    }
+    EXPECT_TRUE(fault_of("Port").starts_with("/etc/x.conf:2: "));
+    EXPECT_NE(fault_of(std::string("\0\xff[", 3)), "");
+}
+
+}  // namespace

@@ -1,0 +1,253 @@
+#include "agent/cluster/authority/admissions.hpp"
+
+#include "tests/agent/cluster/authority/admitting_core.hpp"
+
+#include <gmock/gmock.h>
+
+#include <fstream>
+
+namespace agent::authority {
+namespace {
+
+using std::chrono_literals::operator""h;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::UnorderedElementsAre;
+
+std::int64_t ms(std::chrono::milliseconds time) { return time.count(); }
+
+struct AdmissionsTest : AdmittingCore {
+    // Whether a client with this certificate gets a session at the TLS port.
+    bool connects(const std::string& certificate, const std::string& key) {
+        std::ofstream(directory / "joined.pem") << certificate;
+        std::ofstream(directory / "joined.key") << key;
+        coord::ClientOptions options;
+        options.connect = "127.0.0.1:" + std::to_string(core.tls_port());
+        options.tls = coord::ClientTls{tls_files(directory / "authority"), {}};
+        options.tls->files.certificate = directory / "joined.pem";
+        options.tls->files.key = directory / "joined.key";
+        const auto refused = core.metric("roster_coord_hosts_refused_total");
+        coord::Client joined(io, options);
+        joined.start();
+        EXPECT_TRUE(coord::run_until(io, [&] {
+            return joined.state() == coord::SessionState::connected ||
+                   core.metric("roster_coord_hosts_refused_total") > refused;
+        }));
+        const bool is_in = joined.state() == coord::SessionState::connected;
+        joined.abandon();
+        return is_in;
+    }
+
+    std::string key = make_private_key();
+};
+
+TEST_F(AdmissionsTest, a_certificate_for_another_name_or_role_than_the_listed_one_is_refused) {
+    ASSERT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
+    const auto signed_for = [&](const std::string& node, HostRole role) {
+        return issue(credentials.authority,
+                     make_request(key),
+                     {node, role, 7, {"127.0.0.1"}},
+                     now_at_start)
+            .value();
+    };
+
+    EXPECT_TRUE(connects(signed_for("web-1", HostRole::agent), key));
+    EXPECT_FALSE(connects(signed_for("web-2", HostRole::agent), key));
+    EXPECT_FALSE(connects(signed_for("web-1", HostRole::server), key));
+}
+
+TEST_F(AdmissionsTest, an_invitation_admits_as_many_hosts_as_it_is_for_even_if_all_come_at_once) {
+    const auto token = invite(HostRole::agent, 40);
+    ASSERT_THAT(join(token, "first", key).refusal, HasSubstr("first"));  // The server's own name.
+    ASSERT_THAT(join(token, "web", key).refusal, IsEmpty());
+    std::size_t answers = 0;
+    const auto ask_as = [&](std::string node) -> coord::Task<void> {
+        const JoinRequest request{token.secret, node, make_request(make_private_key())};
+        co_await admissions.answer(encode(request), "127.0.0.1");
+        ++answers;
+    };
+
+    for (int i = 0; i < 45; ++i) coord::spawn(io, "join", ask_as("web-" + std::to_string(i)));
+
+    ASSERT_TRUE(coord::run_until(io, [&] { return answers == 45; }));
+    const auto names = coord::run_task(
+        io, client.get_children(authority_path(credentials.authority_name()) + "/names"));
+    EXPECT_EQ(names.value().names.size(), 1U + 40U);
+    EXPECT_EQ(std::get<0>(coord::run_task(io, admissions.invitations())).at(0).used, 40);
+    EXPECT_THAT(join(token, "web", key).refusal, IsEmpty()) << "its answer may have been lost";
+}
+
+TEST_F(AdmissionsTest, an_invited_host_gets_a_certificate_and_can_connect_until_it_is_revoked) {
+    const auto answer = join(invite(), "web-1", key);
+
+    ASSERT_THAT(answer.refusal, IsEmpty());
+    EXPECT_EQ(answer.role, HostRole::agent);
+    EXPECT_EQ(answer.address, "127.0.0.1");
+    EXPECT_EQ(answer.servers, credentials.servers);
+    EXPECT_TRUE(is_key_of(answer.certificate, key));
+    EXPECT_TRUE(connects(answer.certificate, key));
+
+    const auto revoked = coord::run_task(io, admissions.revoke("web-1", {}));
+
+    EXPECT_EQ(std::get<HostRole>(revoked), HostRole::agent);
+    EXPECT_FALSE(connects(answer.certificate, key));
+    const auto renewal = ask(invite(), {{}, "web-1", make_request(key)});
+    EXPECT_THAT(renewal.refusal, HasSubstr("has not admitted this host"));
+}
+
+TEST_F(AdmissionsTest, a_certificate_of_the_authority_alone_opens_nothing) {
+    const auto stolen = issue(credentials.authority,
+                              make_request(key),
+                              {"ghost", HostRole::agent, 0, {"127.0.0.1"}},
+                              now_ms);
+
+    EXPECT_FALSE(connects(*stolen, key));
+}
+
+TEST_F(AdmissionsTest, a_token_is_good_for_one_key_and_one_day) {
+    const auto token = invite();
+    ASSERT_THAT(join(token, "web-1", key).refusal, IsEmpty());
+
+    EXPECT_THAT(join(token, "web-1", key).refusal, IsEmpty()) << "its answer may have been lost";
+    EXPECT_THAT(join(token, "web-2", make_private_key()).refusal, HasSubstr("used"));
+    EXPECT_THAT(join(token, "first", key).refusal, HasSubstr("admitted under the name web-1"));
+
+    const auto late = invite();
+    now_ms += ms(invitation_lasts) + 1;
+    EXPECT_THAT(join(late, "web-3", key).refusal, HasSubstr("expired"));
+    auto foreign = late;
+    foreign.secret = make_secret();
+    EXPECT_THAT(join(foreign, "web-3", key).refusal, HasSubstr("expired"));
+}
+
+TEST_F(AdmissionsTest, a_host_needs_an_address_that_others_know) {
+    const auto request = encode(JoinRequest{invite().secret, "web-1", make_request(key)});
+
+    const auto answer = coord::run_task(io, admissions.answer(request, "fe80::1%eth0"));
+
+    EXPECT_THAT(decode_join_answer(answer).value->refusal, HasSubstr("link-local"));
+}
+
+TEST_F(AdmissionsTest, a_name_belongs_to_one_host) {
+    ASSERT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
+    const auto token = invite();
+
+    const auto refused = join(token, "web-1", make_private_key());
+    EXPECT_THAT(refused.refusal, HasSubstr("has a host named web-1"));
+    EXPECT_THAT(join(token, "WEB-1", make_private_key()).refusal, HasSubstr("named WEB-1"));
+    EXPECT_THAT(join(token, "first", make_private_key()).refusal, HasSubstr("named first"));
+    EXPECT_THAT(join(token, "web-2", make_private_key()).refusal, IsEmpty())
+        << "the token was not used up";
+    EXPECT_THAT(join(invite(), "", make_private_key()).refusal, HasSubstr("name"));
+    EXPECT_THAT(join(invite(), std::string(65, 'a'), make_private_key()).refusal,
+                HasSubstr("name"));
+}
+
+TEST_F(AdmissionsTest, a_certificate_is_renewed_up_to_90_days_after_it_has_expired) {
+    const auto token = invite(HostRole::server);
+    ASSERT_EQ(join(token, "db-1", key).role, HostRole::server);
+    const JoinRequest renewal{{}, "db-1", make_request(key)};
+
+    now_ms += ms(certificate_lasts + renewal_after_expiry_max - 1h);
+    const auto renewed = ask(token, renewal);
+    EXPECT_THAT(renewed.refusal, IsEmpty());
+    EXPECT_EQ(renewed.role, HostRole::server) << "its role is unchanged";
+    EXPECT_EQ(issued_ms(renewed.certificate) / 1000, now_ms / 1000);
+
+    now_ms += ms(certificate_lasts + renewal_after_expiry_max + 1h);
+    EXPECT_THAT(ask(token, renewal).refusal, HasSubstr("90 days"));
+}
+
+TEST_F(AdmissionsTest, failed_attempts_are_limited) {
+    auto token = invite();
+    token.secret = make_secret();
+    for (std::size_t i = 0; i < attempts_per_minute; ++i)
+        EXPECT_THAT(join(token, "web-1", key).refusal, HasSubstr("expired"));
+
+    EXPECT_THAT(join(invite(), "web-1", key).refusal, HasSubstr("too many"));
+    now_ms += 60'000;
+    EXPECT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
+}
+
+TEST_F(AdmissionsTest, a_revoked_server_leaves_a_new_authority_which_all_hosts_follow_to) {
+    const auto other = make_private_key();
+    ASSERT_THAT(join(invite(HostRole::server), "db-1", key).refusal, IsEmpty());
+    ASSERT_THAT(join(invite(HostRole::server), "db-2", other).refusal, IsEmpty());
+    ASSERT_THAT(join(invite(), "web-1", make_private_key()).refusal, IsEmpty());
+    const auto revoke = [this](const std::string& node) {
+        return coord::run_task(io, admissions.revoke(node, [this](auto servers) {
+            credentials.authority = replace_authority(credentials.authority, servers, now_ms);
+            return credentials.authority;
+        }));
+    };
+    const auto refusal = [](const auto& said) { return std::get<Refusal>(said).why; };
+    EXPECT_THAT(refusal(revoke("first")), HasSubstr("on another server"));
+    EXPECT_THAT(refusal(revoke("db-1")), HasSubstr("roster servers remove 127.0.0.1:2888"));
+    credentials.servers = {"10.0.0.1"};
+
+    EXPECT_EQ(std::get<HostRole>(revoke("db-1")), HostRole::server);
+    EXPECT_THAT(
+        credentials.authority.former->servers,
+        UnorderedElementsAre(key_of(credentials.certificate), *requested_key(make_request(other))));
+    const auto late = [this] { return coord::run_task(io, admissions.find_change()).late; };
+    EXPECT_THAT(late(), ElementsAre("db-2", "first", "web-1"));
+    EXPECT_THAT(refusal(revoke("db-2")), HasSubstr("has not followed"));
+
+    const CertifiedHost self{"first", HostRole::server, 1, {"127.0.0.1"}};
+    const auto request = make_request(credentials.key);
+    credentials.certificate = *issue(credentials.authority, request, self, now_ms);
+    save_credentials(directory / "authority", credentials);
+    restart_core();
+    coord::run_task(io, admissions.found(self));
+    const auto renewed = ask(invite(), {{}, "db-2", make_request(other)});
+    EXPECT_EQ(key_of(renewed.authority), key_of(credentials.authority.certificate));
+    EXPECT_THAT(late(), ElementsAre("web-1"));
+    coord::run_task(io, admissions.end_change());
+    EXPECT_THAT(late(), ElementsAre("web-1"));
+
+    now_ms += ms(authority_followed) + 1;
+    coord::run_task(io, admissions.end_change());
+    EXPECT_EQ(coord::run_task(io, admissions.find_change()).until_ms, 0);
+    EXPECT_THAT(join(invite(), "web-1", make_private_key()).refusal, IsEmpty()) << "invited again";
+}
+
+TEST_F(AdmissionsTest, of_two_servers_that_renew_a_certificate_at_once_one_is_refused) {
+    ASSERT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
+    const auto request = encode(JoinRequest{{}, "web-1", make_request(key)});
+    Admissions other(client, credentials, [this] { return now_ms; });
+
+    std::vector<std::string> refusals;
+    for (auto* server : {&admissions, &other}) {
+        coord::spawn(io, "renew", [&, server]() -> coord::Task<void> {
+            const auto answer = co_await server->answer(request, "127.0.0.1");
+            refusals.push_back(decode_join_answer(answer).value->refusal);
+        });
+    }
+    EXPECT_TRUE(coord::run_until(io, [&] { return refusals.size() == 2; }));
+
+    EXPECT_THAT(refusals, UnorderedElementsAre(IsEmpty(), HasSubstr("try again")));
+}
+
+TEST_F(AdmissionsTest, other_clients_can_neither_read_nor_write_the_list) {
+    coord::ClientOptions options;
+    options.connect = "127.0.0.1:" + std::to_string(core.port());
+    coord::Client other(io, options);
+    other.start();
+    const auto root = authority_path(credentials.authority_name());
+
+    EXPECT_EQ(coord::run_task(io, other.get_children(root)).error(), coord::Errc::no_auth);
+    EXPECT_EQ(coord::run_task(io, other.get_data(root + "/names/first")).error(),
+              coord::Errc::no_auth);
+    EXPECT_EQ(
+        coord::run_task(io, other.create(root + "/keys/mine", "", coord::CreateMode::persistent))
+            .error(),
+        coord::Errc::no_auth);
+    EXPECT_EQ(coord::run_task(io, other.remove(root + "/names/first")).error(),
+              coord::Errc::no_auth);
+    EXPECT_EQ(coord::run_task(io, other.remove(root)).error(), coord::Errc::not_empty);
+    other.abandon();
+}
+
+}  // namespace
+}  // namespace agent::authority

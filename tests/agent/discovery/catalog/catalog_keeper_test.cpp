@@ -1,0 +1,71 @@
+#include "agent/discovery/catalog/catalog_keeper.hpp"
+
+#include "tests/support/publications.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::catalog {
+namespace {
+
+struct CatalogKeeperTest : testing::Test {
+    // One run of the agent, which publishes this.
+    void run(const Publication& publication) {
+        boost::asio::thread_pool disk{1};
+        CatalogKeeper keeper(io, disk, options("zk1:2181"));
+        keeper.publish(publication);
+        keeper.stop();
+        disk.join();
+    }
+    std::optional<SavedCatalog> load(const std::string& ensemble) {
+        boost::asio::thread_pool disk{1};
+        const CatalogKeeper keeper(io, disk, options(ensemble));
+        auto found = keeper.load();
+        if (found) keeper.confirm();
+        return found;
+    }
+    [[nodiscard]] CatalogKeeperOptions options(const std::string& ensemble) const {
+        return {directory / "catalog",
+                ensemble,
+                [] { return 42; },
+                [] {
+                    SavedCatalog catalog;
+                    catalog.index = CatalogIndex{7};
+                    return [catalog] { return catalog; };
+                }};
+    }
+
+    const coord::TemporaryDirectory directory;
+    boost::asio::io_context io;
+};
+
+TEST_F(CatalogKeeperTest, the_next_start_has_what_was_known_at_the_end) {
+    run(support::publication(7));
+
+    const auto found = load("zk1:2181");
+
+    ASSERT_TRUE(found);
+    EXPECT_EQ(found->index, CatalogIndex{7});
+    EXPECT_EQ(found->saved_ms, 42);
+    EXPECT_TRUE(load("zk1:2181")) << "a confirmed catalog can be loaded again";
+}
+
+TEST_F(CatalogKeeperTest, a_catalog_that_was_never_complete_is_not_saved) {
+    auto incomplete = support::publication(7);
+    incomplete.synced = false;
+
+    run(incomplete);
+
+    EXPECT_FALSE(load("zk1:2181"));
+}
+
+TEST_F(CatalogKeeperTest, the_catalog_of_another_ensemble_is_set_aside) {
+    run(support::publication(7));
+
+    EXPECT_FALSE(load("zk2:2181"));
+    EXPECT_FALSE(load("zk1:2181"));
+    EXPECT_TRUE(std::filesystem::exists(directory / "catalog.refused"));
+}
+
+}  // namespace
+}  // namespace agent::catalog

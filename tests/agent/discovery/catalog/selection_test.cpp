@@ -1,0 +1,140 @@
+#include "agent/discovery/catalog/selection.hpp"
+
+#include "agent/base/config/file.hpp"
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace agent::catalog {
+namespace {
+
+using support::Instance;
+
+const auto selection_host = support::make_node("host1", "10.0.0.1");
+
+// "rule" of each instance, in order.
+std::vector<std::string> rules(const std::vector<Instance>& instances, const Question& question) {
+    const auto service = support::make_service("web", instances);
+    std::vector<std::string> out;
+    for (const auto& choice : select(*service, question)) out.emplace_back(format(choice.rule));
+    return out;
+}
+
+using Rules = std::vector<std::string>;
+
+TEST(Select, names_the_rule_that_keeps_each_instance_out) {
+    const std::vector<Instance> all{{.node = selection_host},
+                                    {.node = selection_host, .health = Health::warning},
+                                    {.node = selection_host, .health = Health::critical},
+                                    {.node = selection_host, .maintenance = true},
+                                    {.node = selection_host, .draining = true}};
+
+    EXPECT_EQ(rules(all, {}), (Rules{"chosen", "chosen", "critical", "maintenance", "draining"}));
+    EXPECT_EQ(rules(all, {.worst = Health::passing}),
+              (Rules{"chosen", "warning", "critical", "maintenance", "draining"}));
+    EXPECT_EQ(rules(all, {.worst = Health::critical}), Rules(5, "chosen"));
+}
+
+TEST(Select, answers_with_what_the_guard_holds) {
+    const std::vector<Instance> all{
+        {.node = selection_host},
+        {.node = selection_host, .hold = Hold::many},
+        {.node = selection_host, .hold = Hold::many, .meta = {{"dns-priority", "2"}}}};
+
+    EXPECT_EQ(rules(all, {.minds_meta = true}), (Rules{"chosen", "held", "stand-by"}));
+    EXPECT_TRUE(is_first(Rule::held)) << "in A and AAAA answers, too";
+}
+
+TEST(Select, wants_every_tag_of_the_question) {
+    const std::vector<Instance> all{{.node = selection_host, .tags = {"a", "b"}},
+                                    {.node = selection_host, .tags = {"a"}}};
+
+    EXPECT_EQ(rules(all, {.tags = {"a"}}), (Rules{"chosen", "chosen"}));
+    EXPECT_EQ(rules(all, {.tags = {"b", "a"}}), (Rules{"chosen", "other tag"}));
+}
+
+TEST(Select, ignores_the_case_of_tags) {
+    EXPECT_EQ(rules({{.node = selection_host, .tags = {"Master"}}}, {.tags = {"master"}}),
+              Rules{"chosen"});
+}
+
+TEST(ConfiguredTtl, ignores_the_case_of_names) {
+    using std::chrono::seconds;
+    const ServiceTtls ttls{{"*", seconds(1)}, {"API-*", seconds(2)}, {"api-x", seconds(3)}};
+
+    EXPECT_EQ(configured_ttl(ttls, "web", {}), seconds(1));
+    EXPECT_EQ(configured_ttl(ttls, "api-y", {}), seconds(2));
+    EXPECT_EQ(configured_ttl(ttls, "Api-X", {}), seconds(3));
+}
+
+TEST(Select, minds_priorities_and_zones_only_if_it_is_asked_to) {
+    const std::vector<Instance> all{
+        {.node = selection_host, .zone = "b"},
+        {.node = selection_host, .zone = "a"},
+        {.node = selection_host, .meta = {{"dns-priority", "2"}}, .zone = "a"}};
+
+    EXPECT_EQ(rules(all, {}), Rules(3, "chosen"));
+    EXPECT_EQ(rules(all, {.minds_meta = true}), (Rules{"chosen", "chosen", "stand-by"}));
+    EXPECT_EQ(rules(all, {.minds_meta = true, .zone = "a"}),
+              (Rules{"other zone", "chosen", "stand-by"}));
+}
+
+TEST(Select, never_opens_to_what_is_draining) {
+    const std::map<std::string, std::string> open{{"dns-none-healthy", "all"}};
+    const std::vector<Instance> all{
+        {.node = selection_host, .health = Health::critical, .meta = open},
+        {.node = selection_host, .health = Health::critical, .draining = true}};
+
+    EXPECT_EQ(rules(all, {.minds_meta = true}), (Rules{"chosen", "draining"}));
+}
+
+TEST(Explain, names_the_check_or_the_reason) {
+    auto service = *support::make_service(
+        "web", {{.node = selection_host, .health = Health::critical}, {.node = selection_host}});
+    Check check;
+    check.definition.id = "tcp";
+    check.definition.service_id = "web-1";
+    check.status = {Health::critical, "connection refused\nat last"};
+    support::change_record(service.instances[0], [&](auto& record) { record.checks = {check}; });
+    support::change_record(service.instances[1],
+                           [](auto& record) { record.drain = Drain{"kernel"}; });
+    service.instances[1].draining = true;
+
+    const auto choices = select(service, {});
+
+    EXPECT_EQ(explain(choices[0]), "check tcp: connection refused");
+    EXPECT_EQ(explain(choices[1]), "kernel");
+}
+
+TEST(LongestTtl, is_that_of_any_answer_that_may_still_be_cached) {
+    using std::chrono::seconds;
+    config::DnsConfig config;
+    config.ttl = seconds(2);
+    config.service_ttl = {{"we*", seconds(5)}};
+    const auto with_ttl = [](const std::string& name, const std::string& ttl) {
+        return *support::make_service(
+            name, {{.node = selection_host}, {.node = selection_host, .meta = {{"dns-ttl", ttl}}}});
+    };
+
+    EXPECT_EQ(longest_ttl(config, with_ttl("db", "soon")), seconds(2));
+    EXPECT_EQ(longest_ttl(config, with_ttl("web", "1s")), seconds(5));
+    EXPECT_EQ(longest_ttl(config, with_ttl("web", "1m")), seconds(60));
+}
+
+TEST(DnsQuestion, is_what_the_configuration_says) {
+    config::DnsConfig config;
+    config.only_passing = true;
+    config.prefer_zone = false;
+
+    const auto question = dns_question(config, "a");
+
+    EXPECT_EQ(question.worst, Health::passing);
+    EXPECT_EQ(question.zone, "");
+    EXPECT_TRUE(question.minds_meta);
+}
+
+}  // namespace
+}  // namespace agent::catalog

@@ -1,0 +1,78 @@
+#include "agent/discovery/registry/drained.hpp"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace agent::registry {
+namespace {
+
+TEST(Drained, comes_back_from_its_json) {
+    Drained drained{.host = Drain{.reason = "kernel", .until_ms = 7}, .services = {}};
+    drained.services["web-1"] = {.reason = "\"disk\"", .now = true};
+    drained.services["a/b \xff"] = {};
+
+    const auto back = decode_drained(encode(drained));
+
+    EXPECT_EQ(back.value, drained) << back.error;
+    EXPECT_EQ(encode(Drained{}), "{}");
+}
+
+TEST(Drained, is_written_as_earlier_releases_read_it) {
+    Drained drained{.host = Drain{.reason = "kernel"}, .services = {}};
+    drained.services["a"] = drained.services["b\"/"] = {.reason = "x"};
+    drained.services["c"] = {.reason = "y", .until_ms = 7, .now = true};
+
+    EXPECT_EQ(encode(drained),
+              R"({"host":{"reason":"kernel"},"services":{"a":{"reason":"x"},)"
+              R"("b\"%2F":{"reason":"x"},"c":{"reason":"y","until":7,"now":true}}})");
+}
+
+TEST(Drained, becomes_another_list_by_what_differs) {
+    Drained from{.host = Drain{}, .services = {{"a", {}}, {"b", {}}, {"d", {}}}};
+    const Drained to{.host = std::nullopt,
+                     .services = {{"b", {.reason = "x"}}, {"c", {}}, {"d", {}}}};
+
+    EXPECT_EQ(from.differences(to), (std::vector<std::string>{"a", "b", "c"}));
+    EXPECT_TRUE(from.become(to));
+    EXPECT_EQ(from, to);
+    EXPECT_FALSE(from.become(to));
+    EXPECT_TRUE(from.differences(to).empty());
+}
+
+TEST(Drained, refuses_what_makes_no_sense) {
+    for (const auto* text : {"",
+                             "7",
+                             R"({"host":true})",
+                             R"({"host":{"until":-1}})",
+                             R"({"services":[]})",
+                             R"({"services":{"web":7}})",
+                             R"({"services":{"":{}}})",
+                             R"({"services":{"%77eb":{}}})"}) {
+        EXPECT_FALSE(decode_drained(text).value) << text;
+        EXPECT_FALSE(decode_drained(text).error.empty()) << text;
+    }
+    const std::string reason(reason_bytes_max + 1, 'x');
+    EXPECT_FALSE(decode_drained(encode({.host = Drain{reason}, .services = {}})).value);
+    EXPECT_FALSE(decode_drained("{}" + std::string(drained_bytes_max, ' ')).value);
+}
+
+TEST(Drained, refuses_what_would_be_too_long_when_written_again) {
+    std::string text = R"({"services":{"a":{})";
+    for (int i = 0; text.size() < drained_bytes_max - 20; ++i)
+        text += ",\"" + std::to_string(i) + "\":{}";
+
+    EXPECT_EQ(decode_drained(text + "}}").error, "too long");
+}
+
+TEST(Drained, knows_which_drain_ends_first) {
+    Drained drained{.host = Drain{.reason = "", .until_ms = 20}, .services = {}};
+    EXPECT_EQ(drained.next_end(), 20);
+
+    drained.services["a"] = {.reason = "", .until_ms = 10};
+    drained.services["b"] = {};
+    EXPECT_EQ(drained.next_end(), 10);
+}
+
+}  // namespace
+}  // namespace agent::registry

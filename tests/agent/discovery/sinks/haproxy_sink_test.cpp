@@ -1,0 +1,138 @@
+#include "agent/discovery/sinks/haproxy_sink.hpp"
+
+#include "tests/support/run_until.hpp"
+#include "tests/support/sink_configs.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+#include <boost/asio/local/stream_protocol.hpp>
+#include <boost/asio/read_until.hpp>
+#include <boost/asio/write.hpp>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <fstream>
+#include <iterator>
+
+namespace {
+
+using testing::HasSubstr;
+
+namespace asio = boost::asio;
+using asio::local::stream_protocol;
+
+// Answers each line of commands as a test says. The system test has the real HAProxy.
+class HaproxySinkTest : public testing::Test {
+protected:
+    // `statistics` answers `show stat`, `reply` all else.
+    void serve(std::string reply, std::string statistics = "") {
+        acceptor_.emplace(io_, stream_protocol::endpoint(socket_));
+        coord::spawn(io_, "haproxy", [this, reply, statistics]() -> coord::Task<void> {
+            for (;;) {
+                auto [error, client] = co_await acceptor_->async_accept(coord::use_tuple);
+                if (error) co_return;
+                std::string line;
+                co_await asio::async_read_until(
+                    client, asio::dynamic_buffer(line), '\n', coord::use_tuple);
+                lines_.push_back(line);
+                const auto& answer = line.starts_with("show stat ") ? statistics : reply;
+                co_await asio::async_write(client, asio::buffer(answer), coord::use_tuple);
+            }
+        });
+    }
+    agent::sinks::Outcome apply() {
+        auto config = support::make_template_sink("edge", "", folder_ / "roster.cfg");
+        config.socket = socket_;
+        config.timeout = std::chrono::milliseconds(100);
+        if (!sink_) sink_.emplace(io_, disk_, config, [this] { return now_; });
+        agent::sinks::DesiredSet set{std::make_shared<const agent::sinks::DesiredService>(
+            agent::sinks::resize({.name = "web", .instances = {}}, 1))};
+        return coord::run_task(io_, sink_->apply(std::move(set)));
+    }
+    // How often HAProxy was told so.
+    std::ptrdiff_t told(const std::string& command) const {
+        return std::count(lines_.begin(), lines_.end(), command + "\n");
+    }
+
+    coord::TemporaryDirectory folder_;
+    std::string socket_ = folder_ / "socket";
+    asio::io_context io_;
+    asio::thread_pool disk_{1};
+    std::optional<stream_protocol::acceptor> acceptor_;
+    std::vector<std::string> lines_;
+    agent::sinks::HaproxySink::Clock::time_point now_ = agent::sinks::HaproxySink::Clock::now();
+    std::optional<agent::sinks::HaproxySink> sink_;
+};
+
+TEST_F(HaproxySinkTest, the_file_is_written_also_while_haproxy_is_away) {
+    const auto outcome = apply();
+
+    EXPECT_THAT(outcome.error, HasSubstr(socket_));
+    ASSERT_TRUE(
+        coord::run_until(io_, [&] { return std::filesystem::exists(folder_ / "roster.cfg"); }));
+    std::ifstream in(folder_ / "roster.cfg");
+    const std::string text(std::istreambuf_iterator<char>(in), {});
+    EXPECT_NE(text.find("server web-1.example 192.0.2.1:80 "), std::string::npos) << text;
+}
+
+TEST_F(HaproxySinkTest, a_socket_that_hangs_is_given_up) {
+    acceptor_.emplace(io_, stream_protocol::endpoint(socket_));
+
+    EXPECT_THAT(apply().error, HasSubstr(socket_));
+}
+
+TEST_F(HaproxySinkTest, a_refusal_is_quoted) {
+    serve("\nNo way.\n\n# name\nweb\n\n");
+
+    const auto outcome = apply();
+
+    EXPECT_THAT(outcome.error,
+                HasSubstr("`add server web/web-1.example 192.0.2.1:80 weight 1 pool-purge-delay 1s "
+                          "pool-max-conn -1 check inter 1s`"));
+    EXPECT_THAT(outcome.error, HasSubstr("No way."));
+    EXPECT_TRUE(
+        lines_.front().ends_with(";show backend;show servers state web;show servers conn web\n"));
+}
+
+TEST_F(HaproxySinkTest, a_missing_backend_needs_a_reload) {
+    serve("# name\nother\n\n");
+
+    EXPECT_THAT(apply().error, HasSubstr("backend web"));
+}
+
+// "old" went and is in maintenance.
+constexpr std::string_view tables = R"(# name
+web
+
+# be_id be_name srv_id srv_name srv_addr srv_admin_state srv_uweight srv_port
+3 web 1 web-1.example 192.0.2.1 0 1 80
+3 web 2 old.host1 10.0.0.1 1 1 80
+
+)";
+
+TEST_F(HaproxySinkTest, a_server_that_went_is_deleted_after_minutes_without_use) {
+    serve(std::string(tables), "# pxname,svname,qcur,scur,lastsess,\nweb,old.host1,0,0,300,\n\n");
+
+    EXPECT_EQ(apply().error, "");
+    now_ += agent::sinks::RetiredServers::quiet_time - std::chrono::seconds(1);
+    EXPECT_EQ(apply().error, "");
+    EXPECT_EQ(told("del server web/old.host1"), 0);
+    now_ += std::chrono::seconds(1);
+    EXPECT_EQ(apply().error, "");
+
+    EXPECT_EQ(told("show stat 3 4 2"), 1);
+    EXPECT_EQ(told("del server web/old.host1"), 1);
+}
+
+TEST_F(HaproxySinkTest, a_server_to_which_requests_still_try_to_get_stays) {
+    serve(std::string(tables), "# pxname,svname,qcur,scur,lastsess,\nweb,old.host1,0,0,1,\n\n");
+
+    apply();
+    now_ += agent::sinks::RetiredServers::quiet_time;
+    EXPECT_EQ(apply().error, "");
+
+    EXPECT_EQ(told("show stat 3 4 2"), 1);
+    EXPECT_EQ(told("del server web/old.host1"), 0);
+}
+
+}  // namespace

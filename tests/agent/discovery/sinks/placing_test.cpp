@@ -1,0 +1,114 @@
+#include "agent/discovery/sinks/placing.hpp"
+
+#include "tests/support/run_until.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <csignal>
+#include <fstream>
+#include <iterator>
+#include <sys/wait.h>
+#include <unistd.h>
+
+namespace {
+
+using testing::HasSubstr;
+
+using agent::sinks::Outcome;
+using Lines = std::vector<std::string>;
+
+// A file whose readers are shell scripts that write down what they see.
+class PlacingTest : public testing::Test {
+protected:
+    Outcome place(agent::sinks::Placing& placing, const std::string& content) {
+        return coord::run_task(io_, placing.place(content));
+    }
+    agent::sinks::Placing placing(const std::string& validate, const std::string& reload) {
+        const auto script = [&](const std::string& text) {
+            return Lines{"/bin/sh", "-c", "cd " + folder_.path().string() + "; " + text};
+        };
+        return {io_, disk_, {folder_ / "a.conf", script(validate), script(reload)}};
+    }
+    [[nodiscard]] std::string text_of(const std::string& name) const {
+        std::ifstream in(folder_ / name);
+        return {std::istreambuf_iterator<char>(in), {}};
+    }
+
+    coord::TemporaryDirectory folder_;
+    boost::asio::io_context io_;
+    boost::asio::thread_pool disk_{1};
+};
+
+TEST_F(PlacingTest, the_reader_is_told_once_and_of_a_valid_file_only) {
+    auto placing = this->placing("grep -q good {candidate}", "cat a.conf >> seen");
+
+    EXPECT_EQ(place(placing, "good 1\n").error, "");
+    EXPECT_EQ(place(placing, "good 1\n").error, "");
+    const auto refused = place(placing, "bad\n").error;
+    EXPECT_EQ(place(placing, "good 2\n").error, "");
+
+    EXPECT_THAT(refused, HasSubstr("grep -q good"));
+    EXPECT_EQ(text_of("seen"), "good 1\ngood 2\n");
+    EXPECT_FALSE(std::filesystem::exists(folder_ / ".a.conf.candidate"));
+}
+
+TEST_F(PlacingTest, after_a_failed_reload_the_last_good_file_is_back_and_read) {
+    auto placing = this->placing("true", "cat a.conf >> seen; grep -q good a.conf");
+    place(placing, "good\n");
+
+    const auto failed = place(placing, "bad\n");
+
+    EXPECT_NE(failed.error, "");
+    EXPECT_EQ(text_of("a.conf"), "good\n");
+    EXPECT_EQ(text_of("seen"), "good\nbad\ngood\n");
+    EXPECT_EQ(place(placing, "good\n").error, "");
+    EXPECT_EQ(text_of("seen"), "good\nbad\ngood\n") << "there is nothing new to read";
+}
+
+TEST_F(PlacingTest, tells_whether_processes_from_before_the_reload_still_run) {
+    const auto script = "cd " + folder_.path().string() +
+                        "; sleep 600 & echo $! >old; echo $$ >pid; wait; exec sleep 600";
+    const ::pid_t reader = ::fork();
+    if (reader == 0) ::_exit(::execl("/bin/sh", "sh", "-c", script.c_str(), nullptr));
+    ASSERT_TRUE(coord::run_until(io_, [&] { return text_of("pid").ends_with('\n'); }));
+    agent::sinks::Placing placing(io_,
+                                  disk_,
+                                  {.into = folder_ / "a.conf",
+                                   .validate = {},
+                                   .reload = {"true"},
+                                   .pid_file = folder_ / "pid"});
+
+    EXPECT_TRUE(place(placing, "a").is_old_served);
+    EXPECT_TRUE(place(placing, "a").is_old_served);
+    ::kill(std::stoi(text_of("old")), SIGKILL);
+    EXPECT_TRUE(coord::run_until(io_, [&] { return !place(placing, "a").is_old_served; }));
+    ::kill(reader, SIGKILL);
+    ::waitpid(reader, nullptr, 0);
+}
+
+TEST_F(PlacingTest, a_reload_that_a_crash_prevented_is_made_up_for) {
+    agent::sinks::PlacedFile file(folder_ / "a.conf");
+    ASSERT_EQ(file.stage("good\n"), "");
+    ASSERT_EQ(file.swap(), "");
+    auto placing = this->placing("true", "cat a.conf >> seen");
+
+    EXPECT_EQ(place(placing, "good\n").error, "");
+
+    EXPECT_EQ(text_of("seen"), "good\n");
+    EXPECT_TRUE(file.is_approved());
+}
+
+TEST_F(PlacingTest, what_somebody_else_wrote_is_replaced_and_told) {
+    auto placing = this->placing("true", "true");
+    EXPECT_FALSE(place(placing, "ours").overwrote);
+    std::ofstream(folder_ / "a.conf") << "theirs";
+
+    EXPECT_TRUE(place(placing, "ours").overwrote);
+
+    EXPECT_EQ(text_of("a.conf"), "ours");
+    EXPECT_FALSE(place(placing, "ours").overwrote);
+}
+
+}  // namespace

@@ -1,0 +1,113 @@
+#include "agent/discovery/sinks/root_helper.hpp"
+
+#include "agent/discovery/sinks/root_sink.hpp"
+#include "tests/support/run_until.hpp"
+#include "tests/support/sink_configs.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <iterator>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace {
+
+using testing::HasSubstr;
+
+using boost::asio::local::stream_protocol;
+
+// The helper, and the agent's side of it, as the user who runs the test.
+class RootHelperTest : public testing::Test {
+protected:
+    void SetUp() override {
+        std::ofstream(folder_ / "template")
+            << "{{#services}}{{#instances}}{{id}} {{/instances}}{{/services}}";
+        configure("as_root = true");
+    }
+    void configure(const std::string& more) {
+        std::ofstream(config_)
+            << "[[sink]]\nname = \"edge\"\nkind = \"template\"\nservices = [\"web\"]\n"
+            << "template = \"" << (folder_ / "template").string() << "\"\n"
+            << "into = \"" << out_.string() << "\"\nreload = \"echo >> "
+            << (folder_ / "reloads").string() << "\"\n"
+            << more << "\n";
+    }
+    void start(agent::sinks::RootHelperOptions options) {
+        helper_.emplace(
+            io_, stream_protocol::acceptor(io_, (folder_ / "socket").string()), options);
+        helper_->start();
+    }
+    std::string apply(std::size_t count, const std::string& service = "web") {
+        if (!helper_) start({.config = config_, .user = ::geteuid()});
+        agent::sinks::RootSink sink(io_, support::make_sink("edge"), nullptr, folder_ / "socket");
+        agent::sinks::DesiredSet set{std::make_shared<const agent::sinks::DesiredService>(
+            agent::sinks::resize({.name = service, .instances = {}}, count))};
+        return coord::run_task(io_, sink.apply(std::move(set))).error;
+    }
+    static std::string read(const std::filesystem::path& path) {
+        std::ifstream in(path);
+        return {std::istreambuf_iterator<char>(in), {}};
+    }
+
+    coord::TemporaryDirectory folder_;
+    std::filesystem::path config_ = folder_ / "roster.toml";
+    std::filesystem::path out_ = folder_ / "out";
+    boost::asio::io_context io_;
+    std::optional<agent::sinks::RootHelper> helper_;
+};
+
+TEST_F(RootHelperTest, a_change_is_written_and_reloaded_once) {
+    EXPECT_EQ(apply(2), "");
+    EXPECT_EQ(apply(2), "");
+
+    EXPECT_EQ(read(out_), "web-1 web-2 ");
+    EXPECT_EQ(read(folder_ / "reloads"), "\n");
+}
+
+TEST_F(RootHelperTest, only_sinks_that_say_so_are_done_as_root) {
+    configure("");
+
+    EXPECT_THAT(apply(1), HasSubstr("as_root"));
+    EXPECT_FALSE(std::filesystem::exists(out_));
+}
+
+TEST_F(RootHelperTest, a_service_that_the_sink_does_not_follow_is_refused) {
+    EXPECT_NE(apply(1, "admin"), "");
+    EXPECT_FALSE(std::filesystem::exists(out_));
+}
+
+TEST_F(RootHelperTest, files_that_others_can_change_are_not_trusted) {
+    std::ofstream(folder_ / "template") << "{{> other}}";
+    std::ofstream(folder_ / "other.mustache") << "{{#services}}{{name}}{{/services}}";
+    for (const auto& file : {config_, folder_ / "template", folder_ / "other.mustache"}) {
+        ::chmod(file.c_str(), 0666);
+        EXPECT_THAT(apply(1), HasSubstr(file.string()));
+        ::chmod(file.c_str(), 0644);
+    }
+    std::filesystem::create_directory(folder_ / "shared");
+    ::chmod((folder_ / "shared").c_str(), 0777);
+    out_ = folder_ / "shared" / "out";
+    configure("as_root = true");
+
+    EXPECT_THAT(apply(1), HasSubstr((folder_ / "shared").string()));
+    EXPECT_FALSE(std::filesystem::exists(out_));
+}
+
+TEST_F(RootHelperTest, a_broken_configuration_is_told) {
+    configure("as_root = 1");
+
+    EXPECT_TRUE(apply(1).starts_with(config_.string() + ":8: ")) << apply(1);
+}
+
+TEST_F(RootHelperTest, it_ends_when_it_is_idle) {
+    start({.config = config_, .idle = std::chrono::seconds(0)});
+
+    io_.run_for(coord::test_patience);
+
+    EXPECT_TRUE(io_.stopped());
+}
+
+}  // namespace

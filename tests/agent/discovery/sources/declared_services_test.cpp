@@ -1,0 +1,75 @@
+#include "agent/discovery/sources/declared_services.hpp"
+
+#include "tests/support/notify_socket.hpp"
+#include "tests/support/running_agent.hpp"
+#include "tests/support/running_core.hpp"
+
+#include <gtest/gtest.h>
+
+#include <fstream>
+
+namespace agent::sources {
+namespace {
+
+using Ids = std::vector<std::string>;
+
+struct DeclaredServicesTest : testing::Test {
+    DeclaredServicesTest() {
+        std::ofstream((directory / "web.toml").string())
+            << "[[service]]\nname = \"web\"\nport = 80\n";
+        agent.start();
+        declared.configure({{test_service("db", "db-1")}, {}});
+        declared.start();
+    }
+    ~DeclaredServicesTest() override { declared.stop(); }
+
+    bool await(const Ids& ids) {
+        return coord::run_until(io, [&] {
+            Ids registered;
+            for (const auto& [id, service] : agent.registrar().services()) registered.push_back(id);
+            return registered == ids;
+        });
+    }
+
+    const tests::WithoutSystemBus no_bus;
+    const coord::TemporaryDirectory directory;
+    const coord::RunningCore core{quick_core()};
+    boost::asio::io_context io;
+    RunningAgent agent{io, {.connect = address_of(core)}};
+    DeclaredServices declared{
+        io,
+        agent.registrar(),
+        {directory.path(), config::Scripts::refused, [](const auto&, const auto&) {}}};
+};
+
+TEST_F(DeclaredServicesTest, files_and_the_configuration_are_registered_together) {
+    EXPECT_TRUE(await({"db-1", "web"}));
+    EXPECT_EQ(declared.find_declaration("web"), (directory / "web.toml").string());
+    EXPECT_EQ(declared.find_declaration("db-1"), "the configuration");
+}
+
+TEST_F(DeclaredServicesTest, a_repair_with_an_unknown_command_is_reported) {
+    std::ofstream((directory / "api.toml").string())
+        << "[[service]]\nname = \"api\"\nport = 81\nrepair = \"clean\"\n";
+    ASSERT_TRUE(await({"api", "db-1", "web"}));
+
+    const auto faults = coord::run_task(io, declared.apply());
+
+    EXPECT_TRUE(faults.starts_with((directory / "api.toml").string())) << faults;
+    config::CommandConfig clean;
+    clean.name = "clean";
+    declared.configure({}, {clean});
+    EXPECT_EQ(coord::run_task(io, declared.apply()), "");
+}
+
+TEST_F(DeclaredServicesTest, what_is_no_longer_declared_is_deregistered) {
+    ASSERT_TRUE(await({"db-1", "web"}));
+
+    declared.configure({});
+
+    EXPECT_EQ(coord::run_task(io, declared.apply()), "");
+    EXPECT_TRUE(await({"web"}));
+}
+
+}  // namespace
+}  // namespace agent::sources

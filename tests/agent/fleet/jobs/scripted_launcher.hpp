@@ -1,0 +1,29 @@
+#pragma once
+// A launcher whose answers the test sets.
+
+#include "agent/fleet/jobs/launcher.hpp"
+
+#include <deque>
+#include <vector>
+
+namespace agent::jobs {
+
+struct ScriptedLauncher : Launcher {
+    coord::Task<RunStatus> call(RunRequest request) override {
+        verbs.push_back(request.verb);
+        const bool runs = request.verb == RunVerb::start || request.verb == RunVerb::stop;
+        RunStatus status{runs ? RunState::running : RunState::missing};
+        if (request.verb == RunVerb::look) {
+            status = looks.front();
+            if (looks.size() > 1) looks.pop_front();
+        }
+        status.boot = boot;
+        co_return status;
+    }
+
+    std::deque<RunStatus> looks{{RunState::ended, "", 0}};  // the last one stays
+    std::string boot = "first";
+    std::vector<RunVerb> verbs;
+};
+
+}  // namespace agent::jobs

@@ -1,0 +1,105 @@
+#include "agent/status/overview/host_book.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+constexpr std::int64_t now = 1'000'000'000'000;
+const SeenHost seen{.id = "id-1", .address = "10.0.0.1", .version = "0.3.0", .services = {"web"}};
+const HostRecord present{"id-1", "10.0.0.1", "0.3.0", Presence::here, 5};
+
+TEST(HostBook, a_new_host_is_written_once) {
+    const auto changes = review({}, {{"host1", seen}}, {}, Judged::all, now);
+
+    ASSERT_EQ(changes.size(), 1U);
+    EXPECT_EQ(changes.at("host1")->since_ms, now);
+    EXPECT_TRUE(
+        review({{"host1", *changes.at("host1")}}, {{"host1", seen}}, {}, Judged::all, now + 9)
+            .empty());
+}
+
+TEST(HostBook, a_host_that_went_is_lost_unless_it_said_so) {
+    auto leaving = seen;
+    leaving.is_leaving = true;
+    const HostRecords known{{"a", present}, {"b", present}, {"c", present}};
+
+    const SeenHosts gone{{"a", seen}, {"b", leaving}};
+    const auto changes = review(known, {}, gone, Judged::all, now);
+
+    EXPECT_EQ(changes.at("a")->state, Presence::lost);
+    EXPECT_EQ(changes.at("a")->services, seen.services);
+    EXPECT_EQ(changes.at("b")->state, Presence::stopped);
+    EXPECT_EQ(changes.at("c")->state, Presence::lost) << "it was lost before this master took over";
+    EXPECT_FALSE(review(known, {}, gone, Judged::seen_leaving, now).contains("c"))
+        << "it may still connect";
+}
+
+TEST(HostBook, a_host_that_comes_back_is_here_again) {
+    HostRecord lost = present;
+    lost.state = Presence::lost;
+
+    const auto changes = review({{"host1", lost}}, {{"host1", seen}}, {}, Judged::all, now);
+
+    EXPECT_EQ(changes.at("host1")->state, Presence::here);
+    EXPECT_EQ(changes.at("host1")->since_ms, now);
+}
+
+TEST(HostBook, forgets_a_host_after_three_days_and_the_former_name_of_one_at_once) {
+    HostRecord lost = present;
+    lost.state = Presence::lost;
+    lost.since_ms = now - std::chrono::milliseconds(absent_hosts_kept).count() - 1;
+    lost.id = "id-2";
+    const HostRecords known{{"old", lost}, {"former", present}};
+
+    const auto changes = review(known, {{"host1", seen}}, {}, Judged::all, now);
+
+    EXPECT_FALSE(changes.at("old"));
+    EXPECT_FALSE(changes.at("former"));
+}
+
+TEST(HostBook, a_host_that_is_revoked_is_no_longer_lost) {
+    HostRecord lost = present;
+    lost.state = Presence::lost;
+    lost.since_ms = now - 1;
+    lost.services = {"web"};
+    SeenHost revoked;
+    revoked.is_revoked = true;
+
+    const auto changes = review({{"a", lost}}, {}, {{"a", revoked}}, Judged::seen_leaving, now);
+
+    ASSERT_TRUE(changes.contains("a"));
+    EXPECT_EQ(changes.at("a")->state, Presence::revoked);
+    EXPECT_EQ(changes.at("a")->services, lost.services);
+    EXPECT_TRUE(review({{"a", *changes.at("a")}}, {}, {{"a", revoked}}, Judged::all, now).empty());
+}
+
+TEST(HostBook, lists_the_absent_and_counts_what_finds_no_place) {
+    HostRecords known{{"here", present}};
+    for (std::size_t i = 0; i < bulletins::bulletin_entries_max + 3; ++i) {
+        HostRecord lost = present;
+        lost.state = Presence::lost;
+        lost.since_ms = static_cast<std::int64_t>(i);
+        known["host" + std::to_string(i)] = lost;
+    }
+
+    const auto bulletin = list_absent(known, {{"here", seen}});
+
+    EXPECT_EQ(bulletin.known, bulletins::bulletin_entries_max + 4);
+    EXPECT_EQ(bulletin.absent.size(), bulletins::bulletin_entries_max);
+    EXPECT_EQ(bulletin.more, 3U);
+    EXPECT_EQ(bulletin.absent.front().since_ms,
+              static_cast<std::int64_t>(bulletins::bulletin_entries_max + 2));
+}
+
+TEST(HostBook, reads_its_records_again) {
+    HostRecord lost = present;
+    lost.state = Presence::stopped;
+    lost.services = {"web", "db"};
+
+    EXPECT_EQ(decode_host(encode(lost)).value, lost);
+    EXPECT_FALSE(decode_host(R"({"state":"asleep"})").value);
+}
+
+}  // namespace
+}  // namespace agent::overview

@@ -1,0 +1,73 @@
+#include "agent/status/overview/host_watch.hpp"
+
+#include "coord/proto/error.hpp"
+#include "tests/support/run_until.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+TEST(HostWatch, publishes_conditions_once_and_answers) {
+    boost::asio::io_context io;
+    std::vector<Conditions> published;
+    HostWatch host(
+        io,
+        {.node = "host1",
+         .version = "0.3.0",
+         .data_dir = "/tmp",
+         .clock_ms = [] { return 1; },
+         .clock_ahead_ms = [] { return -90'000; },
+         .failing_sinks = [] { return std::vector<std::string>{"edge"}; },
+         .refused = [] { return std::string(); },
+         .metrics = [] { return std::vector<coord::Metric>(); },
+         .publish = [&](auto conditions) { published.push_back(std::move(conditions)); }});
+
+    host.start();
+    ASSERT_TRUE(coord::run_until(io, [&] { return !published.empty(); }));
+    const auto facts = coord::run_task(io, host.ask());
+    coord::run_task(io, host.find_full_disk());
+
+    EXPECT_EQ(published.size(), 1U) << "nothing has changed";
+    EXPECT_EQ(published[0].at("clock_wrong"), "its clock is behind the core's");
+    EXPECT_EQ(published[0].at("sink_failing"), "sinks fail: edge");
+    EXPECT_EQ(facts.node, "host1");
+    EXPECT_EQ(facts.clock_behind_ms, 90'000);
+    EXPECT_EQ(facts.clock_ahead_ms, 0);
+    EXPECT_FALSE(facts.disks.empty());
+}
+
+TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
+    boost::asio::io_context io;
+    int tries = 0;
+    bool has_looked = false;
+    OwnState shown;
+    const auto refuse = [&]() -> coord::Task<coord::Error> {
+        ++tries;
+        co_return coord::Errc::system_error;
+    };
+    HostWatch host(io,
+                   {.node = "host1",
+                    .version = {},
+                    .data_dir = "/tmp",
+                    .clock_ms = [] { return 5; },
+                    .clock_ahead_ms = [] { return 90'000; },
+                    .failing_sinks = [] { return std::vector<std::string>(); },
+                    .refused = [] { return std::string(); },
+                    .metrics = [] { return std::vector<coord::Metric>(); },
+                    .publish = [&](const auto&) { has_looked = true; },
+                    .show = [&](auto own) { shown = std::move(own); },
+                    .try_write = refuse});
+    host.start();
+    ASSERT_TRUE(coord::run_until(io, [&] { return has_looked; }));
+    EXPECT_TRUE(shown.conditions.contains("clock_wrong"));
+    EXPECT_EQ(tries, 0);
+
+    coord::run_task(io, host.look_now());
+
+    EXPECT_EQ(shown.node, "host1");
+    EXPECT_EQ(shown.refused_since_ms, 5);
+}
+
+}  // namespace
+}  // namespace agent::overview

@@ -1,0 +1,68 @@
+#include "agent/status/overview/service_sum.hpp"
+
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+using catalog::Hold;
+using support::Instance;
+
+const auto sum_host = support::make_node("host1", "10.0.0.1");
+const Instance good{.node = sum_host};
+const Instance failing{.node = sum_host, .health = Health::critical};
+const Instance warning{.node = sum_host, .health = Health::warning};
+const Instance drained{.node = sum_host, .draining = true};
+const Instance held{.node = sum_host, .hold = Hold::last};
+
+ServiceSum sum_of(const std::vector<Instance>& instances) {
+    return sum_up(*support::make_service("web", instances), {});
+}
+
+TEST(ServiceSum, has_the_level_of_its_state) {
+    EXPECT_EQ(sum_of({good, good}).level, Level::well);
+    EXPECT_EQ(sum_of({}).level, Level::well);
+    EXPECT_EQ(sum_of({good, drained}).level, Level::off);
+    EXPECT_EQ(sum_of({good, warning}).level, Level::trouble);
+    EXPECT_EQ(sum_of({held}).level, Level::trouble);
+    EXPECT_EQ(sum_of({good, failing}).level, Level::trouble);
+    EXPECT_EQ(sum_of({good, failing, failing}).level, Level::few);
+    EXPECT_EQ(sum_of({good, drained, drained, drained}).level, Level::off) << "on purpose";
+    EXPECT_EQ(sum_of({failing, failing}).level, Level::down);
+    EXPECT_EQ(sum_of({drained}).level, Level::down) << "drains have emptied it";
+}
+
+TEST(ServiceSum, counts_what_is_in_an_answer) {
+    const auto sum = sum_of({good, warning, failing, drained, held});
+
+    EXPECT_EQ(sum.serving, 3U);
+    EXPECT_EQ(sum.all, 5U);
+}
+
+TEST(ServiceSum, all_serve_if_none_is_healthy_and_they_ask_for_that) {
+    Instance open = failing;
+    open.meta = {{"dns-none-healthy", "all"}};
+
+    const auto sum = sum_of({open, failing});
+
+    EXPECT_EQ(sum.serving, 2U);
+    EXPECT_EQ(sum.level, Level::trouble);
+}
+
+TEST(ServiceSum, names_the_worst_instance_that_failed_first) {
+    auto service = *support::make_service("web", {warning, failing, failing});
+    service.instances[0].since_ms = 1;
+    service.instances[1].since_ms = 9;
+    service.instances[2].since_ms = 5;
+
+    const auto worst = sum_up(service, {}).worst;
+
+    EXPECT_EQ(worst.instance, "web-3");
+    EXPECT_EQ(worst.host, "host1");
+    EXPECT_EQ(worst.since_ms, 5);
+}
+
+}  // namespace
+}  // namespace agent::overview
