@@ -50,7 +50,7 @@
 #include "coord/client/client.hpp"
 #include "coord/recipe/ensemble_clock.hpp"
 #include "dns/server.hpp"
-#include "http/server/server.hpp"
+#include "http/server.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>

@@ -5,10 +5,10 @@
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/bodies.hpp"
 #include "http/consul/selection.hpp"
-#include "http/roster/excerpt.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/deed.hpp"
 #include "http/server/json.hpp"
+#include "http/server/learn.hpp"
 
 #include <boost/json.hpp>
 

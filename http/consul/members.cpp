@@ -1,9 +1,9 @@
 #include "http/consul/members.hpp"
 
 #include "agent/base/net/endpoint.hpp"
-#include "http/roster/excerpt.hpp"
 #include "http/server/api.hpp"
 #include "http/server/json.hpp"
+#include "http/server/learn.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/json.hpp>

@@ -2,10 +2,10 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "http/consul/selection.hpp"
-#include "http/roster/excerpt.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/json.hpp"
+#include "http/server/learn.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/json.hpp>

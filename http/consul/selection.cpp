@@ -2,16 +2,6 @@
 
 namespace http {
 
-std::optional<bool> parse_flag(std::string_view text) {
-    for (const std::string_view yes : {"", "1", "t", "T", "true", "TRUE", "True"}) {
-        if (text == yes) return true;
-    }
-    for (const std::string_view no : {"0", "f", "F", "false", "FALSE", "False"}) {
-        if (text == no) return false;
-    }
-    return std::nullopt;
-}
-
 bool Selection::has_node_meta(const agent::catalog::NodeView* node) const {
     return std::all_of(read.node_meta.begin(), read.node_meta.end(), [&](const auto& wanted) {
         if (node == nullptr) return false;

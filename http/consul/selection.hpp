@@ -48,7 +48,4 @@ Response refuse_filter();
 std::variant<Selection, Response>
 parse_selection(const Api& api, const Request& request, Filtered what);
 
-// Reads a boolean as Go does: "1", "t", "true" and so on; "" is true. Empty if malformed.
-std::optional<bool> parse_flag(std::string_view text);
-
 }  // namespace http

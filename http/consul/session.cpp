@@ -1,12 +1,12 @@
 #include "http/consul/session.hpp"
 
 #include "agent/consul/session_checks.hpp"
-#include "http/roster/excerpt.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/deed.hpp"
 #include "http/server/json.hpp"
+#include "http/server/learn.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/asio/steady_timer.hpp>

@@ -4,9 +4,9 @@
 #include "agent/base/net/short_duration.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
-#include "http/roster/excerpt.hpp"
 #include "http/server/api.hpp"
 #include "http/server/json.hpp"
+#include "http/server/learn.hpp"
 
 #include <boost/json.hpp>
 

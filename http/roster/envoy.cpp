@@ -1,9 +1,9 @@
 #include "http/roster/envoy.hpp"
 
 #include "agent/discovery/sinks/desired_set.hpp"
-#include "http/roster/excerpt.hpp"
 #include "http/server/api.hpp"
 #include "http/server/json.hpp"
+#include "http/server/learn.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/asio/post.hpp>

@@ -1,16 +1,14 @@
 #include "http/roster/excerpt.hpp"
 
+#include "agent/discovery/following/following.hpp"
 #include "http/server/address_index.hpp"
 #include "http/server/api.hpp"
-#include "http/server/cross_origin.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace http {
 namespace {
-
-namespace following = agent::following;
 
 struct Excerpt {
     void add_service(std::string_view name) {
@@ -41,40 +39,33 @@ struct Excerpt {
     std::vector<std::shared_ptr<const agent::catalog::NodeView>> nodes = {};
 };
 
-agent::catalog::SavedCatalog cut_out(CatalogView& catalog, const following::Subject& subject) {
+agent::catalog::SavedCatalog cut_out(CatalogView& catalog,
+                                     const agent::following::Subject& subject) {
     Excerpt excerpt{catalog};
     const auto& name = subject.name;
+    using Kind = agent::following::Subject::Kind;
     switch (subject.kind) {
-        case SubjectKind::service: excerpt.add_service(name); break;
-        case SubjectKind::node: excerpt.add_node(name); break;
-        case SubjectKind::address: excerpt.add_address(name); break;
-        case SubjectKind::host:
+        case Kind::service: excerpt.add_service(name); break;
+        case Kind::node: excerpt.add_node(name); break;
+        case Kind::address: excerpt.add_address(name); break;
+        case Kind::host:
             excerpt.add_node(name);
             excerpt.add_services_with([&](const auto& instance) {
                 return agent::catalog::is_same_name(instance.record.node(), name);
             });
             break;
-        case SubjectKind::instance:
+        case Kind::instance:
             excerpt.add_services_with([&](const auto& one) { return one.record.id() == name; });
             break;
     }
     return agent::catalog::collect(std::move(excerpt.services), excerpt.nodes);
 }
 
-// The views of this thread may still lack what the agent thread has just begun to follow.
-bool needs_no_question(const Api& api, const following::Subject& subject, following::Keep keep) {
-    if (subject.kind != SubjectKind::service) return false;
-    const auto presence = api.backend.following->coverage().find_service(subject.name);
-    if (keep == following::Keep::followed) return false;
-    return presence == following::Presence::missing ||
-           (presence == following::Presence::followed && api.catalog.find_service(subject.name));
-}
-
 }  // namespace
 
 coord::Task<Response> get_excerpt(Api& api, const Request& request) {
     if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
-    const auto subject = following::Subject::parse(request.query("of"));
+    const auto subject = agent::following::Subject::parse(request.query("of"));
     if (!subject) co_return plain(400, "Invalid value for of: it must be like service/web");
     if (api.catalog.directory() != nullptr)
         co_return plain(503, "This agent does not follow all services");
@@ -83,27 +74,6 @@ coord::Task<Response> get_excerpt(Api& api, const Request& request) {
     response.content_type = "application/octet-stream";
     response.body = encode(cut_out(api.catalog, *subject));
     co_return response;
-}
-
-coord::Task<std::optional<Response>>
-learn(Api& api, SubjectKind kind, std::string name, following::Keep keep) {
-    auto* const following = api.backend.following;
-    if (following == nullptr) co_return std::nullopt;
-    const following::Subject subject(kind, name);
-    if (name.empty() || needs_no_question(api, subject, keep)) co_return std::nullopt;
-    std::function<coord::Task<following::Known>()> work = [following, subject, keep] {
-        return following->know(subject, keep);
-    };
-    const auto known = co_await api.agent.run<following::Known>(std::move(work), agent_patience);
-    if (!known) co_return refuse_late();
-    if (*known == following::Known::yes) co_return std::nullopt;
-    if (*known == following::Known::too_many)
-        co_return plain(429,
-                        "This agent follows as many services as catalog.follow_max allows, so it "
-                        "cannot wait for changes of another");
-    co_return plain(503,
-                    "No cluster leader: this agent does not follow \"" + shown(name) +
-                        "\" yet, and no server answers");
 }
 
 }  // namespace http

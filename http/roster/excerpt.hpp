@@ -1,27 +1,17 @@
 #pragma once
-// A part of the catalog, for agents that follow only what their host asks for: the server's side,
-// and how a handler makes sure that its own agent has such a part.
+// /v1/roster/excerpt: a part of the catalog, for agents that follow only what their host asks for.
 //
-// Fed by:  Router; handlers that learn from the request's body what they need.
+// Fed by:  Router.
 // Thread:  http.
-// Fails:   503 if no server answers; 429 above catalog.follow_max.
+// Fails:   503 if this agent does not have the whole catalog.
 
-#include "agent/discovery/following/following.hpp"
 #include "coord/base/async.hpp"
 #include "http/server/message.hpp"
-
-#include <optional>
 
 namespace http {
 
 struct Api;
-using agent::following::Keep;
-using SubjectKind = agent::following::Subject::Kind;
 
 coord::Task<Response> get_excerpt(Api& api, const Request& request);
-
-// Waits until `api.catalog` has the subject. Returns a refusal if it cannot get it.
-coord::Task<std::optional<Response>>
-learn(Api& api, SubjectKind kind, std::string name, Keep keep = Keep::if_asked_again);
 
 }  // namespace http

@@ -1,7 +1,6 @@
 #include "http/server/inputs.hpp"
 
 #include "agent/base/config/spelling.hpp"
-#include "http/consul/selection.hpp"
 #include "http/server/cross_origin.hpp"
 
 #include <algorithm>

@@ -83,6 +83,16 @@ bool equal_ignoring_case(std::string_view a, std::string_view b) {
     });
 }
 
+std::optional<bool> parse_flag(std::string_view text) {
+    for (const std::string_view yes : {"", "1", "t", "T", "true", "TRUE", "True"}) {
+        if (text == yes) return true;
+    }
+    for (const std::string_view no : {"0", "f", "F", "false", "FALSE", "False"}) {
+        if (text == no) return false;
+    }
+    return std::nullopt;
+}
+
 Response plain(int status, std::string sentence) {
     Response response;
     response.status = status;

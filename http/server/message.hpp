@@ -83,6 +83,9 @@ struct Response {
     [[nodiscard]] const std::string& text() const { return shared ? *shared : body; }
 };
 
+// Reads a boolean as Go does: "1", "t", "true" and so on; "" is true. Empty if malformed.
+std::optional<bool> parse_flag(std::string_view text);
+
 bool equal_ignoring_case(std::string_view a, std::string_view b);
 
 // An error as Consul sends it: plain text, with the sentence as the whole body.

@@ -1,9 +1,9 @@
 #include "http/server/router.hpp"
 
-#include "http/roster/excerpt.hpp"
 #include "http/server/api.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/decoded.hpp"
+#include "http/server/learn.hpp"
 #include "http/server/proxy.hpp"
 #include "http/server/read.hpp"
 

@@ -5,7 +5,7 @@
 // Thread:  the test's; core, agent and server run on threads of their own.
 
 #include "agent/fleet/coordination/coordination.hpp"
-#include "http/server/server.hpp"
+#include "http/server.hpp"
 #include "tests/http/raw_client.hpp"
 #include "tests/support/running_agent.hpp"
 

@@ -4,7 +4,7 @@
 // Fed by:  tests, with publications made by hand.
 // Thread:  the test's; the agent's thread runs idle, the server has its own.
 
-#include "http/server/server.hpp"
+#include "http/server.hpp"
 #include "tests/http/raw_client.hpp"
 #include "tests/support/patience.hpp"
 #include "tests/support/publications.hpp"

@@ -55,12 +55,5 @@ TEST(Selection, puts_the_instances_near_a_node_first) {
     EXPECT_EQ(ids(selection, *web_publication(1).services.front().after), (Ids{"web-2", "web-1"}));
 }
 
-TEST(Flag, is_read_as_go_reads_it) {
-    EXPECT_EQ(parse_flag(""), true);
-    EXPECT_EQ(parse_flag("1"), true);
-    EXPECT_EQ(parse_flag("false"), false);
-    EXPECT_EQ(parse_flag("maybe"), std::nullopt);
-}
-
 }  // namespace
 }  // namespace http

@@ -54,5 +54,12 @@ TEST(Response, of_an_error_is_plain_text) {
     EXPECT_EQ(response.body, "Invalid index");
 }
 
+TEST(Flag, is_read_as_go_reads_it) {
+    EXPECT_EQ(parse_flag(""), true);
+    EXPECT_EQ(parse_flag("1"), true);
+    EXPECT_EQ(parse_flag("false"), false);
+    EXPECT_EQ(parse_flag("maybe"), std::nullopt);
+}
+
 }  // namespace
 }  // namespace http

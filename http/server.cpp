@@ -1,4 +1,4 @@
-#include "http/server/server.hpp"
+#include "http/server.hpp"
 
 #include "agent/base/net/endpoint.hpp"
 #include "coord/base/log.hpp"

@@ -1,4 +1,4 @@
-#include "http/server/server.hpp"
+#include "http/server.hpp"
 
 #include "tests/http/face.hpp"
 #include "tests/support/running_core.hpp"
