@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <limits>
+#include <string_view>
 
 namespace coord {
 
@@ -22,5 +23,9 @@ struct EphemeralRoom {
         return path_bytes + paths * per_path <= bytes_max;
     }
 };
+
+inline constexpr std::string_view session_is_full =
+    "Apache ZooKeeper cannot end a session with more or longer paths. Use fewer or shorter names "
+    "and ids, or raise jute.maxbuffer on all its servers and then coord.jute_maxbuffer here";
 
 }  // namespace coord

@@ -1,6 +1,5 @@
 #include "agent/discovery/registry/external_entries.hpp"
 
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/container.hpp"
 #include "coord/recipe/update_znode.hpp"
@@ -243,6 +242,11 @@ remove_instances(coord::Client& client, std::string node, std::string service_id
 }
 
 }  // namespace
+
+coord::CreateMode parent_mode(std::string_view path) {
+    const bool is_instance = coord::parent_path(coord::parent_path(path)) == services_root;
+    return is_instance ? coord::CreateMode::container : coord::CreateMode::persistent;
+}
 
 coord::Task<Verdict> put_external(coord::Client& client,
                                   std::optional<NodeRecord> node,

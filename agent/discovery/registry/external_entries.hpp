@@ -14,9 +14,13 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace agent::registry {
+
+// Returns how to create a missing parent. A service's znode disappears with its last instance.
+coord::CreateMode parent_mode(std::string_view path);
 
 // Adds checks with a service id to that instance, and the others to the node. The instance is
 // `instance`, or exists already. An existing entry keeps its other checks. A node without an

@@ -118,7 +118,7 @@ Verdict Registrations::refuse_service(const ServiceDefinition& service, bool rep
         return over_limit("services", services_max_);
     if (!has_room_for(service))
         return Rejection{Rejection::Kind::limit,
-                         "too many services on this agent: " + std::string(session_is_full)};
+                         "too many services on this agent: " + std::string(coord::session_is_full)};
     auto ids = replace ? std::set<std::string>{} : checks_of(service.id);
     std::size_t added = 0;
     for (const auto& check : service.checks) {

@@ -40,9 +40,9 @@ struct Rejection {
     std::string message;  // the whole plain-text body
 };
 
-inline constexpr std::string_view session_is_full =
-    "Apache ZooKeeper cannot end a session with more or longer paths. Use fewer or shorter names "
-    "and ids, or raise jute.maxbuffer on all its servers and then coord.jute_maxbuffer here";
+// How an agent divides the room of its session. The rest is for a dozen znodes named after the node.
+inline constexpr std::size_t services_session_percent = 85;
+inline constexpr std::size_t progress_session_percent = 10;
 
 // Empty means success.
 using Verdict = std::optional<Rejection>;

@@ -1,8 +1,8 @@
 #include "agent/discovery/registry/local_services_file.hpp"
 
 #include "agent/base/model/field_json.hpp"
-#include "agent/discovery/registry/complaints.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/complaints.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
@@ -98,8 +98,8 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     Everything everything;
     std::shared_ptr<coord::File> file;  // a sync may outlast its replacement; null: none yet
     coord::Error failed;                // of the last write; a later line rewrites the file
-    Complaints::Time failed_at;
-    Complaints complaints;
+    coord::Complaints::Time failed_at;
+    coord::Complaints complaints;
     std::size_t bytes = 0;
     std::size_t bytes_replaced = 0;  // size after the last rewrite
 
@@ -141,7 +141,7 @@ void RegistrationsFile::State::append(const std::string& line) {
     if (added) {
         *added += line;
     } else if (failed) {
-        if (Complaints::Time::clock::now() - failed_at >= replace_again_after) replace();
+        if (coord::Complaints::Time::clock::now() - failed_at >= replace_again_after) replace();
         return;
     } else if (!file) {
         return replace();
@@ -175,7 +175,7 @@ void RegistrationsFile::State::put_in_place(Written next) {
 }
 
 void RegistrationsFile::State::complain() {
-    failed_at = Complaints::Time::clock::now();
+    failed_at = coord::Complaints::Time::clock::now();
     const auto failures = complaints.add(failed_at);
     if (failures == 0) return;
     coord::logger("agent.registrar")

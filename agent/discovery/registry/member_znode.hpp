@@ -9,8 +9,8 @@
 // Fails:   writes that the core refuses are counted, logged and retried after a second.
 
 #include "agent/base/model/service.hpp"
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "coord/client/client.hpp"
+#include "coord/recipe/reconciler.hpp"
 
 #include <optional>
 #include <string>
@@ -35,7 +35,7 @@ public:
     void stop() { writer_.stop(); }
 
 private:
-    Reconciler writer_;
+    coord::Reconciler writer_;
 };
 
 }  // namespace agent::registry

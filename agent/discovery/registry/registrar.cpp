@@ -3,9 +3,9 @@
 #include "agent/discovery/registry/earlier_release.hpp"
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
+#include "coord/recipe/reconciler.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -27,14 +27,7 @@ std::filesystem::path file_in(const std::filesystem::path& data_dir) {
     return data_dir.empty() ? data_dir : data_dir / "registrations.json";
 }
 
-ReconcilerOptions claiming(std::string path) {
-    ReconcilerOptions options;
-    options.claim = std::move(path);
-    options.session_percent = services_session_percent;
-    return options;
-}
-
-Rejection not_committed(const std::string& what, const std::optional<Namesake>& namesake) {
+Rejection not_committed(const std::string& what, const std::optional<NodeRecord>& namesake) {
     if (namesake) {
         return {Rejection::Kind::unavailable,
                 what + " is accepted, but not written: the agent at " + namesake->address +
@@ -59,7 +52,13 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
           reconciler(
               io,
               client,
-              claiming(node_path(options.node.name)),
+              {.session_percent = services_session_percent,
+               .parent_mode = parent_mode,
+               .logger = "agent.registrar",
+               .claim = node_path(options.node.name),
+               .on_rival = [this](const auto& mine,
+                                  const auto& theirs) { note_namesake(mine, theirs); },
+               .on_claimed = [this] { forget_namesake(); }},
               [this](const auto& path) { return wanted(path); },
               [this](const auto& path) {
                   registrations.confirm_gone(path);
@@ -76,8 +75,13 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
                  }),
           checks_timer(io),
           outputs_timer(io),
-          drains_timer(io) {}
+          drains_timer(io) {
+        add_write_metrics();
+    }
 
+    void add_write_metrics();
+    void note_namesake(const std::string& mine, const std::string& theirs);
+    void forget_namesake();
     std::optional<std::string> wanted(const std::string& path);
     void write_lines(const Changes& changes);
     void apply();
@@ -97,7 +101,8 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     Registrations registrations;
     RegistrationsFile file;
     EarlierRelease earlier;
-    Reconciler reconciler;
+    coord::Reconciler reconciler;
+    std::optional<NodeRecord> namesake;  // another live agent that holds our node's name
     Drains drains;
     asio::steady_timer checks_timer;
     asio::steady_timer outputs_timer;
@@ -125,7 +130,62 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
                                "Outputs of checks cut short because all together are too large."};
     coord::Counter flips{
         metrics, "roster_registrar_check_flips_total", "Changes in the health of a check."};
+    coord::Gauge name_taken{metrics,
+                            "roster_registrar_name_taken",
+                            "1 while another agent uses this node's name: nothing is registered."};
 };
+
+void Registrar::State::add_write_metrics() {
+    using Kind = coord::MetricKind;
+    const auto add = [this](Kind kind, const char* name, const char* help, const auto& count) {
+        metrics.add({kind, name, help}, [&count] { return static_cast<double>(count.value()); });
+    };
+    const auto& counts = reconciler.counts();
+    add(Kind::gauge,
+        "roster_registrar_unsettled",
+        "Znodes of this agent with a change that is not written yet.",
+        counts.unsettled);
+    add(Kind::counter,
+        "roster_registrar_writes_total",
+        "Znodes created, changed and removed.",
+        counts.writes);
+    add(Kind::counter,
+        "roster_registrar_refused_total",
+        "Writes refused by the ensemble; they are retried.",
+        counts.refusals);
+    add(Kind::counter,
+        "roster_registrar_takeovers_total",
+        "Znodes left by an earlier session of this agent and replaced.",
+        counts.takeovers);
+}
+
+void Registrar::State::note_namesake(const std::string& mine, const std::string& theirs) {
+    const auto own = decode_node(mine).value.value_or(NodeRecord());
+    const auto other = decode_node(theirs).value.value_or(NodeRecord());
+    if (!namesake || namesake->id != other.id) {
+        const auto* const why =
+            own.id == other.id
+                ? "this agent's data directory is a copy of a running agent's: "
+                  "nothing is registered here. On the clone, stop the agent, empty "
+                  "its data directory, change the host's name, and start it again"
+                : "another agent has this node's name: nothing is registered until its session "
+                  "ends";
+        coord::logger("agent.registrar")
+            .error("{} node={} its_address={} its_id={}", why, own.name, other.address, other.id);
+    }
+    namesake = other;
+    name_taken.set(true);
+}
+
+void Registrar::State::forget_namesake() {
+    if (!namesake) return;
+    coord::logger("agent.registrar")
+        .info("the node's name is free: registering path={} was_of={}",
+              node_path(options.node.name),
+              namesake->address);
+    namesake.reset();
+    name_taken.set(false);
+}
 
 // Writes the file first: if the agent is killed, the file must not be older than the znode.
 std::optional<std::string> Registrar::State::wanted(const std::string& path) {
@@ -197,10 +257,10 @@ coord::Task<Verdict> Registrar::State::commit(Verdict refused, std::string path,
     reconciler.compare(path);  // Even without a change, success means that the znode exists.
     if (auto failed = co_await keep()) co_return failed;
     if (co_await reconciler.reached(path, options.patience)) co_return std::nullopt;
-    if (!reconciler.crowded_out().contains(path))
-        co_return not_committed(what, reconciler.namesake());
-    co_return Rejection{Rejection::Kind::unavailable,
-                        what + " is accepted, but not written: " + std::string(session_is_full)};
+    if (!reconciler.crowded_out().contains(path)) co_return not_committed(what, namesake);
+    co_return Rejection{
+        Rejection::Kind::unavailable,
+        what + " is accepted, but not written: " + std::string(coord::session_is_full)};
 }
 
 coord::Task<Verdict> Registrar::State::keep() {
@@ -439,7 +499,7 @@ coord::Task<Verdict> Registrar::report_ttl(std::string id, CheckStatus status) {
         co_return Verdict{};
     }
     if (state->registrations.checks().contains(id)) state->late_reports.insert(id);
-    co_return not_committed("the status of check \"" + id + "\"", state->reconciler.namesake());
+    co_return not_committed("the status of check \"" + id + "\"", state->namesake);
 }
 
 coord::Task<Verdict> Registrar::apply_config(std::vector<ServiceDefinition> services,
@@ -454,7 +514,7 @@ coord::Task<Verdict> Registrar::apply_config(std::vector<ServiceDefinition> serv
     const auto failed = co_await state->keep();
     if (!refused && !state->registrations.fits_room()) {
         refused = Rejection{Rejection::Kind::limit,
-                            "not all services are written: " + std::string(session_is_full)};
+                            "not all services are written: " + std::string(coord::session_is_full)};
     }
     co_return refused ? refused : failed;
 }
@@ -550,7 +610,6 @@ bool Registrar::settled() const { return state_->reconciler.settled(); }
 
 std::vector<coord::Metric> Registrar::metrics() const {
     auto metrics = state_->metrics.read();
-    append(metrics, state_->reconciler.metrics());
     append(metrics, state_->drains.metrics());
     return metrics;
 }

@@ -10,8 +10,8 @@
 // Fails:   read() returns the ensemble's error. A malformed report is skipped.
 
 #include "agent/base/model/service.hpp"
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "coord/client/client.hpp"
+#include "coord/recipe/reconciler.hpp"
 
 #include <map>
 #include <set>
@@ -54,7 +54,7 @@ private:
     coord::Client& client_;
     std::string path_;
     HostReport here_;
-    registry::Reconciler writer_;
+    coord::Reconciler writer_;
 };
 
 }  // namespace agent::sinks

@@ -1,6 +1,5 @@
 #include "agent/fleet/files/keeper.hpp"
 
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "agent/discovery/sinks/root_sink.hpp"
 #include "agent/fleet/files/install.hpp"
 #include "agent/fleet/files/rollout.hpp"
@@ -9,6 +8,7 @@
 #include "agent/fleet/files/turnstile.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
+#include "coord/recipe/reconciler.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -339,7 +339,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
     checks::CheckRunner& checks;
     const KeeperOptions options;
     std::optional<boost::asio::thread_pool> disk;  // once there is a set
-    registry::Reconciler writer;                   // of the report
+    coord::Reconciler writer;                      // of the report
     std::map<std::string, SetPtr> sets;
     std::string session;       // its id; empty: none yet
     std::string kept_session;  // what session_file() holds

@@ -77,7 +77,7 @@ bool OwnProgress::has_room_for(const std::string& path) const {
 std::string OwnProgress::describe_limit() const {
     const auto limit = "a host can have the progress of " + std::to_string(entries_.size());
     if (entries_.size() >= own_progress_max) return limit + " programs";
-    return limit + " such programs: " + std::string(registry::session_is_full);
+    return limit + " such programs: " + std::string(coord::session_is_full);
 }
 
 bool OwnProgress::forget_oldest_result() {

@@ -7,10 +7,10 @@
 //          result is lost when its process has ended, or its time to live is over. Results stay for
 //          an hour. The progress of an order ends with the host's turn.
 
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "agent/fleet/jobs/order.hpp"
 #include "agent/fleet/jobs/progress.hpp"
 #include "coord/client/client.hpp"
+#include "coord/recipe/reconciler.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -73,7 +73,7 @@ private:
     boost::asio::steady_timer tick_;
     bool is_ticking_ = false;
     bool has_adopted_ = false;
-    registry::Reconciler writer_;
+    coord::Reconciler writer_;
 };
 
 }  // namespace agent::jobs

@@ -218,7 +218,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
     Clock::time_point written{};
     asio::steady_timer timer;
     asio::steady_timer write_timer;
-    registry::Reconciler writer;
+    coord::Reconciler writer;
 };
 
 Witness::Witness(coord::Client& client, const IllList& ill, WitnessOptions options)

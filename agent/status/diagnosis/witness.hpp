@@ -12,11 +12,11 @@
 // Fails:   what cannot be tried is "untried".
 
 #include "agent/cluster/bulletins/bulletins.hpp"
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "agent/status/diagnosis/diagnosis.hpp"
 #include "agent/status/diagnosis/ill_list.hpp"
 #include "coord/base/async.hpp"
 #include "coord/client/client.hpp"
+#include "coord/recipe/reconciler.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 

@@ -3,8 +3,8 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/net/http_client.hpp"
-#include "agent/discovery/registry/znode_writer.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/recipe/reconciler.hpp"
 #include "coord/recipe/tree_cache.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -212,7 +212,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
         metrics, "roster_host_questions_total", "Questions to hosts that this server has asked."};
     coord::Counter told{
         metrics, "roster_host_answers_total", "Questions of servers that this host has answered."};
-    registry::Reconciler writer;
+    coord::Reconciler writer;
     coord::TreeCache cache;
 };
 

@@ -1,15 +1,15 @@
 #pragma once
-// Writes this agent's znodes, and restores them if another client changes or removes them.
+// Keeps a client's ephemeral znodes as wanted, and restores them if another client changes or
+// removes them.
 //
-// Fed by:  Registrar, with paths that may have changed, and the states of the client's session.
-// Read by: Registrar, which waits until a path is written.
-// Thread:  agent.
+// Fed by:  its owner, with paths that may have changed, and the states of the client's session.
+// Thread:  the Client's.
 // Holds:   a znode is written only if its content differs from the wanted one. At most one
 //          operation per path and `in_flight_max` paths are in flight. All znodes are ephemeral and
 //          belong to the current session; those of an earlier session are replaced. A new session
 //          compares every path again, a new connection only those that were in flight.
-//          Paths that do not fit into the session (coord::EphemeralRoom) wait for room.
-// Errors:  none. Writes that the ensemble refuses are counted, logged and retried after a second.
+//          Paths that do not fit into the session (EphemeralRoom) wait for room.
+// Fails:   never. Writes that the ensemble refuses are counted, logged and retried after a second.
 
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
@@ -25,29 +25,31 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
-namespace agent::registry {
-
-// Returns how to create a missing parent. A service's znode disappears with its last instance.
-coord::CreateMode parent_mode(std::string_view path);
-
-// How an agent divides the room of its session. The rest is for a dozen znodes named after the node.
-inline constexpr std::size_t services_session_percent = 85;
-inline constexpr std::size_t progress_session_percent = 10;
+namespace coord {
 
 struct ReconcilerOptions {
     std::size_t in_flight_max = 256;
     std::chrono::milliseconds retry_after{1000};
-    // The znode that claims the node's name for this agent. Written first. Empty: none.
+    std::size_t session_percent = 100;  // of the session's room, for all paths except the claim
+    // Returns how to create the missing parent of a path.
+    CreateMode (*parent_mode)(std::string_view path) = [](std::string_view) {
+        return CreateMode::persistent;
+    };
+    std::string logger = "coord.recipe";
+    // A znode that this client must hold before it writes any other. Empty: none. Another
+    // Reconciler keeps it as long as it lives.
     std::string claim = {};
-    std::size_t session_percent = 100;  // for all other paths together
+    // Called at each attempt while another one holds the claim, with both contents.
+    std::function<void(const std::string& mine, const std::string& theirs)> on_rival = {};
+    std::function<void()> on_claimed = {};  // whenever the claim is found to be ours
 };
 
-// Another live agent with our node's name. It keeps the name as long as it lives.
-struct Namesake {
-    std::string id;
-    std::string address;
+struct ReconcilerCounts {
+    Gauge unsettled;  // paths with a change that is not written yet
+    Counter writes;
+    Counter refusals;
+    Counter takeovers;  // znodes of another session that were replaced
 };
 
 class Reconciler {
@@ -58,7 +60,7 @@ public:
     using Gone = std::function<void(const std::string& path)>;
 
     Reconciler(boost::asio::io_context& io,
-               coord::Client& client,
+               Client& client,
                ReconcilerOptions options,
                Wanted wanted,
                Gone gone);
@@ -68,7 +70,7 @@ public:
 
     // The wanted content at `path` may have changed.
     void changed(const std::string& path);
-    // The same, for a path that may have a znode from before this agent started.
+    // The same, for a path that may have a znode from before this process started.
     void restored(const std::string& path);
     // Reads every znode again, or one, and restores those that others removed or overwrote. Changes
     // reported by a watch are undone at once.
@@ -76,25 +78,23 @@ public:
     void compare(const std::string& path);
     // Returns true once the content wanted at the time of the call is in the ensemble, and false
     // after `patience`; the write is still retried then.
-    coord::Task<bool> reached(std::string path, std::chrono::milliseconds patience);
+    Task<bool> reached(std::string path, std::chrono::milliseconds patience);
 
-    void on_session_state(coord::SessionState state);
+    void on_session_state(SessionState state);
     void stop();
     // Writes `farewell` to the claim, and removes all our other znodes. Call it after stop().
     // Returns whether there were others.
-    coord::Task<bool> withdraw(std::string farewell);
+    Task<bool> withdraw(std::string farewell);
 
     [[nodiscard]] bool settled() const;
     // The paths that are not written for lack of room.
     [[nodiscard]] const std::set<std::string>& crowded_out() const;
-    // The other agent that holds our name. Empty if the name is ours, or not claimed yet.
-    [[nodiscard]] const std::optional<Namesake>& namesake() const;
     // Callable from any thread.
-    [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] const ReconcilerCounts& counts() const;
 
 private:
     struct State;
     std::shared_ptr<State> state_;
 };
 
-}  // namespace agent::registry
+}  // namespace coord

@@ -1,8 +1,8 @@
-#include "agent/discovery/registry/complaints.hpp"
+#include "coord/base/complaints.hpp"
 
 #include <gtest/gtest.h>
 
-namespace agent::registry {
+namespace coord {
 namespace {
 
 using std::chrono_literals::operator""s;
@@ -19,4 +19,4 @@ TEST(Complaints, are_made_at_once_and_then_once_a_minute_with_their_number) {
 }
 
 }  // namespace
-}  // namespace agent::registry
+}  // namespace coord

@@ -1,15 +1,12 @@
-#include "agent/discovery/registry/znode_writer.hpp"
+#include "coord/recipe/reconciler.hpp"
 
-#include "tests/support/running_agent.hpp"
+#include "tests/support/run_until.hpp"
+#include "tests/support/running_core.hpp"
 
 #include <gtest/gtest.h>
 
-namespace agent::registry {
+namespace coord {
 namespace {
-
-using coord::CreateMode;
-using coord::run_task;
-using coord::run_until;
 
 // A reconciler whose wanted znodes are in a map, and a client that interferes.
 class ReconcilerTest : public testing::Test {
@@ -19,8 +16,8 @@ protected:
         client_.start();
         other_.start();
         EXPECT_TRUE(run_until(io_, [this] {
-            return client_.state() == coord::SessionState::connected &&
-                   other_.state() == coord::SessionState::connected;
+            return client_.state() == SessionState::connected &&
+                   other_.state() == SessionState::connected;
         }));
     }
     ~ReconcilerTest() override {
@@ -36,20 +33,16 @@ protected:
     bool settled() {
         return run_until(io_, [this] { return reconciler_.settled(); });
     }
-    std::optional<coord::ZnodeData> read(const std::string& path) {
+    std::optional<ZnodeData> read(const std::string& path) {
         auto found = run_task(io_, other_.get_data(path));
         return found ? std::optional(found.value()) : std::nullopt;
     }
-    double metric(std::string_view name) {
-        for (const auto& metric : reconciler_.metrics())
-            if (metric.name == name) return metric.value;
-        return -1;
-    }
+    std::string address() { return "127.0.0.1:" + std::to_string(core_.port()); }
 
-    coord::RunningCore core_{quick_core()};
+    RunningCore core_;
     boost::asio::io_context io_;
-    coord::Client client_{io_, {.connect = address_of(core_), .resume = {}}};
-    coord::Client other_{io_, {.connect = address_of(core_), .resume = {}}};
+    Client client_{io_, {.connect = address(), .resume = {}}};
+    Client other_{io_, {.connect = address(), .resume = {}}};
     std::map<std::string, std::optional<std::string>> wanted_;
     std::vector<std::string> gone_;
     std::size_t asked_ = 0;
@@ -80,7 +73,7 @@ TEST_F(ReconcilerTest, makes_changes_and_removes_a_znode) {
     ASSERT_TRUE(settled());
     EXPECT_FALSE(read(path_));
     EXPECT_EQ(gone_, std::vector<std::string>{path_});
-    EXPECT_EQ(metric("roster_registrar_writes_total"), 3);
+    EXPECT_EQ(reconciler_.counts().writes.value(), 3U);
 }
 
 TEST_F(ReconcilerTest, writes_only_the_last_of_many_changes) {
@@ -106,7 +99,7 @@ TEST_F(ReconcilerTest, replaces_what_another_session_left_and_what_somebody_made
     EXPECT_EQ(read(path_)->data, "ours");
     EXPECT_EQ(read(path_)->stat.ephemeral_owner, client_.session().id);
     EXPECT_EQ(read("/services/web/b@host1")->stat.ephemeral_owner, client_.session().id);
-    EXPECT_EQ(metric("roster_registrar_takeovers_total"), 2);
+    EXPECT_EQ(reconciler_.counts().takeovers.value(), 2U);
 }
 
 // A live agent's claim belongs to a session. A persistent znode is not a claim.
@@ -121,7 +114,7 @@ TEST_F(ReconcilerTest, leaves_the_name_of_its_node_to_nobody_without_a_session) 
         {.in_flight_max = 4, .retry_after = std::chrono::milliseconds(50), .claim = claim},
         [](const auto&) { return std::optional<std::string>(R"({"name":"host1","id":"y"})"); },
         [](const auto&) {});
-    claiming.on_session_state(coord::SessionState::connected);
+    claiming.on_session_state(SessionState::connected);
 
     claiming.changed(claim);
 
@@ -134,28 +127,30 @@ TEST_F(ReconcilerTest, leaves_the_name_of_its_node_to_nobody_without_a_session) 
 class ClaimedNode : public ReconcilerTest {
 protected:
     struct Claimant {
-        Claimant(boost::asio::io_context& io, coord::Client& client, const std::string& claim)
+        Claimant(boost::asio::io_context& io, Client& client, const std::string& claim)
             : reconciler(
                   io,
                   client,
                   {.in_flight_max = 4,
                    .retry_after = std::chrono::milliseconds(200),
-                   .claim = claim},
+                   .claim = claim,
+                   .on_rival = [this](const auto&, const auto&) { has_rival = true; },
+                   .on_claimed = [this] { has_rival = false; }},
                   [](const auto&) {
                       return std::optional<std::string>(R"({"name":"host1","id":"x"})");
                   },
                   [](const auto&) {}) {
-            reconciler.on_session_state(coord::SessionState::connected);
+            reconciler.on_session_state(SessionState::connected);
         }
         ~Claimant() { reconciler.stop(); }
+        bool has_rival = false;
         Reconciler reconciler;
     };
     ClaimedNode() {
         run_task(io_, other_.ensure_path("/roster/nodes")).value();
-        run_task(io_, other_.add_watch("/roster/nodes", coord::WatchMode::persistent_recursive))
-            .value();
+        run_task(io_, other_.add_watch("/roster/nodes", WatchMode::persistent_recursive)).value();
     }
-    coord::SessionId owner() { return read(claim_)->stat.ephemeral_owner; }
+    SessionId owner() { return read(claim_)->stat.ephemeral_owner; }
 
     const std::string claim_ = "/roster/nodes/host1";
 };
@@ -169,7 +164,7 @@ TEST_F(ClaimedNode, stays_with_the_agent_that_lives) {
     copy.reconciler.changed(claim_);
     copy.reconciler.changed(path_);
 
-    ASSERT_TRUE(run_until(io_, [&] { return copy.reconciler.namesake().has_value(); }));
+    ASSERT_TRUE(run_until(io_, [&] { return copy.has_rival; }));
     const auto version = read(claim_)->stat.version;
     EXPECT_FALSE(run_task(
         io_, copy.reconciler.reached(path_, std::chrono::milliseconds(700))));  // Three tries.
@@ -177,9 +172,9 @@ TEST_F(ClaimedNode, stays_with_the_agent_that_lives) {
     EXPECT_EQ(read(claim_)->stat.version, version) << "it is asked once";
     EXPECT_FALSE(read(path_)) << "nothing else is written";
 
-    run_task(io_, other_.close(coord::test_patience));
-    EXPECT_TRUE(run_task(io_, copy.reconciler.reached(path_, coord::test_patience)));
-    EXPECT_FALSE(copy.reconciler.namesake());
+    run_task(io_, other_.close(test_patience));
+    EXPECT_TRUE(run_task(io_, copy.reconciler.reached(path_, test_patience)));
+    EXPECT_FALSE(copy.has_rival);
 }
 
 TEST_F(ClaimedNode, goes_on_with_its_agent_that_has_lost_its_session) {
@@ -191,7 +186,7 @@ TEST_F(ClaimedNode, goes_on_with_its_agent_that_has_lost_its_session) {
 
     ASSERT_TRUE(run_until(io_, [&] { return restarted.reconciler.settled(); }));
     EXPECT_EQ(owner(), client_.session().id);
-    EXPECT_FALSE(restarted.reconciler.namesake());
+    EXPECT_FALSE(restarted.has_rival);
 }
 
 TEST_F(ReconcilerTest, makes_a_znode_again_that_somebody_removed) {
@@ -218,15 +213,15 @@ TEST_F(ReconcilerTest, mends_when_it_compares_what_somebody_removed_or_overwrote
     ASSERT_TRUE(settled());
     EXPECT_EQ(read(path_)->data, "one");
     EXPECT_EQ(read(second)->data, "two");
-    EXPECT_EQ(metric("roster_registrar_writes_total"), 4);
+    EXPECT_EQ(reconciler_.counts().writes.value(), 4U);
     reconciler_.compare();
     ASSERT_TRUE(settled());
-    EXPECT_EQ(metric("roster_registrar_writes_total"), 4) << "correct znodes are not rewritten";
+    EXPECT_EQ(reconciler_.counts().writes.value(), 4U) << "correct znodes are not rewritten";
 }
 
 TEST_F(ReconcilerTest, mends_at_once_what_a_watch_tells_of) {
     run_task(io_, client_.ensure_path("/services")).value();
-    run_task(io_, client_.add_watch("/services", coord::WatchMode::persistent_recursive)).value();
+    run_task(io_, client_.add_watch("/services", WatchMode::persistent_recursive)).value();
     want(path_, "one");
     ASSERT_TRUE(settled());
 
@@ -235,7 +230,7 @@ TEST_F(ReconcilerTest, mends_at_once_what_a_watch_tells_of) {
     ASSERT_TRUE(settled());
     run_task(io_, other_.set_data(path_, "rubbish")).value();
     EXPECT_TRUE(run_until(io_, [&] { return read(path_)->data == "one"; }));
-    EXPECT_EQ(metric("roster_registrar_writes_total"), 3);
+    EXPECT_EQ(reconciler_.counts().writes.value(), 3U);
 }
 
 TEST_F(ReconcilerTest, compares_one_path_when_it_is_told_to) {
@@ -245,7 +240,7 @@ TEST_F(ReconcilerTest, compares_one_path_when_it_is_told_to) {
 
     reconciler_.compare(path_);
 
-    EXPECT_TRUE(run_task(io_, reconciler_.reached(path_, coord::test_patience)));
+    EXPECT_TRUE(run_task(io_, reconciler_.reached(path_, test_patience)));
     EXPECT_EQ(read(path_)->data, "one");
 }
 
@@ -254,12 +249,12 @@ TEST_F(ReconcilerTest, tries_again_what_the_ensemble_refuses) {
     run_task(io_, other_.create("/services/web", "", CreateMode::ephemeral)).value();
 
     want(path_, "one");  // An ephemeral znode has no children.
-    ASSERT_TRUE(run_until(io_, [&] { return metric("roster_registrar_refused_total") > 1; }));
+    ASSERT_TRUE(run_until(io_, [&] { return reconciler_.counts().refusals.value() > 1; }));
     EXPECT_FALSE(reconciler_.settled());
     EXPECT_FALSE(run_task(io_, reconciler_.reached(path_, std::chrono::milliseconds(10))));
 
     run_task(io_, other_.remove("/services/web")).value();
-    EXPECT_TRUE(run_task(io_, reconciler_.reached(path_, coord::test_patience)));
+    EXPECT_TRUE(run_task(io_, reconciler_.reached(path_, test_patience)));
     EXPECT_EQ(read(path_)->data, "one");
 }
 
@@ -273,7 +268,7 @@ TEST_F(ReconcilerTest, reads_what_may_be_there_from_before_and_leaves_it_if_it_i
 
     ASSERT_TRUE(settled());
     EXPECT_EQ(read(path_)->stat.mzxid, before);
-    EXPECT_EQ(metric("roster_registrar_writes_total"), 0);
+    EXPECT_EQ(reconciler_.counts().writes.value(), 0U);
 }
 
 TEST_F(ReconcilerTest, takes_away_what_may_be_there_from_before) {
@@ -304,11 +299,11 @@ TEST_F(ReconcilerTest, has_reached_at_once_what_nobody_wants_to_change) {
 
 TEST_F(ReconcilerTest, tells_who_waits_that_it_stops) {
     core_.stop();
-    ASSERT_TRUE(run_until(io_, [&] { return client_.state() != coord::SessionState::connected; }));
+    ASSERT_TRUE(run_until(io_, [&] { return client_.state() != SessionState::connected; }));
     want(path_, "one");
     bool reached = true;
     bool done = false;
-    coord::spawn(io_, "wait", [&]() -> coord::Task<void> {
+    spawn(io_, "wait", [&]() -> Task<void> {
         reached = co_await reconciler_.reached(path_, std::chrono::hours(1));
         done = true;
     });
@@ -321,4 +316,4 @@ TEST_F(ReconcilerTest, tells_who_waits_that_it_stops) {
 }
 
 }  // namespace
-}  // namespace agent::registry
+}  // namespace coord

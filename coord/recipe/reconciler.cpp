@@ -1,12 +1,9 @@
-#include "agent/discovery/registry/znode_writer.hpp"
+#include "coord/recipe/reconciler.hpp"
 
-#include "agent/base/model/service.hpp"
-#include "agent/discovery/registry/complaints.hpp"
-#include "agent/discovery/registry/local_services.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/complaints.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
-#include "coord/proto/path.hpp"
 #include "coord/recipe/container.hpp"
 #include "coord/recipe/update_znode.hpp"
 
@@ -22,11 +19,10 @@
 #include <unordered_map>
 #include <utility>
 
-namespace agent::registry {
+namespace coord {
 namespace {
 
 namespace asio = boost::asio;
-using coord::Errc;
 using Clock = std::chrono::steady_clock;
 
 // The state of the znode in the ensemble, as far as we know.
@@ -38,17 +34,12 @@ enum class Presence {
 
 }  // namespace
 
-coord::CreateMode parent_mode(std::string_view path) {
-    const bool is_instance = coord::parent_path(coord::parent_path(path)) == services_root;
-    return is_instance ? coord::CreateMode::container : coord::CreateMode::persistent;
-}
-
 struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     struct Waiter {
         Waiter(asio::io_context& io, std::uint64_t wanted, std::chrono::milliseconds patience)
             : generation(wanted), reached(io, Clock::now() + patience) {}
         std::uint64_t generation;
-        coord::Awaited<bool> reached;
+        Awaited<bool> reached;
     };
 
     struct Entry {
@@ -64,12 +55,12 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     using Entries = std::unordered_map<std::string, Entry>;
 
     State(asio::io_context& loop,
-          coord::Client& of_agent,
+          Client& its_client,
           ReconcilerOptions limits,
           Wanted what,
           Gone told)
         : io(loop),
-          client(of_agent),
+          client(its_client),
           options(std::move(limits)),
           wanted(std::move(what)),
           gone(std::move(told)),
@@ -83,41 +74,38 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     bool take_room(Entries::value_type& entry);
     void wait_for_room(Entries::value_type& entry);
     void use_free_room();
-    coord::Task<void> reconcile(std::string path);
+    Task<void> reconcile(std::string path);
     void conclude(const std::string& path,
                   std::uint64_t generation,
                   std::uint64_t of_session,
-                  const coord::Error& error);
+                  const Error& error);
     void settle(Entries::iterator entry, std::uint64_t generation);
-    void retry_later(Entries::value_type& entry, const coord::Error& error);
-    void heard(const coord::WatcherEvent& event);
+    void retry_later(Entries::value_type& entry, const Error& error);
+    void heard(const WatcherEvent& event);
     void doubt(Entries::value_type& entry);
     void compare_settled();
     void compare_all_again();
 
     // Each step makes the ensemble hold `content` at `path`; Errc::ok (no error) when it does.
-    coord::Task<coord::Error> bring_about(const std::string& path, const std::string& content);
-    coord::Task<coord::Error> create(const std::string& path, const std::string& content);
-    coord::Task<coord::Error> adopt(const std::string& path, const std::string& content);
-    coord::Task<coord::Error>
-    replace(const std::string& path, const std::string& content, std::int32_t version);
-    coord::Task<coord::Error> overwrite(const std::string& path, const std::string& content);
-    coord::Task<coord::Error> take_away(const std::string& path);
-    coord::Task<coord::Error> ask_owner(const std::string& mine, const coord::ZnodeData& claim);
-    void meet_namesake(const std::string& mine, const std::string& theirs);
-    void claimed();
-    void complain(const std::string& path, const coord::Error& error);
+    Task<Error> bring_about(const std::string& path, const std::string& content);
+    Task<Error> create(const std::string& path, const std::string& content);
+    Task<Error> adopt(const std::string& path, const std::string& content);
+    Task<Error> replace(const std::string& path, const std::string& content, std::int32_t version);
+    Task<Error> overwrite(const std::string& path, const std::string& content);
+    Task<Error> take_away(const std::string& path);
+    Task<Error> ask_owner(const std::string& mine, const ZnodeData& claim);
+    void complain(const std::string& path, const Error& error);
 
     asio::io_context& io;
-    coord::Client& client;
+    Client& client;
     ReconcilerOptions options;
     Wanted wanted;
     Gone gone;
-    coord::Owner owner;
+    Owner owner;
     asio::steady_timer retry;
     bool retry_armed = false;
     bool stopped = false;
-    coord::SessionId session{};
+    SessionId session{};
     std::uint64_t session_number = 0;  // results from earlier ones do not count
 
     Entries entries;
@@ -127,31 +115,15 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     std::size_t counted_paths = 0;
     std::size_t counted_bytes = 0;
     bool claim_held = false;  // by this session; without a claim: from the start
-    std::optional<Namesake> namesake;
-    // The last other session that held the claim, and how we asked whether its agent is alive.
+    // The last other session that held the claim, and how we asked whether its client is alive.
     struct Asked {
-        coord::SessionId session{};
+        SessionId session{};
         std::int32_t version = 0;  // of the claim then; an answer changes it
         Clock::time_point until;
     } asked;
     std::size_t in_flight = 0;
     Complaints complaints;
-
-    coord::MetricSet metrics;
-    coord::Gauge unsettled{metrics,
-                           "roster_registrar_unsettled",
-                           "Znodes of this agent with a change that is not written yet."};
-    coord::Gauge name_taken{metrics,
-                            "roster_registrar_name_taken",
-                            "1 while another agent uses this node's name: nothing is registered."};
-    coord::Counter writes{
-        metrics, "roster_registrar_writes_total", "Znodes created, changed and removed."};
-    coord::Counter failures{metrics,
-                            "roster_registrar_refused_total",
-                            "Writes refused by the ensemble; they are retried."};
-    coord::Counter takeovers{metrics,
-                             "roster_registrar_takeovers_total",
-                             "Znodes left by an earlier session of this agent and replaced."};
+    ReconcilerCounts counts;
 };
 
 // ---- scheduling
@@ -159,7 +131,7 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
 void Reconciler::State::change(const std::string& path, Presence presence) {
     auto [entry, is_new] = entries.try_emplace(path);
     if (is_new) entry->second.presence = presence;
-    if (entry->second.generation++ == entry->second.settled_generation) unsettled.add(1);
+    if (entry->second.generation++ == entry->second.settled_generation) counts.unsettled.add(1);
     enqueue(*entry);
     pump();
 }
@@ -171,9 +143,9 @@ void Reconciler::State::enqueue(Entries::value_type& entry) {
 }
 
 void Reconciler::State::pump() {
-    if (stopped || client.state() != coord::SessionState::connected) return;
+    if (stopped || client.state() != SessionState::connected) return;
     while (in_flight < options.in_flight_max && !queue.empty()) {
-        // Nothing else is written before this agent holds its node's name.
+        // Nothing else is written before this session holds the claim.
         if (!claim_held && !claim_first()) return;
         auto path = std::move(queue.front());
         queue.pop_front();
@@ -182,10 +154,9 @@ void Reconciler::State::pump() {
         entry->second.queued = false;
         entry->second.on_its_way = true;
         ++in_flight;
-        coord::spawn(
-            io, "reconcile", [self = shared_from_this(), path = std::move(path)]() mutable {
-                return self->reconcile(std::move(path));
-            });
+        spawn(io, "reconcile", [self = shared_from_this(), path = std::move(path)]() mutable {
+            return self->reconcile(std::move(path));
+        });
     }
 }
 
@@ -215,9 +186,9 @@ bool Reconciler::State::take_room(Entries::value_type& entry) {
 
 void Reconciler::State::wait_for_room(Entries::value_type& entry) {
     crowded_out.insert(entry.first);
-    failures.add();
+    counts.refusals.add();
     if (const auto refusals = complaints.add(Clock::now()); refusals > 0)
-        coord::logger("agent.registrar")
+        logger(options.logger)
             .error("znode not written path={} why=\"{}\" refusals={}",
                    entry.first,
                    session_is_full,
@@ -233,7 +204,7 @@ void Reconciler::State::use_free_room() {
     }
 }
 
-coord::Task<void> Reconciler::State::reconcile(std::string path) {
+Task<void> Reconciler::State::reconcile(std::string path) {
     const auto self = shared_from_this();
     const auto of_session = session_number;
     const auto generation = entries.at(path).generation;
@@ -241,7 +212,7 @@ coord::Task<void> Reconciler::State::reconcile(std::string path) {
     crowded_out.erase(path);
     // Without room, a znode that an earlier release has left in this session must go.
     const bool lacks_room = content && !take_room(*entries.find(path));
-    coord::Error error;
+    Error error;
     if (content && !lacks_room)
         error = co_await bring_about(path, *content);
     else
@@ -264,7 +235,7 @@ coord::Task<void> Reconciler::State::reconcile(std::string path) {
 void Reconciler::State::conclude(const std::string& path,
                                  std::uint64_t generation,
                                  std::uint64_t of_session,
-                                 const coord::Error& error) {
+                                 const Error& error) {
     const auto entry = entries.find(path);
     assert(entry != entries.end());
     entry->second.on_its_way = false;
@@ -282,7 +253,10 @@ void Reconciler::State::conclude(const std::string& path,
 
 void Reconciler::State::settle(Entries::iterator entry, std::uint64_t generation) {
     auto& [path, at] = *entry;
-    if (path == options.claim) claimed();
+    if (path == options.claim) {
+        claim_held = true;
+        if (options.on_claimed) options.on_claimed();
+    }
     at.settled_generation = generation;
     std::erase_if(at.waiters, [&](const auto& waiter) {
         if (waiter->generation > generation) return false;
@@ -290,7 +264,7 @@ void Reconciler::State::settle(Entries::iterator entry, std::uint64_t generation
         return true;
     });
     if (at.generation != generation) return enqueue(*entry);
-    unsettled.add(-1);
+    counts.unsettled.add(-1);
     if (at.presence == Presence::ours) return;
     const auto removed = path;
     if (at.has_room) {
@@ -302,18 +276,18 @@ void Reconciler::State::settle(Entries::iterator entry, std::uint64_t generation
     gone(removed);
 }
 
-void Reconciler::State::retry_later(Entries::value_type& entry, const coord::Error& error) {
+void Reconciler::State::retry_later(Entries::value_type& entry, const Error& error) {
     // A broken connection is reported as a session state, and the next one resumes the write.
     if (error == Errc::connection_loss || error == Errc::session_expired) return enqueue(entry);
     refused.push_back(entry.first);
     const bool is_claim = entry.first == options.claim;
     const bool is_taken = is_claim && error == Errc::node_exists;
     if (!is_taken) complain(entry.first, error);
-    // An agent without permission to write its claim can still register its services.
+    // A client without permission to write its claim can still write its other znodes.
     if (is_claim) claim_held = !is_taken;
     if (std::exchange(retry_armed, true)) return;
     retry.expires_after(options.retry_after);
-    retry.async_wait([weak = weak_from_this()](const coord::Error& cancelled) {
+    retry.async_wait([weak = weak_from_this()](const Error& cancelled) {
         const auto self = weak.lock();
         if (cancelled || !self || self->stopped) return;
         self->retry_armed = false;
@@ -325,16 +299,16 @@ void Reconciler::State::retry_later(Entries::value_type& entry, const coord::Err
     });
 }
 
-void Reconciler::State::complain(const std::string& path, const coord::Error& error) {
-    failures.add();
+void Reconciler::State::complain(const std::string& path, const Error& error) {
+    counts.refusals.add();
     const auto refusals = complaints.add(Clock::now());
     if (refusals == 0) return;
-    coord::logger("agent.registrar")
+    logger(options.logger)
         .warn("znode not written path={} why=\"{}\" refusals={}", path, error.message(), refusals);
 }
 
 // The event of our own write arrives while that is in flight. Any other event is another client's.
-void Reconciler::State::heard(const coord::WatcherEvent& event) {
+void Reconciler::State::heard(const WatcherEvent& event) {
     const auto entry = entries.find(event.path);
     if (entry == entries.end() || entry->second.on_its_way) return;
     doubt(*entry);
@@ -346,7 +320,7 @@ void Reconciler::State::doubt(Entries::value_type& entry) {
     auto& at = entry.second;
     if (at.generation != at.settled_generation) return;
     --at.settled_generation;
-    unsettled.add(1);
+    counts.unsettled.add(1);
     at.presence = Presence::unknown;
     enqueue(entry);
 }
@@ -368,12 +342,11 @@ void Reconciler::State::compare_all_again() {
 
 // ---- one path
 
-coord::Task<coord::Error> Reconciler::State::bring_about(const std::string& path,
-                                                         const std::string& content) {
+Task<Error> Reconciler::State::bring_about(const std::string& path, const std::string& content) {
     auto& entry = entries.at(path);  // Not erased before it is settled.
     const auto hash = std::hash<std::string>{}(content);
-    if (entry.presence == Presence::ours && entry.written == hash) co_return coord::Error{};
-    coord::Error error;
+    if (entry.presence == Presence::ours && entry.written == hash) co_return Error{};
+    Error error;
     switch (entry.presence) {
         case Presence::unknown: error = co_await adopt(path, content); break;
         case Presence::absent: error = co_await create(path, content); break;
@@ -386,57 +359,55 @@ coord::Task<coord::Error> Reconciler::State::bring_about(const std::string& path
     co_return error;
 }
 
-coord::Task<coord::Error> Reconciler::State::create(const std::string& path,
-                                                    const std::string& content) {
+Task<Error> Reconciler::State::create(const std::string& path, const std::string& content) {
     constexpr int attempts = 5;  // A container may be reaped before it has its first child.
-    coord::Error error;
+    Error error;
     for (int i = 0; i < attempts; ++i) {
-        const auto made = co_await client.create(path, content, coord::CreateMode::ephemeral);
+        const auto made = co_await client.create(path, content, CreateMode::ephemeral);
         if (made) {
-            writes.add();
-            co_return coord::Error{};
+            counts.writes.add();
+            co_return Error{};
         }
         error = made.error();
         if (error == Errc::node_exists) co_return co_await adopt(path, content);
         if (error != Errc::no_node) co_return error;
-        error = co_await coord::ensure_parent(client, path, parent_mode(path));
+        error = co_await ensure_parent(client, path, options.parent_mode(path));
         if (error) co_return error;
     }
     co_return error;
 }
 
-// The znode may exist. This session may have created it before the connection broke or the agent
+// The znode may exist. This session may have created it before the connection broke or the process
 // restarted. Or it belongs to an earlier session that has not expired yet.
-coord::Task<coord::Error> Reconciler::State::adopt(const std::string& path,
-                                                   const std::string& content) {
+Task<Error> Reconciler::State::adopt(const std::string& path, const std::string& content) {
     constexpr int attempts = 5;  // It may expire or be removed between two steps.
-    coord::Error error = Errc::runtime_inconsistency;
+    Error error = Errc::runtime_inconsistency;
     for (int i = 0; i < attempts; ++i) {
         const auto found = co_await client.get_data(path);
         if (!found && found.error() != Errc::no_node) co_return found.error();
         if (found && found->stat.ephemeral_owner == client.session().id) {
-            if (found->data == content) co_return coord::Error{};
+            if (found->data == content) co_return Error{};
             co_return co_await overwrite(path, content);
         }
         if (found) {
-            // A live agent's znode is ephemeral.
-            const bool is_held = found->stat.ephemeral_owner != coord::SessionId{};
+            // A live client's znode is ephemeral.
+            const bool is_held = found->stat.ephemeral_owner != SessionId{};
             if (is_held && path == options.claim) {
                 const auto taken = co_await ask_owner(content, found.value());
                 if (taken == Errc::no_node) continue;
                 if (taken) co_return taken;
             }
-            takeovers.add();
+            counts.takeovers.add();
             error = co_await replace(path, content, found->stat.version);
             if (error == Errc::bad_version || error == Errc::no_node) continue;
             co_return error;
         }
-        const auto made = co_await client.create(path, content, coord::CreateMode::ephemeral);
-        if (made) writes.add();
-        if (made) co_return coord::Error{};
+        const auto made = co_await client.create(path, content, CreateMode::ephemeral);
+        if (made) counts.writes.add();
+        if (made) co_return Error{};
         error = made.error();
         if (error == Errc::no_node) {
-            if (const auto failed = co_await coord::ensure_parent(client, path, parent_mode(path)))
+            if (const auto failed = co_await ensure_parent(client, path, options.parent_mode(path)))
                 co_return failed;
         } else if (error != Errc::node_exists) {
             co_return error;
@@ -445,47 +416,45 @@ coord::Task<coord::Error> Reconciler::State::adopt(const std::string& path,
     co_return error;
 }
 
-// In one transaction, so that no agent sees the service without its instance.
-coord::Task<coord::Error> Reconciler::State::replace(const std::string& path,
-                                                     const std::string& content,
-                                                     std::int32_t version) {
-    std::vector<coord::Op> ops;
-    ops.emplace_back(coord::RemoveOp{path, version});
-    ops.emplace_back(coord::CreateOp{path, content, coord::CreateMode::ephemeral});
-    if (const auto error = co_await coord::commit_all(client, std::move(ops))) co_return error;
-    writes.add();
-    co_return coord::Error{};
+// In one transaction, so that no reader finds the znode missing.
+Task<Error> Reconciler::State::replace(const std::string& path,
+                                       const std::string& content,
+                                       std::int32_t version) {
+    std::vector<Op> ops;
+    ops.emplace_back(RemoveOp{path, version});
+    ops.emplace_back(CreateOp{path, content, CreateMode::ephemeral});
+    if (const auto error = co_await commit_all(client, std::move(ops))) co_return error;
+    counts.writes.add();
+    co_return Error{};
 }
 
-coord::Task<coord::Error> Reconciler::State::overwrite(const std::string& path,
-                                                       const std::string& content) {
+Task<Error> Reconciler::State::overwrite(const std::string& path, const std::string& content) {
     const auto set = co_await client.set_data(path, content);
     if (set) {
-        writes.add();
-        co_return coord::Error{};
+        counts.writes.add();
+        co_return Error{};
     }
     // Another client removed it: create it again.
     if (set.error() == Errc::no_node) co_return co_await create(path, content);
     co_return set.error();
 }
 
-coord::Task<coord::Error> Reconciler::State::take_away(const std::string& path) {
+Task<Error> Reconciler::State::take_away(const std::string& path) {
     auto& entry = entries.at(path);
     if (entry.presence != Presence::absent) {
         const auto removed = co_await client.remove(path);
         if (!removed && removed.error() != Errc::no_node) co_return removed.error();
-        if (removed) writes.add();
+        if (removed) counts.writes.add();
     }
     entry.presence = Presence::absent;
-    co_return coord::Error{};
+    co_return Error{};
 }
 
-// Returns node_exists while another agent may hold the node's name. It changes that agent's claim,
-// which a live agent repairs at once. So an agent that lost its session is soon back, and cannot
-// fight with a namesake or with a copy of itself. Each owner is asked once: later it may just be
+// Returns node_exists while another client may hold the claim. It changes that client's claim,
+// which a live client repairs at once. So a client that lost its session is soon back, and cannot
+// fight with a rival or with a copy of itself. Each owner is asked once: later it may just be
 // disconnected for a moment.
-coord::Task<coord::Error> Reconciler::State::ask_owner(const std::string& mine,
-                                                       const coord::ZnodeData& claim) {
+Task<Error> Reconciler::State::ask_owner(const std::string& mine, const ZnodeData& claim) {
     const auto whose = claim.stat.ephemeral_owner;
     if (asked.session != whose) {
         const auto changed =
@@ -497,53 +466,21 @@ coord::Task<coord::Error> Reconciler::State::ask_owner(const std::string& mine,
         co_return Errc::node_exists;
     }
     if (claim.stat.version != asked.version) {
-        meet_namesake(mine, claim.data);
+        if (options.on_rival && !stopped) options.on_rival(mine, claim.data);
         co_return Errc::node_exists;
     }
-    // A claim that is not repaired in time belongs to a dead agent.
-    co_return Clock::now() < asked.until ? coord::Error(Errc::node_exists) : coord::Error{};
-}
-
-void Reconciler::State::meet_namesake(const std::string& mine, const std::string& theirs) {
-    const auto own = decode_node(mine).value.value_or(NodeRecord());
-    const auto other = decode_node(theirs).value.value_or(NodeRecord());
-    if (!namesake || namesake->id != other.id) {
-        const auto* const why =
-            own.id == other.id
-                ? "this agent's data directory is a copy of a running agent's: "
-                  "nothing is registered here. On the clone, stop the agent, empty "
-                  "its data directory, change the host's name, and start it again"
-                : "another agent has this node's name: nothing is registered until its session "
-                  "ends";
-        coord::logger("agent.registrar")
-            .error("{} node={} its_address={} its_id={}", why, own.name, other.address, other.id);
-    }
-    namesake = Namesake{other.id, other.address};
-    name_taken.set(true);
-}
-
-void Reconciler::State::claimed() {
-    claim_held = true;
-    if (!namesake) return;
-    coord::logger("agent.registrar")
-        .info("the node's name is free: registering path={} was_of={}",
-              options.claim,
-              namesake->address);
-    namesake.reset();
-    name_taken.set(false);
+    // A claim that is not repaired in time belongs to a dead client.
+    co_return Clock::now() < asked.until ? Error(Errc::node_exists) : Error{};
 }
 
 // ---- public functions
 
-Reconciler::Reconciler(asio::io_context& io,
-                       coord::Client& client,
-                       ReconcilerOptions options,
-                       Wanted wanted,
-                       Gone gone)
+Reconciler::Reconciler(
+    asio::io_context& io, Client& client, ReconcilerOptions options, Wanted wanted, Gone gone)
     : state_(std::make_shared<State>(
           io, client, std::move(options), std::move(wanted), std::move(gone))) {
     state_->claim_held = state_->options.claim.empty();
-    client.on_event([weak = state_->weak_from_this()](const coord::WatcherEvent& event) {
+    client.on_event([weak = state_->weak_from_this()](const WatcherEvent& event) {
         const auto state = weak.lock();
         if (state && !state->stopped) state->heard(event);
     });
@@ -572,7 +509,7 @@ void Reconciler::compare(const std::string& path) {
 
 void Reconciler::restored(const std::string& path) { state_->change(path, Presence::unknown); }
 
-coord::Task<bool> Reconciler::reached(std::string path, std::chrono::milliseconds patience) {
+Task<bool> Reconciler::reached(std::string path, std::chrono::milliseconds patience) {
     const auto state = state_;
     const auto entry = state->entries.find(path);
     if (entry == state->entries.end()) co_return true;
@@ -588,16 +525,16 @@ coord::Task<bool> Reconciler::reached(std::string path, std::chrono::millisecond
     co_return is_reached.has_value();
 }
 
-void Reconciler::on_session_state(coord::SessionState session_state) {
+void Reconciler::on_session_state(SessionState session_state) {
     auto& state = *state_;
     assert(state.owner.here());
-    if (session_state == coord::SessionState::expired) {
+    if (session_state == SessionState::expired) {
         state.session = {};
         state.compare_all_again();
     }
-    if (session_state != coord::SessionState::connected) return;
+    if (session_state != SessionState::connected) return;
     const auto now = state.client.session().id;
-    if (state.session != now && state.session != coord::SessionId{}) state.compare_all_again();
+    if (state.session != now && state.session != SessionId{}) state.compare_all_again();
     state.session = now;
     state.use_free_room();
     state.pump();
@@ -612,35 +549,33 @@ void Reconciler::stop() {
     }
 }
 
-coord::Task<bool> Reconciler::withdraw(std::string farewell) {
+Task<bool> Reconciler::withdraw(std::string farewell) {
     constexpr std::ptrdiff_t batch_max = 1000;
     const auto state = state_;
     assert(state->stopped);
-    std::vector<coord::Op> removals;
+    std::vector<Op> removals;
     bool is_claimed = false;
     for (const auto& [path, entry] : state->entries) {
         if (entry.presence != Presence::ours) continue;
         if (path == state->options.claim)
             is_claimed = true;
         else
-            removals.emplace_back(coord::RemoveOp{path});
+            removals.emplace_back(RemoveOp{path});
     }
     if (is_claimed) co_await state->client.set_data(state->options.claim, std::move(farewell));
     for (auto from = removals.begin(); from != removals.end();) {
         const auto to = from + std::min(batch_max, removals.end() - from);
-        std::vector<coord::Op> batch(from, to);
+        std::vector<Op> batch(from, to);
         co_await state->client.multi(std::move(batch));
         from = to;
     }
     co_return !removals.empty();
 }
 
-bool Reconciler::settled() const { return state_->unsettled.value() == 0; }
+bool Reconciler::settled() const { return state_->counts.unsettled.value() == 0; }
 
 const std::set<std::string>& Reconciler::crowded_out() const { return state_->crowded_out; }
 
-const std::optional<Namesake>& Reconciler::namesake() const { return state_->namesake; }
+const ReconcilerCounts& Reconciler::counts() const { return state_->counts; }
 
-std::vector<coord::Metric> Reconciler::metrics() const { return state_->metrics.read(); }
-
-}  // namespace agent::registry
+}  // namespace coord

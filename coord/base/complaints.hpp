@@ -2,14 +2,14 @@
 // Decides when to log a repeating failure: at once, then once a minute with a count.
 //
 // Fed by:  Reconciler, RegistrationsFile. On a full disk, every write fails.
-// Thread:  agent. Pure: time is an argument.
+// Thread:  any. Pure: time is an argument.
 
 #include <chrono>
 #include <cstddef>
 #include <optional>
 #include <utility>
 
-namespace agent::registry {
+namespace coord {
 
 class Complaints {
 public:
@@ -29,4 +29,4 @@ private:
     std::optional<Time> said_at_;
 };
 
-}  // namespace agent::registry
+}  // namespace coord
