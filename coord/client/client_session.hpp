@@ -11,6 +11,7 @@
 //          client.hpp says what happens to the requests.
 
 #include "coord/base/async.hpp"
+#include "coord/base/backoff.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/base/result.hpp"
@@ -169,7 +170,8 @@ private:
     std::optional<TlsContext> tls_;
     std::string last_tls_failure_;  // as last logged; empty after a successful handshake
     HostCycle hosts_;
-    ReconnectBackoff backoff_;
+    Backoff backoff_;
+    std::mt19937_64 random_;
     std::size_t tried_ = 0;         // hosts tried since the last pause
     bool refused_locally_ = false;  // the last host is on loopback and refused the connection
     bool is_moving_ = false;        // the connection was closed for move_to()

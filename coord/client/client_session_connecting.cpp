@@ -24,6 +24,11 @@ namespace asio = boost::asio;
 // If a server on this host refuses the connection, it is probably about to start, so retry often.
 constexpr std::chrono::milliseconds longest_pause_local{20};
 
+std::chrono::microseconds any_up_to(std::chrono::microseconds longest, std::mt19937_64& random) {
+    std::uniform_int_distribution<std::int64_t> any(0, longest.count());
+    return std::chrono::microseconds(any(random));
+}
+
 }  // namespace
 
 Task<void> ClientSession::run() {
@@ -221,7 +226,7 @@ void ClientSession::lost() {
     hosts_.lost();
     // All clients of a server lose it at once. After a long silence, there is no time to wait.
     if (Clock::now() - heard_ < timeout_ / 2)
-        held_back_ = backoff_.any_up_to(std::min(spread_, timeout_ / 5));
+        held_back_ = any_up_to(std::min(spread_, timeout_ / 5), random_);
     losses_.add();
     auto in_flight = std::exchange(in_flight_, {});
     outstanding_.set(waiting_.size());
@@ -269,7 +274,7 @@ void ClientSession::refused() {
 Task<void> ClientSession::pause() {
     if (tried_ < hosts_.attempts_per_round()) co_return;
     tried_ = 0;
-    auto delay = backoff_.next();
+    auto delay = backoff_.next_with_jitter(random_);
     if (refused_locally_) delay = std::min<std::chrono::microseconds>(delay, longest_pause_local);
     pause_.expires_after(delay + std::exchange(held_back_, {}));
     co_await pause_.async_wait(use_tuple);

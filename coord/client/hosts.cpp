@@ -121,23 +121,4 @@ bool HostCycle::has_another() const {
         hosts_.begin(), hosts_.end(), [&](const auto& host) { return host != last_; });
 }
 
-ReconnectBackoff::ReconnectBackoff(std::chrono::milliseconds first,
-                                   std::chrono::milliseconds longest,
-                                   std::uint64_t seed)
-    : first_(first), longest_(longest), step_(first), random_(seed) {
-    assert(first_.count() > 0 && first_ <= longest_);
-}
-
-std::chrono::microseconds ReconnectBackoff::next() {
-    const std::chrono::microseconds step = step_;
-    step_ = std::min(step_ * 2, longest_);
-    std::uniform_int_distribution<std::int64_t> jitter(step.count() / 2, step.count());
-    return std::chrono::microseconds(jitter(random_));
-}
-
-std::chrono::microseconds ReconnectBackoff::any_up_to(std::chrono::microseconds longest) {
-    std::uniform_int_distribution<std::int64_t> any(0, longest.count());
-    return std::chrono::microseconds(any(random_));
-}
-
 }  // namespace coord

@@ -1,12 +1,10 @@
 #pragma once
-// The servers of an ensemble: the connection string, the order in which to try them, and the pauses
-// between attempts.
+// The servers of an ensemble: the connection string, and the order in which to try them.
 //
 // Fails:   Errc::bad_arguments for an invalid connection string.
 
 #include "coord/base/result.hpp"
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <random>
@@ -60,26 +58,6 @@ private:
     std::vector<EnsembleHost> hosts_;   // in the order of the next attempts
     EnsembleHost last_;
     std::size_t at_ = 0;
-};
-
-// Pauses that double from `first` to `longest`, each shortened by up to a half at random.
-class ReconnectBackoff {
-public:
-    ReconnectBackoff(std::chrono::milliseconds first,
-                     std::chrono::milliseconds longest,
-                     std::uint64_t seed);
-
-    std::chrono::microseconds next();
-    // A random time up to `longest`.
-    std::chrono::microseconds any_up_to(std::chrono::microseconds longest);
-    void reset() { step_ = first_; }
-    [[nodiscard]] std::chrono::milliseconds longest() const { return longest_; }
-
-private:
-    std::chrono::milliseconds first_;
-    std::chrono::milliseconds longest_;
-    std::chrono::milliseconds step_;
-    std::mt19937_64 random_;
 };
 
 }  // namespace coord

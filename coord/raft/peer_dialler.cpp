@@ -1,5 +1,7 @@
 #include "coord/raft/peer_dialler.hpp"
 
+#include "coord/base/backoff.hpp"
+
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
@@ -8,12 +10,12 @@
 namespace coord {
 
 struct PeerDialler::Target {
-    Target(boost::asio::io_context& io, std::string where, std::chrono::milliseconds first)
-        : address(std::move(where)), pause(io), delay(first) {}
+    Target(boost::asio::io_context& io, std::string where, const Options& options)
+        : address(std::move(where)), pause(io), backoff(options.first, options.longest) {}
 
     const std::string address;
     boost::asio::steady_timer pause;
-    std::chrono::milliseconds delay;
+    Backoff backoff;
     bool due = true;
     bool dropped = false;
 };
@@ -34,7 +36,7 @@ void PeerDialler::set_addresses(const std::set<std::string>& addresses) {
     for (const auto& address : addresses) {
         auto& target = targets_[address];
         if (target) continue;
-        target = std::make_shared<Target>(io_, address, options_.first);
+        target = std::make_shared<Target>(io_, address, options_);
         spawn(io_, "peer dialler", [this, target] { return keep(target); });
     }
 }
@@ -44,7 +46,7 @@ void PeerDialler::wake(const std::string& address) {
     if (found == targets_.end()) return;
     auto& target = *found->second;
     target.due = true;
-    target.delay = options_.first;
+    target.backoff.reset();
     target.pause.cancel();
 }
 
@@ -61,21 +63,12 @@ Task<void> PeerDialler::keep(std::shared_ptr<Target> target) {
         if (target->dropped) break;
         if (target->due) continue;
         if (calls_.is_wanted(target->address)) {
-            target->pause.expires_after(pause_after(*target));
+            target->pause.expires_after(target->backoff.next_with_jitter(random_));
         } else {
             target->pause.expires_at(std::chrono::steady_clock::time_point::max());
         }
         co_await target->pause.async_wait(use_tuple);
     }
-}
-
-// Returns a random duration between half the delay and all of it.
-std::chrono::microseconds PeerDialler::pause_after(Target& target) {
-    const std::chrono::microseconds whole = target.delay;
-    target.delay = std::min(2 * target.delay, options_.longest);
-    std::uniform_int_distribution<std::chrono::microseconds::rep> part(whole.count() / 2,
-                                                                       whole.count());
-    return std::chrono::microseconds(part(random_));
 }
 
 }  // namespace coord

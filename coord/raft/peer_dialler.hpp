@@ -46,7 +46,6 @@ private:
     struct Target;
 
     Task<void> keep(std::shared_ptr<Target> target);
-    std::chrono::microseconds pause_after(Target& target);
 
     boost::asio::io_context& io_;
     const Options options_;

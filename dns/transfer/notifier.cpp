@@ -1,5 +1,6 @@
 #include "dns/transfer/notifier.hpp"
 
+#include "coord/base/backoff.hpp"
 #include "dns/transfer/transfer_message.hpp"
 #include "dns/wire/message.hpp"
 
@@ -32,7 +33,7 @@ struct Notification {
     bool pending = true;  // not acknowledged yet
     std::uint16_t id = 0;
     std::string mac;  // of the last message
-    std::chrono::milliseconds retry_interval{0};
+    std::size_t attempts = 0;
     Clock::time_point last{};
     Clock::time_point next{};
 };
@@ -125,10 +126,9 @@ void Notifier::State::send(Secondary& secondary, const Labels& apex, Notificatio
     boost::system::error_code error;
     secondary.socket.send(asio::buffer(bytes), 0, error);
     (error ? unsent : sent).add();
-    notification.retry_interval =
-        std::clamp(notification.retry_interval * 2, options.interval, options.retry_max);
+    const coord::Backoff backoff(options.interval, options.retry_max);
     notification.last = Clock::now();
-    notification.next = notification.last + notification.retry_interval;
+    notification.next = notification.last + backoff.after(notification.attempts++);
 }
 
 void Notifier::State::take(Secondary& secondary, Octets reply) {
@@ -182,7 +182,7 @@ void Notifier::notify(const std::vector<Notice>& notices) {
             auto& notification = at->second;
             if (is_new || !std::exchange(notification.pending, true)) state.waiting.add(1);
             notification.soa = notice.soa;
-            notification.retry_interval = {};
+            notification.attempts = 0;
             notification.next = notification.last + state.options.interval;
         }
     }

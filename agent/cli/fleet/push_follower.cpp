@@ -6,6 +6,7 @@
 #include "agent/cli/fleet/set_tables.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
+#include "coord/base/backoff.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -60,8 +61,8 @@ PushEnd await_outcome(const ApiClient& api, const PlacedPush& placed) {
     boost::asio::io_context io;
     const auto deadline = std::chrono::steady_clock::now() + outcome_patience;
     PushEnd end;
-    for (std::chrono::milliseconds pause{5}; std::chrono::steady_clock::now() < deadline;
-         pause = std::min(2 * pause, std::chrono::milliseconds(500))) {
+    coord::Backoff backoff(std::chrono::milliseconds(5), std::chrono::milliseconds(500));
+    while (std::chrono::steady_clock::now() < deadline) {
         auto read =
             read_object(api.get("/v1/roster/files/" + coord::percent_encode(placed.set)), read_set);
         if (auto* set = std::get_if<ShownSet>(&read)) {
@@ -74,7 +75,7 @@ PushEnd await_outcome(const ApiClient& api, const PlacedPush& placed) {
             const bool is_going_back = end.outcome == "withdrawn" && set->counts.contains("behind");
             if (end.outcome != "running" && !is_going_back) break;
         }
-        boost::asio::steady_timer(io, pause).wait();
+        boost::asio::steady_timer(io, backoff.next()).wait();
     }
     return end;
 }

@@ -5,6 +5,7 @@
 #include "agent/cli/console.hpp"
 #include "agent/cli/fleet/progress_report.hpp"
 #include "agent/fleet/shares/records.hpp"
+#include "coord/base/backoff.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -14,14 +15,8 @@
 namespace agent::cli {
 namespace {
 
-constexpr std::chrono::seconds first_restart_pause{1};
 constexpr std::chrono::seconds restart_pause_max{60};  // a longer run forgets earlier failures
-
-std::chrono::seconds pause_after(unsigned failures) {
-    constexpr unsigned doublings_max = 6;
-    return std::min<std::chrono::seconds>(
-        first_restart_pause * (1U << std::min(failures - 1, doublings_max)), restart_pause_max);
-}
+constexpr coord::Backoff restart_backoff(std::chrono::seconds(1), restart_pause_max);
 
 }  // namespace
 
@@ -59,7 +54,7 @@ coord::Task<void> PartPrograms::live(shares::Part part, std::shared_ptr<Running>
         code = co_await run_once(part, *running);
         if (!code || code == 0 || running->is_stopping) break;
         const bool is_last = ++running->failures == options_.attempts_max;
-        const auto pause = pause_after(running->failures);
+        const auto pause = restart_backoff.after(running->failures - 1);
         reports_.say("part " + std::to_string(part) + " failed with exit code " +
                      std::to_string(*code) +
                      (is_last ? ": giving up" : ": next attempt in " + net::short_duration(pause)));

@@ -3,6 +3,7 @@
 #include "agent/base/host/child_process.hpp"
 #include "agent/base/host/signals.hpp"
 #include "agent/cli/reply.hpp"
+#include "coord/base/backoff.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/signal_set.hpp>
@@ -22,9 +23,6 @@ namespace asio = boost::asio;
 constexpr std::chrono::seconds wait_time{50};  // Proxies end a request after 60 s of silence.
 // The agent may wait up to a sixteenth longer than requested.
 constexpr std::chrono::seconds reply_time = wait_time + wait_time / 16 + std::chrono::seconds(15);
-
-constexpr std::chrono::seconds retry_min{1};
-constexpr std::chrono::seconds retry_max{10};
 
 // A command that prints until a signal arrives, or until the reader of its output has gone.
 class Printer {
@@ -58,7 +56,7 @@ public:
 
     void note_answer() {
         has_answer_ = true;
-        patience_ = retry_min;
+        backoff_.reset();
     }
 
     // Prints the failure, and waits longer after each. If the agent has never answered, the address is
@@ -70,9 +68,8 @@ public:
     }
 
     coord::Task<void> pause() {
-        pause_.expires_after(patience_);
+        pause_.expires_after(backoff_.next());
         co_await pause_.async_wait(coord::use_tuple);
-        patience_ = std::min(patience_ * 2, retry_max);
     }
 
 private:
@@ -92,7 +89,7 @@ private:
     asio::steady_timer pause_;
     asio::signal_set signals_;
     asio::posix::stream_descriptor reader_{io_};  // standard output, if it is a pipe
-    std::chrono::seconds patience_ = retry_min;
+    coord::Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(10)};
     bool has_answer_ = false;
     int code_ = exit_ok;
 };

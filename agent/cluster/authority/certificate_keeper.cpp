@@ -16,7 +16,6 @@ using std::chrono_literals::operator""s;
 
 constexpr std::chrono::seconds looks_every = 600s;
 constexpr std::chrono::seconds looks_often_every = 30s;
-constexpr std::chrono::seconds first_pause = 5s;
 constexpr std::chrono::seconds between_servers = 5s;
 constexpr std::chrono::hours authority_expires_soon{24 * 365};
 
@@ -101,7 +100,7 @@ coord::Task<void> CertificateKeeper::follow() {
     if (!is_behind()) {
         if (current.until_ms == 0 && credentials_.authority.former) forget_former();
     } else {
-        pause_ = first_pause;
+        backoff_.reset();
         if (!is_at_work_) arm(0s);
     }
 }
@@ -128,7 +127,7 @@ void CertificateKeeper::forget_former() {
 
 // ---- renewal
 
-void CertificateKeeper::arm(std::chrono::seconds after) {
+void CertificateKeeper::arm(std::chrono::milliseconds after) {
     timer_.expires_after(after);
     timer_.async_wait([this](const auto& cancelled) {
         if (!cancelled) coord::spawn(io_, "keep certificate", work());
@@ -147,7 +146,7 @@ coord::Task<void> CertificateKeeper::work() {
     // start.
     const bool looks_often = is_lost_ || credentials_.role == HostRole::server;
     if (!is_changing && !is_behind()) co_return arm(looks_often ? looks_often_every : looks_every);
-    arm(std::exchange(pause_, std::min(2 * pause_, looks_every)));
+    arm(backoff_.next());
 }
 
 // An agent without a session may learn the reason when it requests a certificate.

@@ -11,6 +11,7 @@
 
 #include "agent/cluster/authority/admissions.hpp"
 #include "agent/cluster/authority/credentials.hpp"
+#include "coord/base/backoff.hpp"
 #include "coord/client/client.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -70,7 +71,7 @@ private:
     coord::Task<void> work();
     coord::Task<void> renew();
     coord::Task<std::string> ask(std::string server);
-    void arm(std::chrono::seconds after);
+    void arm(std::chrono::milliseconds after);
 
     boost::asio::io_context& io_;
     const std::filesystem::path directory_;
@@ -80,9 +81,10 @@ private:
     std::optional<Surroundings> around_;
     std::optional<CertificateAuthority> next_;
     std::chrono::seconds next_after_{0};  // how long this server waits before it restarts
-    std::string current_;            // the key of the cluster's authority; empty: not known yet
-    bool is_lost_ = false;           // there was no session at the last check
-    std::chrono::seconds pause_{5};  // until the next check while the cluster changes its authority
+    std::string current_;   // the key of the cluster's authority; empty: not known yet
+    bool is_lost_ = false;  // there was no session at the last check
+    // Between checks while the cluster changes its authority.
+    coord::Backoff backoff_{std::chrono::seconds(5), std::chrono::seconds(600)};
     bool is_at_work_ = false;
     bool is_taking_over_ = false;
     boost::asio::steady_timer timer_;  // until the next check

@@ -91,8 +91,7 @@ MovePlan::next(const Fleet& fleet, const std::string& server, Time now) {
     // All agents of that stand-by may want to go there. Each draws its place in their line.
     const auto line = std::max<std::size_t>(fleet.agents / count_takers(fleet), 1);
     const auto place = static_cast<std::int64_t>(mix_bits(score_of(node_, to)) % line);
-    const auto doubled = first_pause * (1U << std::min<std::size_t>(tries_, 10));
-    return planned_ = Move{to, now + std::min(doubled, longest_pause) + between_arrivals * place};
+    return planned_ = Move{to, now + backoff.after(tries_) + between_arrivals * place};
 }
 
 }  // namespace agent::authority

@@ -8,6 +8,8 @@
 //          An agent moves by itself only to a stand-by that is well, and only up in its ranking.
 // Source:  Thaler and Ravishankar, "Using name-based mappings to increase hit rates" (1998).
 
+#include "coord/base/backoff.hpp"
+
 #include <chrono>
 #include <cstddef>
 #include <optional>
@@ -50,8 +52,7 @@ public:
         Time at;
     };
 
-    static constexpr std::chrono::seconds first_pause{3};  // it doubles after each failed move
-    static constexpr std::chrono::seconds longest_pause{600};
+    static constexpr coord::Backoff backoff{std::chrono::seconds(3), std::chrono::seconds(600)};
     static constexpr std::chrono::milliseconds between_arrivals{10};  // at one stand-by
 
     explicit MovePlan(std::string node);

@@ -17,11 +17,10 @@ void SinkPace::ended(TimePoint now, Attempt attempt) {
     const auto rest = std::min<TimePoint::duration>(rest_share * (now - began_at_), rest_max);
     rested_at_ = now + std::max<TimePoint::duration>(rest, wait_max_);
     if (attempt == Attempt::failed) {
-        again_ = now + retry_;
-        retry_ = std::min(2 * retry_, retry_max);
+        again_ = now + retry_.next();
         return;
     }
-    retry_ = retry_min;
+    retry_.reset();
     again_ = attempt == Attempt::unfinished ? now + soon : now + recheck;
 }
 

@@ -8,6 +8,8 @@
 //          last attempt. A long attempt is followed by a rest of four times its length, so that a
 //          large target costs a fifth of a processor at most.
 
+#include "coord/base/backoff.hpp"
+
 #include <chrono>
 #include <optional>
 
@@ -45,7 +47,7 @@ private:
     TimePoint began_at_;
     std::optional<TimePoint> rested_at_;  // after the last attempt
     TimePoint again_ = TimePoint::max();
-    std::chrono::seconds retry_ = retry_min;
+    coord::Backoff retry_{retry_min, retry_max};
 };
 
 }  // namespace agent::sinks

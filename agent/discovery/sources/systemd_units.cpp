@@ -15,8 +15,6 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr std::size_t file_bytes_max = std::size_t{64} << 10U;
-constexpr std::chrono::milliseconds pause_min{25};
-constexpr std::chrono::milliseconds pause_max{1'000};
 
 // systemd has read the file before. A file that we cannot read declares nothing.
 std::string read_file(const std::string& path) {
@@ -84,19 +82,19 @@ void SystemdUnits::carry_out() {
     for (const auto& unit : orders.without_port) {
         if (!without_port_.emplace(unit, std::string()).second) continue;
         units_.look_at(unit);  // Reports do not include the control group.
-        pause_ = pause_min;
+        backoff_.reset();
         look_for_ports();
     }
     for (const auto& unit : orders.without_container) {
         if (!without_container_.insert(unit).second) continue;
-        pause_ = pause_min;
+        backoff_.reset();
         look_for_ports();
     }
     carry_(orders);
 }
 
 void SystemdUnits::look_for_ports() {
-    timer_.expires_after(pause_);
+    timer_.expires_after(backoff_.next());
     timer_.async_wait([this](const auto& cancelled) {
         if (cancelled) return;
         std::erase_if(without_port_, [this](const auto& unit) {
@@ -108,7 +106,6 @@ void SystemdUnits::look_for_ports() {
                 return followed_.take_open_ports(unit, ports);
             });
         }
-        pause_ = std::min(pause_ * 2, pause_max);
         if (!without_port_.empty() || !without_container_.empty()) look_for_ports();
         carry_out();
     });

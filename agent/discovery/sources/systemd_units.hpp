@@ -8,6 +8,7 @@
 
 #include "agent/base/host/units.hpp"
 #include "agent/discovery/sources/followed_units.hpp"
+#include "coord/base/backoff.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -50,7 +51,8 @@ private:
     boost::asio::steady_timer timer_;
     std::map<std::string, std::string> without_port_;  // units, and their control groups
     std::set<std::string> without_container_;          // units whose container opens no port yet
-    std::chrono::milliseconds pause_{0};               // until the next look for ports
+    // Between looks for ports.
+    coord::Backoff backoff_{std::chrono::milliseconds(25), std::chrono::seconds(1)};
 };
 
 }  // namespace agent::sources

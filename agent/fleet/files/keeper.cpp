@@ -6,6 +6,7 @@
 #include "agent/fleet/files/root_install.hpp"
 #include "agent/fleet/files/service_trial.hpp"
 #include "agent/fleet/files/turnstile.hpp"
+#include "coord/base/backoff.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 #include "coord/recipe/reconciler.hpp"
@@ -33,14 +34,14 @@ struct KeptSet {
 
     void wake() {
         is_due = true;
-        retry = first_retry;
+        retry.reset();
         timer.cancel();
     }
 
     config::FilesConfig config;
     Turnstile turnstile;
     boost::asio::steady_timer timer;  // until the next look
-    std::chrono::milliseconds retry = first_retry;
+    coord::Backoff retry{first_retry, look_interval};
     std::optional<Holding> holding;
     SetReport report;
     std::string awaited;  // why its services are critical; empty: they are not
@@ -162,8 +163,8 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         while (!set->is_removed) {
             const bool is_settled = co_await self->catch_up(*set);
             if (set->is_due || set->is_removed) continue;
-            set->timer.expires_after(is_settled ? look_interval : set->retry);
-            set->retry = is_settled ? first_retry : std::min(2 * set->retry, look_interval);
+            set->timer.expires_after(is_settled ? look_interval : set->retry.next());
+            if (is_settled) set->retry.reset();
             co_await set->timer.async_wait(coord::use_tuple);
         }
     }

@@ -2,6 +2,7 @@
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/backoff.hpp"
 #include "coord/base/log.hpp"
 #include "coord/recipe/update_znode.hpp"
 
@@ -16,7 +17,6 @@ namespace agent::jobs {
 struct Dispatcher::State {
     using Clock = std::chrono::steady_clock;
     static constexpr std::chrono::seconds retry_after{1};
-    static constexpr std::chrono::milliseconds first_retry{10};
     static constexpr int rest_factor = 9;  // planning takes a tenth of the thread's time at most
 
     // The transactions of one plan, which are all in flight together.
@@ -97,14 +97,14 @@ struct Dispatcher::State {
             coord::spawn(client.io(), "turn", commit(round, std::move(ops)));
         }
         co_await round->over.wait();
-        if (round->committed > 0) retry_soon = first_retry;
+        if (round->committed > 0) backoff.reset();
         if (round->committed > 0 || is_ended) co_return;
+        const auto pause = backoff.next();
         // A single conflict is usual: a host has written its turn meanwhile.
-        if (!coord::is_conflict(round->error) || retry_soon == retry_after)
+        if (!coord::is_conflict(round->error) || pause == retry_after)
             coord::logger("agent.orders")
                 .warn("turns not written error={}", round->error.message());
-        co_await rest(retry_soon);
-        retry_soon = std::min<Clock::duration>(2 * retry_soon, retry_after);
+        co_await rest(pause);
     }
 
     // run() keeps this object alive until the round is over.
@@ -147,7 +147,7 @@ struct Dispatcher::State {
     std::int32_t version = 0;        // of the znode with the fence
     bool is_current = false;         // the ledger has all that was written here
     bool is_unsure = false;          // whether a transaction was committed
-    Clock::duration retry_soon = first_retry;
+    coord::Backoff backoff{std::chrono::milliseconds(10), retry_after};
     bool is_woken = false;
     bool is_idle = false;
     bool is_ended = false;

@@ -1,5 +1,7 @@
 #include "agent/fleet/repair/attempts.hpp"
 
+#include "coord/base/backoff.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -16,8 +18,7 @@ Leave Attempts::ask(Time now, const config::RepairConfig& budget) {
         return Leave::spent;
     }
     if (recent_.empty()) return Leave::granted;
-    constexpr std::size_t doublings_max = 16;
-    const auto pause = budget.pause * (1U << std::min(used - 1, doublings_max));
+    const auto pause = coord::Backoff(budget.pause, budget.pause * (1U << 16U)).after(used - 1);
     return now - recent_.back() < pause ? Leave::pausing : Leave::granted;
 }
 

@@ -114,26 +114,5 @@ TEST(HostCycle, starts_with_another_host_for_another_seed) {
     EXPECT_EQ(first.size(), 3U);
 }
 
-TEST(ReconnectBackoff, doubles_up_to_its_limit_with_jitter) {
-    using std::chrono::milliseconds;
-    ReconnectBackoff backoff(milliseconds(10), milliseconds(50), 7);
-
-    for (const auto step : {10, 20, 40, 50, 50}) {
-        const auto delay = backoff.next();
-        EXPECT_LE(delay, milliseconds(step));
-        EXPECT_GE(delay, milliseconds(step) / 2);
-    }
-}
-
-TEST(ReconnectBackoff, starts_with_the_shortest_pause_after_a_reset) {
-    using std::chrono::milliseconds;
-    ReconnectBackoff backoff(milliseconds(10), milliseconds(1000), 7);
-    for (int i = 0; i < 10; ++i) (void)backoff.next();
-
-    backoff.reset();
-
-    EXPECT_LE(backoff.next(), milliseconds(10));
-}
-
 }  // namespace
 }  // namespace coord
