@@ -45,7 +45,8 @@ struct HttpRequest {
     std::string tls_server_name;
     // With our certificate, and the authorities to trust; null: the system's, and no certificate.
     std::shared_ptr<boost::asio::ssl::context> tls = {};
-    Reach reach = Reach::all;  // outsiders cannot use unix sockets either
+    Reach reach = Reach::all;    // outsiders cannot use unix sockets either
+    bool is_repeatable = false;  // although it is no GET, sending it twice does no harm
 };
 
 struct HttpReply {

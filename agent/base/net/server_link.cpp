@@ -78,9 +78,17 @@ ServerLink::send(HttpRequest request, std::vector<std::string> present, IsUseles
         else
             failure = {std::to_string(reply->status) + " " + reply->body.substr(0, quoted_max)};
         failure.message = url.substr(url.find("//") + 2) + ": " + failure.message;
-        if (*has_begun || (request.method != "GET" && !failure.unreachable)) break;
+        const bool is_repeatable = request.method == "GET" || request.is_repeatable;
+        if (*has_begun || !(is_repeatable || failure.unreachable)) break;
     }
     co_return failure;
+}
+
+coord::Task<std::variant<HttpReply, HttpFailure>> ServerLink::send_to(const std::string& server,
+                                                                      HttpRequest request) {
+    request.url = "https://" + server + request.url;
+    request.tls = tls_.value().current();
+    return fetch(io_, std::move(request));
 }
 
 }  // namespace agent::net

@@ -38,6 +38,9 @@ public:
     // there now. They are tried first, with the configured port.
     coord::Task<std::variant<HttpReply, HttpFailure>>
     send(HttpRequest request, std::vector<std::string> present, IsUseless is_useless = {});
+    // Sends it to this server only: "10.0.0.1:2281". The link must have a certificate.
+    coord::Task<std::variant<HttpReply, HttpFailure>> send_to(const std::string& server,
+                                                              HttpRequest request);
 
 private:
     [[nodiscard]] std::vector<std::string> list_urls(const std::vector<std::string>& present) const;

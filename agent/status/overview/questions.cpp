@@ -2,7 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
-#include "agent/base/net/http_client.hpp"
+#include "agent/base/net/server_link.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/recipe/reconciler.hpp"
 #include "coord/recipe/tree_cache.hpp"
@@ -37,6 +37,17 @@ Parsed<Noun> read_limited(std::string_view json, std::size_t bytes_max) {
     return decode_fields<Noun>(json);
 }
 
+net::HttpRequest make_put(std::string target, std::string body, std::chrono::milliseconds timeout) {
+    net::HttpRequest request;
+    request.method = "PUT";
+    request.url = std::move(target);
+    request.body = std::move(body);
+    request.timeout = timeout;
+    request.body_bytes_max = answers_bytes_max;
+    request.is_repeatable = true;
+    return request;
+}
+
 }  // namespace
 
 std::string encode(const OpenQuestions& questions) { return write_fields(questions); }
@@ -66,6 +77,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
         : io(client.io()),
           options(std::move(given)),
           path(std::string(asks_root) + "/" + escape_component(options.node)),
+          link(io, {.certificate = options.certificate, .joined = options.servers}),
           writer(
               io, client, {}, [this](const auto&) { return wanted(); }, [](const auto&) {}),
           cache(client,
@@ -74,8 +86,6 @@ struct Questions::State : std::enable_shared_from_this<State> {
                 {.put = [this](const auto& znode) { take_questions(znode); },
                  .removed = [this](auto from, auto) { answered.erase(std::string(from)); },
                  .settled = [](auto) {}}) {
-        if (options.certificate)
-            tls.emplace(io, "questions", coord::TlsRole::client, *options.certificate);
         if (!options.at.empty()) writer.restored(path);
     }
 
@@ -97,7 +107,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
         }
         if (hosts.empty()) co_return answers;
         Answers others;
-        if (!tls)
+        if (!options.certificate)
             others.why = "hosts can be asked only in a cluster that 'roster invite' has founded";
         else if (hosts.size() > hosts_asked_max)
             others.why = "only " + std::to_string(hosts_asked_max) + " hosts can be asked at once";
@@ -134,23 +144,18 @@ struct Questions::State : std::enable_shared_from_this<State> {
     }
 
     coord::Task<Answers> pass_on(std::vector<std::string> hosts) {
-        Answers answers{{}, "this agent knows no server that could ask"};
-        Question question;
-        question.hosts = std::move(hosts);
-        const auto body = encode(question);
-        for (const auto& server : options.servers) {
-            const auto reply =
-                co_await send(server, "/v1/roster/questions", body, passed_on_within);
-            if (const auto* failure = std::get_if<net::HttpFailure>(&reply)) {
-                answers.why = server + ": " + failure->message;
-                continue;
-            }
-            const auto& [status, reason, header, text, truncated] = std::get<net::HttpReply>(reply);
-            auto read = decode_answers(text);
-            if (status == ok && read.value) co_return std::move(*read.value);
-            answers.why = server + ": " + (status == ok ? read.error : reason + " " + text);
-        }
-        co_return answers;
+        auto request = make_put(
+            "/v1/roster/questions", encode(Question{.hosts = std::move(hosts)}), passed_on_within);
+        const net::ServerLink::IsUseless is_refusal = [](const auto& reply) {
+            return reply.status != ok;
+        };
+        const std::vector<std::string> present;
+        const auto reply = co_await link.send(std::move(request), present, is_refusal);
+        if (const auto* failure = std::get_if<net::HttpFailure>(&reply))
+            co_return Answers{{}, failure->message};
+        auto read = decode_answers(std::get<net::HttpReply>(reply).body);
+        if (!read.value) co_return Answers{{}, read.error};
+        co_return std::move(*read.value);
     }
 
     bool take(const std::string& id, std::string_view host, HostFacts facts) {
@@ -169,7 +174,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
 
     void take_questions(const coord::CachedZnode& znode) {
         const auto read = decode_questions(znode.data);
-        if (!read.value || !tls || is_stopped || znode.path == path) return;
+        if (!read.value || !options.certificate || is_stopped || znode.path == path) return;
         for (const auto& [id, hosts] : read.value->open) {
             if (std::find(hosts.begin(), hosts.end(), options.node) == hosts.end()) continue;
             auto& last_answered = answered[znode.path];
@@ -182,27 +187,16 @@ struct Questions::State : std::enable_shared_from_this<State> {
     static coord::Task<void> answer(std::shared_ptr<State> self, std::string at, std::string id) {
         const auto facts = co_await self->options.ask_here();
         // The question may be over by now: then its sender has reported that there was no answer.
-        co_await self->send(
-            at, "/v1/roster/answers/" + coord::percent_encode(id), encode(facts), answered_within);
+        auto request = make_put(
+            "/v1/roster/answers/" + coord::percent_encode(id), encode(facts), answered_within);
+        co_await self->link.send_to(at, std::move(request));
         self->told.add();
-    }
-
-    coord::Task<std::variant<net::HttpReply, net::HttpFailure>>
-    send(std::string to, std::string target, std::string body, std::chrono::milliseconds timeout) {
-        net::HttpRequest request;
-        request.method = "PUT";
-        request.url = "https://" + to + target;
-        request.body = std::move(body);
-        request.timeout = timeout;
-        request.body_bytes_max = answers_bytes_max;
-        request.tls = tls->current();
-        co_return co_await net::fetch(io, std::move(request));
     }
 
     boost::asio::io_context& io;
     const QuestionsOptions options;
     const std::string path;
-    std::optional<coord::TlsContext> tls;
+    net::ServerLink link;
     std::map<std::string, std::shared_ptr<Open>> open;  // by id
     std::int64_t last = 0;
     std::map<std::string, std::string> answered;  // the last id, by the znode of who asked
@@ -222,7 +216,7 @@ Questions::~Questions() { stop(); }
 
 // Without certificates, no host can ask.
 void Questions::start() {
-    if (state_->tls) state_->cache.start();
+    if (state_->options.certificate) state_->cache.start();
 }
 
 void Questions::stop() {

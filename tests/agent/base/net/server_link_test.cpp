@@ -28,12 +28,15 @@ protected:
         server.async_accept([this](const auto& error, auto) { accepted += error ? 0 : 1; });
         return "127.0.0.1:" + std::to_string(server.local_endpoint().port());
     }
-    bool fails(const std::string& method, std::vector<std::string> configured) {
+    bool fails(const std::string& method,
+               std::vector<std::string> configured,
+               bool is_repeatable = false) {
         const coord::TlsOptions certificate{folder / "pem", folder / "key", folder / "pem"};
         ServerLink link(io, {certificate, std::move(configured)});
         HttpRequest request;
         request.method = method;
         request.url = "/v1/roster/jobs";
+        request.is_repeatable = is_repeatable;
         return std::holds_alternative<HttpFailure>(coord::run_task(io, link.send(request, {})));
     }
 
@@ -56,6 +59,14 @@ TEST_F(ServerLinkTest, a_write_goes_on_to_the_next_server_if_the_first_refuses_t
     EXPECT_TRUE(fails("PUT", configured));
 
     EXPECT_EQ(accepted, 1);
+}
+
+TEST_F(ServerLinkTest, a_write_is_sent_twice_only_if_it_is_repeatable) {
+    EXPECT_TRUE(fails("PUT", {add_server(), add_server()}));
+    EXPECT_EQ(accepted, 1);
+
+    EXPECT_TRUE(fails("PUT", {add_server(), add_server()}, true));
+    EXPECT_EQ(accepted, 3);
 }
 
 // Answers with its name.
