@@ -90,8 +90,8 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
     warn_of_open_doors(config_);
     declared_.configure({config_.services, config_.node_checks, config_.repairs}, config_.commands);
     status_.set_refused(std::move(refused));
-    orders_.add(jobs::command_kind, commands_);
-    orders_.offer(jobs::command_kind, commands_.offers());
+    jobs_.add(jobs::command_kind, commands_);
+    jobs_.offer(jobs::command_kind, commands_.offers());
     list_parts();
     if (restored_) {
         http_.publish(restored_);
@@ -99,7 +99,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         sinks_.publish(*restored_);
         journal_.restored();
         core_.publish(*restored_);
-        orders_.publish(*restored_);
+        jobs_.publish(*restored_);
         if (stands_for_master()) hosts_.publish(*restored_);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
@@ -176,9 +176,9 @@ void Agent::list_parts() {
     parts_.add(sinks_);
     parts_.add(observation_);
     parts_.add(files_);
-    parts_.add(orders_);
+    parts_.add(jobs_);
     parts_.add(repairer_);
-    parts_.add(library_);
+    parts_.add(version_store_);
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
     if (stands_for_master()) parts_.add(master_);
@@ -367,8 +367,8 @@ Surroundings Agent::surroundings() {
             }};
 }
 
-jobs::OrdersOptions Agent::orders_options() {
-    jobs::OrdersOptions options{
+jobs::JobEngineOptions Agent::job_engine_options() {
+    jobs::JobEngineOptions options{
         .node = node_.name,
         .is_server = core_.is_embedded(),
         .is_guarded = [this] { return config_.access_control == config::AccessControl::on; },
@@ -388,15 +388,15 @@ std::unique_ptr<jobs::Launcher> Agent::make_launcher() {
     });
 }
 
-repair::Clinic Agent::clinic() {
-    return make_clinic(surroundings(), observation_, notes_, *launcher_);
+repair::RepairHooks Agent::hooks() {
+    return make_repair_hooks(surroundings(), observation_, notes_, *launcher_);
 }
 
 files::KeeperOptions Agent::files_options() {
     return {node_.name, config_.files, config_.data_dir, [this] { return status_.is_ready(); }};
 }
 
-files::LibraryOptions Agent::library_options() {
+files::VersionStoreOptions Agent::version_store_options() {
     return {[this] { return clock_.now_ms(); },
             [this](auto entry) { return notes_.make(std::move(entry)); }};
 }
@@ -472,8 +472,8 @@ http::Backend Agent::http_backend() {
             &hosts_,
             &notes_,
             &observation_.questions(),
-            &orders_,
-            &library_,
+            &jobs_,
+            &version_store_,
             following_.get(),
             &observation_.this_host()};
 }

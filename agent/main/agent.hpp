@@ -35,9 +35,9 @@
 #include "agent/discovery/sources/declared_services.hpp"
 #include "agent/fleet/coordination/coordination.hpp"
 #include "agent/fleet/files/keeper.hpp"
-#include "agent/fleet/files/library.hpp"
-#include "agent/fleet/jobs/command_performer.hpp"
-#include "agent/fleet/jobs/orders.hpp"
+#include "agent/fleet/files/version_store.hpp"
+#include "agent/fleet/jobs/command_handler.hpp"
+#include "agent/fleet/jobs/job_engine.hpp"
 #include "agent/main/core.hpp"
 #include "agent/main/master.hpp"
 #include "agent/main/observation.hpp"
@@ -93,11 +93,11 @@ private:
     [[nodiscard]] checks::CheckRunnerOptions runner_options();
     [[nodiscard]] checks::CheckReports check_reports();
     [[nodiscard]] Surroundings surroundings();
-    [[nodiscard]] jobs::OrdersOptions orders_options();
+    [[nodiscard]] jobs::JobEngineOptions job_engine_options();
     [[nodiscard]] std::unique_ptr<jobs::Launcher> make_launcher();
-    [[nodiscard]] repair::Clinic clinic();
+    [[nodiscard]] repair::RepairHooks hooks();
     [[nodiscard]] files::KeeperOptions files_options();
-    [[nodiscard]] files::LibraryOptions library_options();
+    [[nodiscard]] files::VersionStoreOptions version_store_options();
     [[nodiscard]] nss::NameLinkOptions link_options() const;
     [[nodiscard]] host::AgentStatusOptions status_options();
     [[nodiscard]] http::ServerOptions http_options();
@@ -145,8 +145,8 @@ private:
     bulletins::BulletinStore bulletins_{client_, node_.name};
     overview::HostKeeper hosts_{client_, bulletins_, host_keeper_options()};
     Observation observation_{surroundings()};
-    jobs::Orders orders_{client_, catalog_, orders_options()};
-    Master master_{client_, node_.name, session_keeper_, bulletins_, hosts_, observation_, orders_};
+    jobs::JobEngine jobs_{client_, catalog_, job_engine_options()};
+    Master master_{client_, node_.name, session_keeper_, bulletins_, hosts_, observation_, jobs_};
     dns_updates::DynamicNames dynamic_names_{client_};
     dns_updates::DynamicEntries dynamic_entries_{client_, catalog_, dynamic_names_};
 
@@ -165,19 +165,19 @@ private:
         client_, journal_, {node_.name, [this] { return clock_.now_ms(); }, core_.is_embedded()}};
     coordination::Coordination coordination_{client_};
     std::unique_ptr<jobs::Launcher> launcher_ = make_launcher();
-    jobs::CommandPerformer commands_{
+    jobs::CommandHandler commands_{
         io_,
         *launcher_,
         {config_.commands, jobs::OwnServices{node_.name, registrar_, runner_, catalog_}}};
-    files::Keeper files_{client_, orders_, registrar_, runner_, files_options()};
-    files::Library library_{client_, orders_, library_options()};
+    files::Keeper files_{client_, jobs_, registrar_, runner_, files_options()};
+    files::VersionStore version_store_{client_, jobs_, version_store_options()};
     sinks::SinkReports sink_reports_{client_, node_.name};
     sinks::SinkOptions sink_options_;
     sinks::Sinks sinks_{io_, config_.sinks, sink_options_};
     sinks::PollingSinks polling_sinks_{io_, sink_options_.report};
     nss::NameLinks name_links_{io_, link_options(), [this] { name_links_.publish(everything()); }};
     host::AgentStatus status_{io_, status_options()};
-    repair::Repairer repairer_{client_, clinic(), config_.repair};
+    repair::Repairer repairer_{client_, hooks(), config_.repair};
     http::Server http_{http_options(), http_backend()};
     Parts parts_;
 

@@ -103,7 +103,7 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     coord::set_log_levels(next.log.level, next.log.levels);
     observation_.configure(next.alerts);
     config_.commands = next.commands;
-    orders_.offer(jobs::command_kind, commands_.offers());
+    jobs_.offer(jobs::command_kind, commands_.offers());
     files_.configure(next.files);
     repairer_.configure(next.repair);
     declared_.configure({next.services, next.node_checks, next.repairs}, next.commands);

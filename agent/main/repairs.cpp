@@ -9,28 +9,29 @@
 namespace agent::main {
 namespace {
 
-repair::Signs collect_signs(const Surroundings& around,
-                            const Observation& observation,
-                            const config::Repairable& patient) {
+repair::Observations collect_observations(const Surroundings& around,
+                                          const Observation& observation,
+                                          const config::Repairable& repairable) {
     const auto& drained = around.registrar.drained();
-    repair::Signs signs{.unit = around.declared.find_unit(patient.unit),
-                        .is_drained = drained.host || drained.services.contains(patient.id),
-                        .has_full_disk = observation.has_full_disk()};
+    repair::Observations observed{.unit = around.declared.find_unit(repairable.unit),
+                                  .is_drained =
+                                      drained.host || drained.services.contains(repairable.id),
+                                  .has_full_disk = observation.has_full_disk()};
     const auto& checks = around.registrar.checks();
-    for (const auto& id : patient.checks)
+    for (const auto& id : repairable.checks)
         if (const auto found = checks.find(id); found != checks.end())
-            signs.checks.push_back(&found->second);
-    return signs;
+            observed.checks.push_back(&found->second);
+    return observed;
 }
 
 // A service may check the units of others, too. Only its own counts here.
-coord::Task<diagnosis::Sighting> examine_patient(const sources::DeclaredServices& declared,
-                                                 Observation& observation,
-                                                 config::Repairable patient) {
-    auto saw = co_await observation.examine(patient.id);
+coord::Task<diagnosis::Sighting> examine_repairable(const sources::DeclaredServices& declared,
+                                                    Observation& observation,
+                                                    config::Repairable repairable) {
+    auto saw = co_await observation.examine(repairable.id);
     saw.process = diagnosis::Process::unknown;
     saw.end.clear();
-    if (const auto* unit = declared.find_unit(patient.unit)) diagnosis::look_at(*unit, saw);
+    if (const auto* unit = declared.find_unit(repairable.unit)) diagnosis::look_at(*unit, saw);
     co_return saw;
 }
 
@@ -45,7 +46,7 @@ std::size_t count_hosts(const Surroundings& around, const Observation& observati
 
 std::string suspect_common_cause(const diagnosis::IllList& ill, const bulletins::Bulletins& told) {
     std::set<std::string_view> hosts;
-    for (const auto& [patient, illness] : ill.all()) hosts.insert(patient.host);
+    for (const auto& [repairable, fault] : ill.all()) hosts.insert(repairable.host);
     if (hosts.size() > 1 && ill.all().size() >= diagnosis::IllList::ill_max)
         return "too many instances are ill";
     return repair::find_common_cause(told.ill.findings, hosts.size(), ill.hosts().size());
@@ -62,20 +63,22 @@ run_repair(boost::asio::io_context& io, jobs::Launcher& launcher, std::string co
 
 }  // namespace
 
-repair::Clinic make_clinic(const Surroundings& around,
-                           Observation& observation,
-                           journal::Notes& notes,
-                           jobs::Launcher& launcher) {
+repair::RepairHooks make_repair_hooks(const Surroundings& around,
+                                      Observation& observation,
+                                      journal::Notes& notes,
+                                      jobs::Launcher& launcher) {
     using config::Repairable;
     auto& io = around.client.io();
     return {.node = around.node.name,
             .session_timeout = around.config.coord.session_timeout,
             .list = [around] { return around.declared.list_repairables(); },
-            .read = [around, &observation](
-                        const Repairable& one) { return collect_signs(around, observation, one); },
+            .read =
+                [around, &observation](const Repairable& one) {
+                    return collect_observations(around, observation, one);
+                },
             .examine =
                 [around, &observation](const Repairable& one) {
-                    return examine_patient(around.declared, observation, one);
+                    return examine_repairable(around.declared, observation, one);
                 },
             .count_hosts = [around, &observation] { return count_hosts(around, observation); },
             .common_cause =

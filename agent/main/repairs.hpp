@@ -13,9 +13,9 @@
 namespace agent::main {
 
 // All of these must outlive the result, which uses them only once the agent runs.
-repair::Clinic make_clinic(const Surroundings& around,
-                           Observation& observation,
-                           journal::Notes& notes,
-                           jobs::Launcher& launcher);
+repair::RepairHooks make_repair_hooks(const Surroundings& around,
+                                      Observation& observation,
+                                      journal::Notes& notes,
+                                      jobs::Launcher& launcher);
 
 }  // namespace agent::main

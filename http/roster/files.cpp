@@ -103,12 +103,12 @@ coord::Task<std::variant<std::vector<files::SetView>, Response>>
 view_sets(Api& api, const Request& request, std::string only) {
     using Views = std::variant<std::vector<files::SetView>, Response>;
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
-    std::function<coord::Task<Views>()> work = [library = api.backend.files,
+    std::function<coord::Task<Views>()> work = [store = api.backend.files,
                                                 only]() -> coord::Task<Views> {
-        const bool is_read = co_await library->catch_up();
+        const bool is_read = co_await store->catch_up();
         if (!is_read)
             co_return plain(503, "No cluster leader: this agent has not read the sets yet");
-        co_return library->view(only);
+        co_return store->view(only);
     };
     auto views = co_await api.agent.run<Views>(std::move(work), agent_patience);
     if (!views) co_return refuse_late();
@@ -121,30 +121,30 @@ coord::Task<Response> get_files_of_version(Api& api, const Request& request) {
         co_return plain(400, "Invalid version: use its number, or 0 for the decided one");
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     std::function<coord::Task<files::StoredVersion>()> work =
-        [library = api.backend.files, set = request.parameter, number] {
-            return library->read(set, static_cast<std::uint32_t>(*number));
+        [store = api.backend.files, set = request.parameter, number] {
+            return store->read(set, static_cast<std::uint32_t>(*number));
         };
     const auto version =
         co_await api.agent.run<files::StoredVersion>(std::move(work), agent_patience);
     if (!version) co_return refuse_late();
     if (version->refusal == agent::jobs::Refusal::none)
         co_return reply(request, encode_version(*version));
-    co_return reply_placed(request, {version->refusal, version->why});
+    co_return reply_job_answer(request, {version->refusal, version->why});
 }
 
 // On the agent thread.
-coord::Task<agent::jobs::Placed> push_files(Backend& backend, PushBody body) {
-    using agent::jobs::Placed;
+coord::Task<agent::jobs::JobAnswer> push_files(Backend& backend, PushBody body) {
+    using agent::jobs::JobAnswer;
     using agent::jobs::Refusal;
     if (!body.keys.empty()) {
         const auto synced = co_await backend.kv.sync();
-        if (!synced) co_return Placed{Refusal::unavailable, "the core has not answered"};
+        if (!synced) co_return JobAnswer{Refusal::unavailable, "the core has not answered"};
     }
     for (const auto& [name, key] : body.keys) {
         const auto entry = backend.kv.find(key);
         if (!entry)
-            co_return Placed{Refusal::missing,
-                             "the key \"" + key + "\" for " + name + " does not exist"};
+            co_return JobAnswer{Refusal::missing,
+                                "the key \"" + key + "\" for " + name + " does not exist"};
         body.request.files[name].content = entry->value;
         if (files::size_of(body.request.files) > files::version_bytes_max) break;  // It is refused.
     }
@@ -218,13 +218,13 @@ coord::Task<Response> put_file_set(Api& api, const Request& request) {
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     request.is_noted = true;
     body.value->request.deed.by = co_await find_author(api, request);
-    std::function<coord::Task<agent::jobs::Placed>()> work = [&backend = api.backend,
-                                                              push = std::move(*body.value)] {
+    std::function<coord::Task<agent::jobs::JobAnswer>()> work = [&backend = api.backend,
+                                                                 push = std::move(*body.value)] {
         return push_files(backend, push);
     };
-    const auto placed =
-        co_await api.agent.run<agent::jobs::Placed>(std::move(work), agent_patience);
-    co_return placed ? reply_placed(request, *placed) : refuse_late();
+    const auto answer =
+        co_await api.agent.run<agent::jobs::JobAnswer>(std::move(work), agent_patience);
+    co_return answer ? reply_job_answer(request, *answer) : refuse_late();
 }
 
 }  // namespace http

@@ -2,12 +2,12 @@
 // /v1/roster/files: sets of files, their versions, and how far each host is.
 //
 // Fed by:  Router.
-// Thread:  http; the library is used on the agent thread.
+// Thread:  http; the store is used on the agent thread.
 // Holds:   only a server's agent answers: see jobs.hpp. A key becomes a file only for a caller who
 //          may read the key and push the set.
-// Fails:   501 where orders are off; 400, 403, 404, 409 and 503 with the reason.
+// Fails:   501 where jobs are off; 400, 403, 404, 409 and 503 with the reason.
 
-#include "agent/fleet/files/library.hpp"
+#include "agent/fleet/files/version_store.hpp"
 #include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 

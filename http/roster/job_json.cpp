@@ -13,20 +13,20 @@ namespace {
 
 namespace jobs = agent::jobs;
 
-json::object encode_summary(jobs::Number number, const jobs::Job& job) {
-    const auto& stored = *job.order;
-    auto out = encode_order(number, stored.value);
-    std::map<jobs::TurnState, std::size_t> counts;
-    for (const auto& host : stored.value.hosts) ++counts[job.state_of(host)];
+json::object encode_summary(jobs::Number number, const jobs::JobEntry& entry) {
+    const auto& stored = *entry.job;
+    auto out = encode_job_record(number, stored.value);
+    std::map<jobs::TaskState, std::size_t> counts;
+    for (const auto& host : stored.value.hosts) ++counts[entry.state_of(host)];
     auto& by_state = out["Counts"].emplace_object();
     for (const auto& [state, count] : counts) by_state[jobs::word(state)] = count;
     out["CreatedMs"] = stored.created_ms;
-    out["EndedMs"] = job.is_running() ? 0 : stored.changed_ms;
+    out["EndedMs"] = entry.is_running() ? 0 : stored.changed_ms;
     return out;
 }
 
 json::object encode_progress(const jobs::ProgressName& name,
-                             const jobs::Ledger::Reported& reported) {
+                             const jobs::JobIndex::Reported& reported) {
     return {{"Name", text(name.name)},
             {"Node", text(name.node)},
             {"State", jobs::word(reported.value.state)},
@@ -35,10 +35,11 @@ json::object encode_progress(const jobs::ProgressName& name,
             {"UpdatedMs", reported.changed_ms}};
 }
 
-json::object encode_turn(const jobs::Job& job, const std::string& host) {
-    const auto* const stored = job.find_turn(host);
-    const auto turn = stored != nullptr ? stored->value : jobs::Turn{.state = job.state_of(host)};
-    auto out = fields_json(turn, &agent::Keys::consul, agent::Defaults::written);
+json::object encode_task(const jobs::JobEntry& entry, const std::string& host) {
+    const auto* const stored = entry.find_task(host);
+    const auto task =
+        stored != nullptr ? stored->value : jobs::HostTask{.state = entry.state_of(host)};
+    auto out = fields_json(task, &agent::Keys::consul, agent::Defaults::written);
     out["Node"] = text(host);
     out["UpdatedMs"] = stored != nullptr ? stored->changed_ms : 0;
     return out;
@@ -50,22 +51,22 @@ agent::rights::Resource resource_of(std::string_view kind) {
     return kind == "files" ? agent::rights::Resource::files : agent::rights::Resource::command;
 }
 
-json::object encode_order(jobs::Number number, const jobs::Order& order) {
-    auto out = fields_json(order, &agent::Keys::consul, agent::Defaults::written);
+json::object encode_job_record(jobs::Number number, const jobs::Job& job) {
+    auto out = fields_json(job, &agent::Keys::consul, agent::Defaults::written);
     out["ID"] = number;
-    out["Step"] = order.steps.empty() ? json::string() : text(order.steps[order.step]);
-    out["Hosts"] = order.hosts.size();
+    out["Step"] = job.steps.empty() ? json::string() : text(job.steps[job.step]);
+    out["Hosts"] = job.hosts.size();
     return out;
 }
 
-json::object encode_jobs(const jobs::Ledger& ledger, const Principal& who) {
+json::object encode_jobs(const jobs::JobIndex& index, const Principal& who) {
     json::array jobs;
-    for (const auto& [number, job] : boost::adaptors::reverse(ledger.jobs())) {
-        if (job.order && !who.is_hidden(resource_of(job.order->value.kind), job.order->value.name))
-            jobs.emplace_back(encode_summary(number, job));
+    for (const auto& [number, entry] : boost::adaptors::reverse(index.jobs())) {
+        if (entry.job && !who.is_hidden(resource_of(entry.job->value.kind), entry.job->value.name))
+            jobs.emplace_back(encode_summary(number, entry));
     }
     json::array progress;
-    for (const auto& [name, reported] : ledger.progress()) {
+    for (const auto& [name, reported] : index.progress()) {
         if (!name.name.starts_with(jobs::job_progress) &&
             !who.is_hidden(agent::rights::Resource::session, name.node))
             progress.emplace_back(encode_progress(name, reported));
@@ -73,36 +74,36 @@ json::object encode_jobs(const jobs::Ledger& ledger, const Principal& who) {
     return {{"Jobs", std::move(jobs)}, {"Progress", std::move(progress)}};
 }
 
-json::object encode_job(const jobs::Ledger& ledger,
+json::object encode_job(const jobs::JobIndex& index,
                         jobs::Number number,
                         const Principal& who,
                         std::uint64_t since) {
-    const auto& job = *ledger.find(number);
+    const auto& entry = *index.find(number);
     const auto progress_name = std::string(jobs::job_progress) + std::to_string(number);
-    json::array turns;
-    for (const auto& host : job.order->value.hosts) {
-        // A change of the order may change the state of hosts without a turn.
-        const auto* const stored = job.find_turn(host);
-        if ((stored != nullptr ? stored->stamp : job.order->stamp) <= since) continue;
+    json::array tasks;
+    for (const auto& host : entry.job->value.hosts) {
+        // A change of the job may change the state of hosts without a task.
+        const auto* const stored = entry.find_task(host);
+        if ((stored != nullptr ? stored->stamp : entry.job->stamp) <= since) continue;
         if (who.is_hidden(agent::rights::Resource::node, host)) continue;
-        auto turn = encode_turn(job, host);
-        const auto progress = ledger.progress().find({progress_name, host});
-        if (progress != ledger.progress().end() && jobs::is_claimed(job.state_of(host))) {
-            turn["Percent"] = progress->second.value.percent;
-            turn["Text"] = text(progress->second.value.text);
+        auto task = encode_task(entry, host);
+        const auto progress = index.progress().find({progress_name, host});
+        if (progress != index.progress().end() && jobs::is_claimed(entry.state_of(host))) {
+            task["Percent"] = progress->second.value.percent;
+            task["Text"] = text(progress->second.value.text);
         }
-        turns.emplace_back(std::move(turn));
+        tasks.emplace_back(std::move(task));
     }
-    auto out = encode_summary(number, job);
-    out["Turns"] = std::move(turns);
+    auto out = encode_summary(number, entry);
+    out["Turns"] = std::move(tasks);
     return out;
 }
 
-json::array encode_commands(const jobs::Ledger& ledger,
+json::array encode_commands(const jobs::JobIndex& index,
                             const Principal& who,
                             const std::function<bool(const std::string& host)>& has_left) {
     std::map<std::pair<std::string, jobs::Params>, json::array> hosts;
-    for (const auto& [host, offers] : ledger.offers()) {
+    for (const auto& [host, offers] : index.offers()) {
         if (who.is_hidden(agent::rights::Resource::node, host)) continue;
         if (has_left && has_left(host)) continue;
         for (const auto& offer : offers.offers)

@@ -6,8 +6,8 @@
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/plain_name.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
-#include "agent/fleet/jobs/board.hpp"
-#include "agent/fleet/jobs/orders.hpp"
+#include "agent/fleet/jobs/job_cache.hpp"
+#include "agent/fleet/jobs/job_engine.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/roster/job_json.hpp"
 #include "http/server/api.hpp"
@@ -26,34 +26,34 @@ constexpr const char* author_header = "X-Roster-Author";
 
 // ---- reading
 
-// Reads the ledger. `since`: the stamp that the caller has; 0: none.
-struct BoardRead {
-    std::function<std::uint64_t(const jobs::Ledger&)> find_stamp;
-    std::function<Response(const jobs::Ledger&, std::uint64_t since)> answer;
+// Reads the index. `since`: the stamp that the caller has; 0: none.
+struct CacheRead {
+    std::function<std::uint64_t(const jobs::JobIndex&)> find_stamp;
+    std::function<Response(const jobs::JobIndex&, std::uint64_t since)> answer;
 };
 
-std::uint64_t stamp_of_all(const jobs::Ledger& ledger) { return ledger.stamp(); }
+std::uint64_t stamp_of_all(const jobs::JobIndex& index) { return index.stamp(); }
 
-coord::Task<Response> read_board(Api& api, const Request& request, BoardRead read) {
+coord::Task<Response> read_cache(Api& api, const Request& request, CacheRead read) {
     const auto parsed = parse_read_options(request, api.options.datacenter);
     if (const auto* refusal = std::get_if<Response>(&parsed)) co_return *refusal;
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     const auto wait = wait_at_server(api, request);
     std::function<coord::Task<Response>()> work =
-        [&board = *api.backend.orders->board(),
+        [&cache = *api.backend.job_engine->cache(),
          read,
          wait,
          index = std::get<ReadOptions>(parsed).index]() -> coord::Task<Response> {
-        if (!board.is_synced())
+        if (!cache.is_synced())
             co_return plain(503, "No cluster leader: this agent has not read the jobs yet");
-        const auto since = board.own(index);
+        const auto since = cache.own(index);
         const std::function<bool()> is_changed = [&] {
-            return read.find_stamp(board.ledger()) > since;
+            return read.find_stamp(cache.index()) > since;
         };
-        if (!co_await board.wait(is_changed, wait))
+        if (!co_await cache.wait(is_changed, wait))
             co_return plain(429, "Too many queries wait for jobs");
-        auto response = read.answer(board.ledger(), since);
-        response.header.emplace_back("X-Consul-Index", std::to_string(board.ledger().stamp()));
+        auto response = read.answer(cache.index(), since);
+        response.header.emplace_back("X-Consul-Index", std::to_string(cache.index().stamp()));
         co_return response;
     };
     auto response = co_await api.agent.run<Response>(std::move(work), wait + agent_patience);
@@ -68,28 +68,28 @@ Response refuse_missing_job(const Request& request) {
 
 // ---- writing
 
-// Places or cancels an order on the agent thread, with a note for the journal.
-using OrderWork = std::function<coord::Task<jobs::Placed>(jobs::Orders&, coord::Note)>;
+// Submits or cancels a job on the agent thread, with a note for the journal.
+using JobWork = std::function<coord::Task<jobs::JobAnswer>(jobs::JobEngine&, coord::Note)>;
 
 coord::Task<Response>
-change_orders(Api& api, const Request& request, agent::journal::Entry deed, OrderWork change) {
+change_jobs(Api& api, const Request& request, agent::journal::Entry deed, JobWork change) {
     request.is_noted = true;
     const PreparedNote note{api.backend.notes, std::move(deed)};
-    std::function<coord::Task<jobs::Placed>()> work =
-        [&engine = *api.backend.orders, note, change] { return change(engine, note.make()); };
-    const auto placed = co_await api.agent.run<jobs::Placed>(std::move(work), agent_patience);
-    co_return placed ? reply_placed(request, *placed) : refuse_late();
+    std::function<coord::Task<jobs::JobAnswer>()> work =
+        [&engine = *api.backend.job_engine, note, change] { return change(engine, note.make()); };
+    const auto answer = co_await api.agent.run<jobs::JobAnswer>(std::move(work), agent_patience);
+    co_return answer ? reply_job_answer(request, *answer) : refuse_late();
 }
 
-agent::Parsed<jobs::Placement> read_command_order(const Request& request) {
-    return agent::decode_json<jobs::Placement>(request.body, [&](const agent::JsonReader& in) {
-        jobs::Placement placement{
+agent::Parsed<jobs::JobRequest> read_command_job(const Request& request) {
+    return agent::decode_json<jobs::JobRequest>(request.body, [&](const agent::JsonReader& in) {
+        jobs::JobRequest wanted{
             {.kind = jobs::command_kind, .name = request.parameter, .steps = {"run"}}};
-        agent::read_fields(in, placement.targets);
+        agent::read_fields(in, wanted.targets);
         if (const auto* params = in.find("Params"))
-            agent::read_value(in, "Params", *params, placement.order.params);
-        if (in.error().empty()) in.error() = jobs::find_fault(placement.order.params);
-        return placement;
+            agent::read_value(in, "Params", *params, wanted.job.params);
+        if (in.error().empty()) in.error() = jobs::find_fault(wanted.job.params);
+        return wanted;
     });
 }
 
@@ -109,9 +109,9 @@ std::string find_unknown_key(const std::string& body) {
 }
 
 // Returns why no host can run it; empty if one may.
-std::string find_unknown_command(const jobs::Orders& engine, const std::string& name) {
+std::string find_unknown_command(const jobs::JobEngine& engine, const std::string& name) {
     std::set<std::string_view> names;
-    for (const auto& [host, offers] : engine.board()->ledger().offers()) {
+    for (const auto& [host, offers] : engine.cache()->index().offers()) {
         if (engine.has_left(host)) continue;
         for (const auto& offer : offers.offers)
             if (offer.kind == jobs::command_kind) names.insert(offer.name);
@@ -123,20 +123,20 @@ std::string find_unknown_command(const jobs::Orders& engine, const std::string& 
                          : "did you mean \"" + std::string(near) + "\"?");
 }
 
-std::string describe_command_order(const jobs::Placement& placement) {
+std::string describe_command_job(const jobs::JobRequest& wanted) {
     std::string text = "ordered";
-    for (const auto& [name, value] : placement.order.params) text += " " + name + "=" + value;
+    for (const auto& [name, value] : wanted.job.params) text += " " + name + "=" + value;
     text += " on";
-    for (const auto& term : placement.targets.on) text += " " + term;
+    for (const auto& term : wanted.targets.on) text += " " + term;
     return text;
 }
 
 }  // namespace
 
 coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& request) {
-    auto* const engine = api.backend.orders;
+    auto* const engine = api.backend.job_engine;
     if (engine == nullptr) co_return plain(501, "This agent takes no orders");
-    if (engine->board() != nullptr) co_return std::nullopt;
+    if (engine->cache() != nullptr) co_return std::nullopt;
     request.is_noted = true;
     const auto author = co_await find_author(api, request);
     auto passed = to_pass_on(api, request);
@@ -165,17 +165,17 @@ coord::Task<std::string> find_author(Api& api, const Request& request) {
     co_return said.ends_with(" on " + host) ? said : who->describe();
 }
 
-Response reply_placed(const Request& request, const jobs::Placed& placed) {
-    switch (placed.refusal) {
-        case jobs::Refusal::off: return plain(501, placed.why);
-        case jobs::Refusal::invalid: return plain(400, placed.why);
-        case jobs::Refusal::missing: return plain(404, placed.why);
-        case jobs::Refusal::conflict: return plain(409, placed.why);
-        case jobs::Refusal::unavailable: return plain(503, placed.why);
+Response reply_job_answer(const Request& request, const jobs::JobAnswer& answer) {
+    switch (answer.refusal) {
+        case jobs::Refusal::off: return plain(501, answer.why);
+        case jobs::Refusal::invalid: return plain(400, answer.why);
+        case jobs::Refusal::missing: return plain(404, answer.why);
+        case jobs::Refusal::conflict: return plain(409, answer.why);
+        case jobs::Refusal::unavailable: return plain(503, answer.why);
         case jobs::Refusal::none: break;
     }
-    auto out = encode_order(placed.number, placed.order);
-    out["Nodes"] = agent::value_json(placed.order.hosts, &agent::Keys::consul);
+    auto out = encode_job_record(answer.number, answer.job);
+    out["Nodes"] = agent::value_json(answer.job.hosts, &agent::Keys::consul);
     return reply(request, out);
 }
 
@@ -188,67 +188,67 @@ coord::Task<Response> get_jobs(Api& api, const Request& request) {
         if (const auto refused = api.gate.refuse(who, Resource::command, "", access))
             co_return reject(*refused);
     }
-    BoardRead read{stamp_of_all, [request](const jobs::Ledger& ledger, std::uint64_t) {
-                       return reply(request, encode_jobs(ledger, *request.principal));
+    CacheRead read{stamp_of_all, [request](const jobs::JobIndex& index, std::uint64_t) {
+                       return reply(request, encode_jobs(index, *request.principal));
                    }};
-    co_return co_await read_board(api, request, std::move(read));
+    co_return co_await read_cache(api, request, std::move(read));
 }
 
 coord::Task<Response> get_job(Api& api, const Request& request) {
     const auto number = jobs::parse_number(request.parameter).value_or(0);
-    BoardRead read;
-    read.find_stamp = [number](const jobs::Ledger& ledger) {
-        const auto* const job = ledger.find(number);
-        return job == nullptr ? ledger.stamp() + 1 : job->stamp;
+    CacheRead read;
+    read.find_stamp = [number](const jobs::JobIndex& index) {
+        const auto* const entry = index.find(number);
+        return entry == nullptr ? index.stamp() + 1 : entry->stamp;
     };
-    read.answer = [request, number](const jobs::Ledger& ledger, std::uint64_t since) {
-        const auto* const job = ledger.find(number);
+    read.answer = [request, number](const jobs::JobIndex& index, std::uint64_t since) {
+        const auto* const entry = index.find(number);
         const auto& who = *request.principal;
-        if (job == nullptr ||
-            who.is_hidden(resource_of(job->order->value.kind), job->order->value.name))
+        if (entry == nullptr ||
+            who.is_hidden(resource_of(entry->job->value.kind), entry->job->value.name))
             return refuse_missing_job(request);
-        return reply(request, encode_job(ledger, number, who, request.has("changes") ? since : 0));
+        return reply(request, encode_job(index, number, who, request.has("changes") ? since : 0));
     };
-    return read_board(api, request, std::move(read));
+    return read_cache(api, request, std::move(read));
 }
 
 coord::Task<Response> get_commands(Api& api, const Request& request) {
-    const auto has_left = [engine = api.backend.orders](const std::string& host) {
+    const auto has_left = [engine = api.backend.job_engine](const std::string& host) {
         return engine->has_left(host);
     };
-    BoardRead read{stamp_of_all, [request, has_left](const jobs::Ledger& ledger, std::uint64_t) {
-                       return reply(request, encode_commands(ledger, *request.principal, has_left));
+    CacheRead read{stamp_of_all, [request, has_left](const jobs::JobIndex& index, std::uint64_t) {
+                       return reply(request, encode_commands(index, *request.principal, has_left));
                    }};
-    return read_board(api, request, std::move(read));
+    return read_cache(api, request, std::move(read));
 }
 
 coord::Task<Response> put_command(Api& api, const Request& request) {
     if (!agent::is_plain_name(request.parameter))
         co_return plain(400,
                         "The name of a command has letters, digits, hyphens and underscores only");
-    auto read = read_command_order(request);
+    auto read = read_command_job(request);
     if (read.value) read.error = find_unknown_key(request.body);
     if (!read.error.empty()) co_return plain(400, "Invalid order: " + read.error);
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
-    auto& placement = *read.value;
-    placement.order.by = co_await find_author(api, request);
+    auto& wanted = *read.value;
+    wanted.job.by = co_await find_author(api, request);
     agent::journal::Entry deed{.kind = agent::journal::Subject::job,
                                .key = request.parameter,
-                               .what = describe_command_order(placement),
-                               .why = placement.targets.reason,
-                               .by = placement.order.by};
-    OrderWork place = [placement](jobs::Orders& engine,
-                                  coord::Note note) -> coord::Task<jobs::Placed> {
-        auto noted = placement;
+                               .what = describe_command_job(wanted),
+                               .why = wanted.targets.reason,
+                               .by = wanted.job.by};
+    JobWork submit = [wanted](jobs::JobEngine& engine,
+                              coord::Note note) -> coord::Task<jobs::JobAnswer> {
+        auto noted = wanted;
         noted.note = std::move(note);
-        const auto& board = *engine.board();
-        jobs::Placed unknown{jobs::Refusal::missing,
-                             find_unknown_command(engine, noted.order.name)};
-        if (!unknown.why.empty() && board.is_synced() && engine.why_off().empty())
+        const auto& cache = *engine.cache();
+        jobs::JobAnswer unknown{jobs::Refusal::missing,
+                                find_unknown_command(engine, noted.job.name)};
+        if (!unknown.why.empty() && cache.is_synced() && engine.why_off().empty())
             co_return unknown;
-        co_return co_await engine.place(std::move(noted));
+        co_return co_await engine.submit(std::move(noted));
     };
-    co_return co_await change_orders(api, request, std::move(deed), std::move(place));
+    co_return co_await change_jobs(api, request, std::move(deed), std::move(submit));
 }
 
 coord::Task<Response> delete_job(Api& api, const Request& request) {
@@ -259,26 +259,26 @@ coord::Task<Response> delete_job(Api& api, const Request& request) {
         reading.target.query.emplace_back("token", token_in(request));
     const auto found = co_await get_job(api, reading);
     if (found.status != 200) co_return found;
-    const auto order = agent::decode_json<jobs::Order>(found.body, [](const agent::JsonReader& in) {
-                           return jobs::Order{.kind = in.text("Kind"), .name = in.text("Name")};
-                       }).value.value_or(jobs::Order());
+    const auto job = agent::decode_json<jobs::Job>(found.body, [](const agent::JsonReader& in) {
+                         return jobs::Job{.kind = in.text("Kind"), .name = in.text("Name")};
+                     }).value.value_or(jobs::Job());
     const auto who = co_await api.gate.complete(request.principal);
-    if (const auto refused = api.gate.refuse(
-            *who, resource_of(order.kind), order.name, agent::rights::Access::write))
+    if (const auto refused =
+            api.gate.refuse(*who, resource_of(job.kind), job.name, agent::rights::Access::write))
         co_return plain(403, refused->message);
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     const auto by = co_await find_author(api, request);
-    agent::journal::Entry deed{.kind = order.kind == jobs::command_kind
+    agent::journal::Entry deed{.kind = job.kind == jobs::command_kind
                                            ? agent::journal::Subject::job
                                            : agent::journal::Subject::files,
-                               .key = order.name,
+                               .key = job.name,
                                .what = "job " + request.parameter + " cancelled",
                                .by = by};
-    OrderWork cancel = [number = jobs::parse_number(request.parameter).value_or(0),
-                        by](jobs::Orders& engine, coord::Note note) {
+    JobWork cancel = [number = jobs::parse_number(request.parameter).value_or(0),
+                      by](jobs::JobEngine& engine, coord::Note note) {
         return engine.cancel(number, by, std::move(note));
     };
-    co_return co_await change_orders(api, request, std::move(deed), std::move(cancel));
+    co_return co_await change_jobs(api, request, std::move(deed), std::move(cancel));
 }
 
 }  // namespace http

@@ -1,13 +1,13 @@
 #pragma once
-// /v1/roster/jobs and /v1/roster/commands: orders, their results, and what hosts allow.
+// /v1/roster/jobs and /v1/roster/commands: jobs, their results, and what hosts allow.
 //
 // Fed by:  Router.
-// Thread:  http; the orders are read on the agent thread.
+// Thread:  http; the jobs are read on the agent thread.
 // Holds:   only a server's agent answers. A plain member checks its caller's right, and passes the
 //          request on; the server then checks the right of the token, or else of that host.
-// Fails:   501 where orders are off; 400, 404, 409 and 503 with the reason.
+// Fails:   501 where jobs are off; 400, 404, 409 and 503 with the reason.
 
-#include "agent/fleet/jobs/placement.hpp"
+#include "agent/fleet/jobs/job_request.hpp"
 #include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
@@ -24,12 +24,12 @@ coord::Task<Response> delete_job(Api& api, const Request& request);
 coord::Task<Response> get_commands(Api& api, const Request& request);
 coord::Task<Response> put_command(Api& api, const Request& request);
 
-// For every kind of order:
+// For every kind of job:
 
 // Returns nothing on a server's agent, which must answer itself.
 coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& request);
 // "user deploy on host4", also if that host has passed the request on.
 coord::Task<std::string> find_author(Api& api, const Request& request);
-Response reply_placed(const Request& request, const agent::jobs::Placed& placed);
+Response reply_job_answer(const Request& request, const agent::jobs::JobAnswer& answer);
 
 }  // namespace http

@@ -2,7 +2,7 @@
 
 #include "agent/base/config/spelling.hpp"
 #include "agent/base/model/field_reader.hpp"
-#include "agent/fleet/jobs/orders.hpp"
+#include "agent/fleet/jobs/job_engine.hpp"
 #include "agent/fleet/jobs/own_progress.hpp"
 #include "http/server/api.hpp"
 #include "http/server/cross_origin.hpp"
@@ -16,7 +16,7 @@ namespace {
 
 struct ProgressBody {
     agent::jobs::Progress progress;
-    agent::jobs::Lifeline lifeline;
+    agent::jobs::Liveness liveness;
     bool is_only_result = false;  // for the progress that is there
 };
 
@@ -28,8 +28,8 @@ ProgressBody read_progress_body(const agent::JsonReader& in) {
     percent = static_cast<unsigned>(in.number("Percent", 0, whole));
     text = in.text("Text");
     if (const auto* given = in.find("State")) agent::read_value(in, "State", *given, state);
-    if (const auto* ttl = in.find("TTL")) agent::read_value(in, "TTL", *ttl, body.lifeline.ttl);
-    body.lifeline.process = static_cast<int>(in.number("PID", 0, std::numeric_limits<int>::max()));
+    if (const auto* ttl = in.find("TTL")) agent::read_value(in, "TTL", *ttl, body.liveness.ttl);
+    body.liveness.process = static_cast<int>(in.number("PID", 0, std::numeric_limits<int>::max()));
     body.is_only_result = !in.has("Percent");
     if (body.is_only_result && state == ProgressState::running)
         in.wrong("Percent", "a number from 0 to 100");
@@ -52,7 +52,7 @@ std::string find_unknown_field(const std::string& body) {
     return {};
 }
 
-// `job`: the order whose progress it is; 0: none.
+// `job`: the job whose progress it is; 0: none.
 coord::Task<Response>
 keep_progress(Api& api, const Request& request, std::string name, agent::jobs::Number job) {
     if (name.empty() || name.size() > agent::jobs::progress_name_bytes_max)
@@ -62,19 +62,19 @@ keep_progress(Api& api, const Request& request, std::string name, agent::jobs::N
     auto read = agent::decode_json<ProgressBody>(request.body, read_progress_body);
     if (read.value) read.error = find_unknown_field(request.body);
     if (!read.error.empty()) co_return plain(400, "Invalid progress: " + read.error);
-    auto* const engine = api.backend.orders;
+    auto* const engine = api.backend.job_engine;
     if (engine == nullptr) co_return plain(501, "This agent keeps no progress");
     // In a container or on another host, the number means another process.
     const auto& caller = request.principal->caller;
-    if (!caller.place || caller.place->is_contained) read.value->lifeline.process = 0;
+    if (!caller.place || caller.place->is_contained) read.value->liveness.process = 0;
     std::function<coord::Task<Response>()> work =
         [engine, request, name, job, body = std::move(*read.value)]() -> coord::Task<Response> {
         if (job != 0 && !engine->is_performing(job))
             co_return plain(404, "This host does not run job " + std::to_string(job));
         auto& all = engine->progress();
-        if (body.is_only_result && !all.end(name, body.progress.state, body.lifeline.process))
+        if (body.is_only_result && !all.end(name, body.progress.state, body.liveness.process))
             co_return plain(404, "No progress of this name is running on this host");
-        if (!body.is_only_result && !all.put(name, body.progress, body.lifeline))
+        if (!body.is_only_result && !all.put(name, body.progress, body.liveness))
             co_return plain(429, "Limit reached: " + all.describe_limit());
         co_return reply(request, json::value(true));
     };

@@ -3,9 +3,9 @@
 //
 // Fed by:  Router.
 // Thread:  http; the progress is kept on the agent thread.
-// Holds:   the progress of an order needs no right, because its command may run as any user. It is
-//          taken only from this host, while the host carries out that order.
-// Fails:   400 for a malformed name or body; 404 for an order that does not run here, or a result
+// Holds:   the progress of a job needs no right, because its command may run as any user. It is
+//          taken only from this host, while the host carries out that job.
+// Fails:   400 for a malformed name or body; 404 for a job that does not run here, or a result
 //          without progress; 429 if there are too many.
 
 #include "coord/base/async.hpp"

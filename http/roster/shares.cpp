@@ -1,7 +1,7 @@
 #include "http/roster/shares.hpp"
 
 #include "agent/fleet/coordination/coordination.hpp"
-#include "agent/fleet/shares/visit.hpp"
+#include "agent/fleet/shares/worker_request.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/cross_origin.hpp"
@@ -55,21 +55,23 @@ std::optional<std::string> find_worker_fault(const WorkerBody& sent) {
     return std::nullopt;
 }
 
-shares::Visit visit_of(const Api& api, const Request& request, const WorkerBody& sent) {
-    shares::Visit visit{{.share = request.parameter}, shares::parse_ticket(sent.ticket)};
-    if (!visit.ticket) {
-        visit.application.parts = sent.parts;
-        visit.application.capacity = sent.at_once;
-        visit.application.process = {
+shares::WorkerRequest
+read_worker_request(const Api& api, const Request& request, const WorkerBody& sent) {
+    shares::WorkerRequest serve_worker{{.share = request.parameter},
+                                       shares::parse_ticket(sent.ticket)};
+    if (!serve_worker.ticket) {
+        serve_worker.join_request.parts = sent.parts;
+        serve_worker.join_request.capacity = sent.at_once;
+        serve_worker.join_request.process = {
             .host = api.options.node, .user = request.principal->describe(), .command = sent.name};
     }
-    if (sent.running) visit.work.running.insert(sent.running->begin(), sent.running->end());
-    visit.work.done.insert(sent.done.begin(), sent.done.end());
-    visit.leaves = sent.leaves;
-    return visit;
+    if (sent.running) serve_worker.work.running.insert(sent.running->begin(), sent.running->end());
+    serve_worker.work.done.insert(sent.done.begin(), sent.done.end());
+    serve_worker.leaves = sent.leaves;
+    return serve_worker;
 }
 
-json::object encode_visit(const shares::VisitResult& result) {
+json::object encode_worker_reply(const shares::WorkerReply& result) {
     json::array parts;
     for (const auto& [part, fence] : result.assignment.fences)
         parts.push_back(json::object{{"Part", part}, {"Fence", static_cast<std::int64_t>(fence)}});
@@ -176,12 +178,12 @@ coord::Task<Response> put_share(Api& api, const Request& request) {
         [&io = api.backend.agent_io,
          core = api.options.core_access,
          request,
-         asked = visit_of(api, request, *sent.value)]() -> coord::Task<Response> {
-        const auto result = co_await shares::visit(io, core, asked);
+         asked = read_worker_request(api, request, *sent.value)]() -> coord::Task<Response> {
+        const auto result = co_await shares::serve_worker(io, core, asked);
         if (!result && result.error() == coord::Errc::no_node)
             co_return plain(410, "The ticket has expired: stop all parts, and join again");
         if (!result) co_return refuse_share(request, result.error());
-        co_return reply(request, asked.leaves ? json::value(true) : encode_visit(*result));
+        co_return reply(request, asked.leaves ? json::value(true) : encode_worker_reply(*result));
     };
     co_return co_await on_agent(api, std::move(errand));
 }

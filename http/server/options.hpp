@@ -45,13 +45,13 @@ namespace agent::coordination {
 class Coordination;
 }
 namespace agent::files {
-class Library;
+class VersionStore;
 }
 namespace agent::following {
 class Following;
 }
 namespace agent::jobs {
-class Orders;
+class JobEngine;
 }
 namespace agent::overview {
 class HostWatch;
@@ -87,8 +87,8 @@ struct Backend {
     agent::overview::HostKeeper* hosts = nullptr;               // null: no absent hosts
     agent::journal::Notes* notes = nullptr;  // null: only this agent's journal has the authors
     agent::overview::Questions* questions = nullptr;   // null: hosts are not asked
-    agent::jobs::Orders* orders = nullptr;             // null: no jobs
-    agent::files::Library* files = nullptr;            // null: no sets of files
+    agent::jobs::JobEngine* job_engine = nullptr;      // null: no jobs
+    agent::files::VersionStore* files = nullptr;       // null: no sets of files
     agent::following::Following* following = nullptr;  // null: the catalog has everything
     agent::overview::HostWatch* this_host = nullptr;   // null: the overview is as last published
 };

@@ -1,10 +1,10 @@
-// Hosts for jobs_bench.py: each has a session, a node and the agent's real inbox, and does the
+// Hosts for jobs_bench.py: each has a session, a node and the agent's real receiver, and does the
 // command "nothing" at once. They end with standard input.
 //
 // usage: simulated_hosts CONNECT COUNT
 
 #include "agent/fleet/jobs/allowed_command.hpp"
-#include "agent/fleet/jobs/inbox.hpp"
+#include "agent/fleet/jobs/task_receiver.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
@@ -18,14 +18,16 @@ namespace {
 
 namespace jobs = agent::jobs;
 
-class Nothing : public jobs::Performer {
+class Nothing : public jobs::TaskHandler {
 public:
-    coord::Task<void> perform(std::shared_ptr<jobs::Duty> duty) override {
-        duty->turn.exit_code = 0;
-        duty->turn.state = jobs::TurnState::done;
+    coord::Task<void> perform(std::shared_ptr<jobs::ClaimedTask> claimed) override {
+        claimed->task.exit_code = 0;
+        claimed->task.state = jobs::TaskState::done;
         co_return;
     }
-    coord::Task<void> resume(std::shared_ptr<jobs::Duty> duty) override { return perform(duty); }
+    coord::Task<void> resume(std::shared_ptr<jobs::ClaimedTask> claimed) override {
+        return perform(claimed);
+    }
 };
 
 class SimulatedHost {
@@ -33,9 +35,9 @@ public:
     SimulatedHost(boost::asio::io_context& io, const std::string& connect, const std::string& name)
         : client_(io,
                   {.connect = connect, .session_timeout = std::chrono::seconds(30), .resume = {}}),
-          inbox_(client_, {name, [] { return true; }, [] { return ""; }}) {
-        inbox_.add(jobs::command_kind, nothing_);
-        inbox_.offer(jobs::command_kind, {{.name = "nothing"}});
+          receiver_(client_, {name, [] { return true; }, [] { return ""; }}) {
+        receiver_.add(jobs::command_kind, nothing_);
+        receiver_.offer(jobs::command_kind, {{.name = "nothing"}});
         client_.start();
         coord::spawn(io, "join", join(name));
     }
@@ -49,12 +51,12 @@ private:
         const auto made = co_await client_.create(
             agent::node_path(name), encode(node), coord::CreateMode::ephemeral);
         if (!made) std::cerr << name << ": " << made.error().message() << "\n";
-        inbox_.start();
+        receiver_.start();
     }
 
     coord::Client client_;
     Nothing nothing_;
-    jobs::Inbox inbox_;
+    jobs::TaskReceiver receiver_;
 };
 
 }  // namespace

@@ -31,14 +31,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         fuzz::expect(files::decode_files(encode(pushed)).value == pushed);
     }
     const auto decision = files::decode_decision(text).value.value_or(files::Decision());
-    files::steer(decision, "host1", files::Holding(), true);
+    files::plan_catch_up(decision, "host1", files::InstalledVersion(), true);
     if (auto history = files::decode_history(text).value) {
         files::find_earlier(*history);
         files::add_push(*history, decision, {.label = label_for(*history, "digest")});
         fuzz::expect(history->pushes.size() <= files::pushes_max);
     }
-    files::decode_report(text);
-    agent::decode_fields<files::InstallRequest>(text);
-    agent::decode_fields<files::Manifest>(text);
+    std::ignore = files::decode_report(text);
+    std::ignore = agent::decode_fields<files::InstallRequest>(text);
+    std::ignore = agent::decode_fields<files::Manifest>(text);
     return 0;
 }

@@ -7,8 +7,8 @@
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/name_list.hpp"
 #include "agent/discovery/following/coverage.hpp"
+#include "agent/discovery/following/excerpt_cache.hpp"
 #include "agent/discovery/following/interest.hpp"
-#include "agent/discovery/following/loans.hpp"
 #include "agent/discovery/registry/earlier_release.hpp"
 #include "agent/discovery/registry/local_service.hpp"
 #include "agent/status/journal/segments.hpp"
@@ -66,11 +66,11 @@ void follow_saved(const agent::catalog::SavedCatalog& saved) {
         for (std::size_t i = 0; i < names->size(); ++i) fuzz::expect(names->contains(names->at(i)));
     }
     following::Coverage coverage;
-    following::Loans loans(coverage);
+    following::ExcerptCache cache(coverage);
     for (const auto* name : {"db", "db", "web"})
-        loans.lend({following::Subject::Kind::service, name}, saved, {});
-    loans.end([](const auto&, auto) { return true; });
-    fuzz::expect(loans.size() == 0);
+        cache.put({following::Subject::Kind::service, name}, saved, {});
+    cache.end([](const auto&, auto) { return true; });
+    fuzz::expect(cache.size() == 0);
 }
 
 }  // namespace

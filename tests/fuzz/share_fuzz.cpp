@@ -2,9 +2,9 @@
 //
 // The input is tried as each of them; its lines are the names of znodes.
 
-#include "agent/fleet/repair/turns.hpp"
+#include "agent/fleet/repair/permits.hpp"
 #include "agent/fleet/shares/records.hpp"
-#include "agent/fleet/shares/visit.hpp"
+#include "agent/fleet/shares/worker_request.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <numeric>
@@ -26,7 +26,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     std::vector<std::string> names;
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);) names.push_back(line);
-    const auto quotas = shares::deal(parts, shares::read_seats(names));
+    const auto quotas = shares::compute_quotas(parts, shares::read_worker_names(names));
     expect(std::reduce(quotas.begin(), quotas.end(), std::uint64_t{0}) <= parts);
     expect(shares::order_free(parts, names, 0, 1).size() <= parts);
     return 0;

@@ -163,24 +163,24 @@ void show_overview(std::string_view lines) {
 
 // The lines are an order, a host's turn in it, its offers, and its progress.
 void show_job(std::string_view lines) {
-    agent::jobs::Ledger ledger;
+    agent::jobs::JobIndex index;
     for (const auto* path : {"/roster/orders/1",
                              "/roster/turns/a/1",
                              "/roster/turns/a",
                              "/roster/progress/job%2F1@a"}) {
         const auto line = lines.substr(0, lines.find('\n'));
         lines.remove_prefix(std::min(line.size() + 1, lines.size()));
-        ledger.put({path, std::string(line), {}});
+        index.put({path, std::string(line), {}});
     }
     static const http::Gate gate(
         std::make_shared<agent::rights::Permissions>(
             agent::config::AccessControl::off, std::vector<agent::config::Grant>(), 0U),
         [] { return std::int64_t{0}; });
     const auto who = gate.meet(-1);
-    boost::json::parse(serialize(http::encode_jobs(ledger, *who)));
-    boost::json::parse(serialize(http::encode_commands(ledger, *who)));
-    if (ledger.find(1) != nullptr)
-        boost::json::parse(serialize(http::encode_job(ledger, 1, *who, 0)));
+    boost::json::parse(serialize(http::encode_jobs(index, *who)));
+    boost::json::parse(serialize(http::encode_commands(index, *who)));
+    if (index.find(1) != nullptr)
+        boost::json::parse(serialize(http::encode_job(index, 1, *who, 0)));
 }
 
 void read_small_records(std::string_view text) {

@@ -17,7 +17,7 @@ namespace agent::cli {
 namespace {
 
 struct FilesOptions {
-    OrderFlags flags;
+    JobFlags flags;
     std::string set;
     std::vector<std::string> paths;
     std::string base;               // of relative paths
@@ -192,7 +192,7 @@ int roll_set_back(const Console& console, const FilesOptions& options) {
 using FilesAction = int (*)(const Console&, const FilesOptions&);
 
 // `roster files --http-addr A push` must not push to another agent.
-void take_flags_of_files(const CLI::App& files, OrderFlags& flags) {
+void take_flags_of_files(const CLI::App& files, JobFlags& flags) {
     for (const auto* typed : files.parse_order()) {
         if (typed->check_lname("json")) flags.json = true;
         if (typed->check_lname("http-addr")) flags.http_addr = typed->as<std::string>();
@@ -246,7 +246,7 @@ void add_pushing(CLI::App& command, FilesOptions& options) {
         "Returns 0 if the version is active, 1 if no file was touched, 5 if it was\n"
         "withdrawn, 6 if hosts fell silent after their vote, and 75 after --wait.");
     command.add_flag("--overwrite", options.overwrites, "Set files aside that were edited by hand");
-    add_order_flags(command, options.flags);
+    add_job_flags(command, options.flags);
 }
 
 }  // namespace

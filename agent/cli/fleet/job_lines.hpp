@@ -1,5 +1,5 @@
 #pragma once
-// Turns the successive states of a job into lines for a terminal or a log.
+// HostTasks the successive states of a job into lines for a terminal or a log.
 //
 // Fed by:  follow_job().
 // Thread:  any; it has no clock.
@@ -18,7 +18,7 @@ class JobLines {
 public:
     explicit JobLines(const Console& console) : console_(console) {}
 
-    // Returns what is new in these turns.
+    // Returns what is new in these tasks.
     std::string take(const ShownJob& job);
 
 private:
@@ -28,7 +28,7 @@ private:
         std::int64_t output_bytes = 0;
     };
 
-    static std::string take_output(const ShownTurn& turn, Printed& printed);
+    static std::string take_output(const ShownTask& task, Printed& printed);
 
     const Console& console_;
     std::map<std::string, Printed> printed_;  // by host

@@ -13,8 +13,8 @@ namespace {
 constexpr std::int64_t whole_percent = 100;
 constexpr std::int64_t count_max = std::numeric_limits<std::uint32_t>::max();  // Sums must fit.
 
-ShownTurn read_turn(const JsonReader& in) {
-    ShownTurn turn{in.text("Node"),
+ShownTask read_task(const JsonReader& in) {
+    ShownTask task{in.text("Node"),
                    in.text("Step"),
                    {},
                    in.text("Why"),
@@ -22,9 +22,9 @@ ShownTurn read_turn(const JsonReader& in) {
                    in.number("OutputBytes"),
                    {},
                    in.text("Text")};
-    if (const auto* state = in.find("State")) read_value(in, "State", *state, turn.state);
-    if (in.has("Percent")) turn.percent = in.number("Percent", 0, whole_percent);
-    return turn;
+    if (const auto* state = in.find("State")) read_value(in, "State", *state, task.state);
+    if (in.has("Percent")) task.percent = in.number("Percent", 0, whole_percent);
+    return task;
 }
 
 std::string read_title(const JsonReader& in) {
@@ -38,12 +38,12 @@ std::string read_title(const JsonReader& in) {
     return title;
 }
 
-std::map<jobs::TurnState, std::int64_t> read_counts(const JsonReader& in) {
-    std::map<jobs::TurnState, std::int64_t> counts;
-    constexpr auto states = words(jobs::TurnState());
+std::map<jobs::TaskState, std::int64_t> read_counts(const JsonReader& in) {
+    std::map<jobs::TaskState, std::int64_t> counts;
+    constexpr auto states = words(jobs::TaskState());
     for (std::size_t i = 0; i < states.size(); ++i)
         if (in.has(states[i]))
-            counts[static_cast<jobs::TurnState>(i)] = in.number(states[i], 0, count_max);
+            counts[static_cast<jobs::TaskState>(i)] = in.number(states[i], 0, count_max);
     return counts;
 }
 
@@ -64,7 +64,7 @@ ShownJob read_job(const JsonReader& in) {
             read_inner(in, "Counts", read_counts),
             read_texts(in, "Nodes"),
             read_texts(in, "Away"),
-            read_list(in, "Turns", read_turn),
+            read_list(in, "Turns", read_task),
             read_texts(in, "LeftOut")};
 }
 
@@ -93,7 +93,7 @@ std::string format_counts(const ShownJob& job) {
     std::string open;
     for (const auto& [state, count] : job.counts) {
         // "Done" would say that the files of a push are in use.
-        const bool is_staged = job.step == "stage" && state == jobs::TurnState::done;
+        const bool is_staged = job.step == "stage" && state == jobs::TaskState::done;
         const auto part = fmt::format(", {} {}", count, is_staged ? "staged" : jobs::word(state));
         if (jobs::is_over(state))
             ended += part;
@@ -106,7 +106,7 @@ std::string format_counts(const ShownJob& job) {
 std::int64_t percent_of(const ShownJob& job) {
     std::int64_t over = 0;
     for (const auto& [state, count] : job.counts)
-        if (jobs::is_over(state) && state != jobs::TurnState::skipped) over += count;
+        if (jobs::is_over(state) && state != jobs::TaskState::skipped) over += count;
     return job.hosts == 0 ? 0 : over * whole_percent / job.hosts;
 }
 

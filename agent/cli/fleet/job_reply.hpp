@@ -6,7 +6,7 @@
 
 #include "agent/base/model/field_reader.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/fleet/jobs/order.hpp"
+#include "agent/fleet/jobs/job.hpp"
 
 #include <cstdint>
 #include <map>
@@ -25,10 +25,10 @@ struct ShownProgress {
     std::int64_t updated_ms = 0;
 };
 
-struct ShownTurn {
+struct ShownTask {
     std::string node;
     std::string step;
-    jobs::TurnState state{};
+    jobs::TaskState state{};
     std::string why;
     std::string output;
     std::int64_t output_bytes = 0;
@@ -47,10 +47,10 @@ struct ShownJob {
     std::int64_t hosts = 0;
     std::int64_t batch = 0;
     std::int64_t created_ms = 0;
-    std::map<jobs::TurnState, std::int64_t> counts;
-    std::vector<std::string> nodes;  // only in the reply to a new order
+    std::map<jobs::TaskState, std::int64_t> counts;
+    std::vector<std::string> nodes;  // only in the reply to a new job
     std::vector<std::string> away;
-    std::vector<ShownTurn> turns;
+    std::vector<ShownTask> tasks;
     std::vector<std::string> left_out = {};
 };
 
@@ -63,9 +63,9 @@ std::string format_bar(std::int64_t percent);
 std::string format_progress(std::int64_t percent, const std::string& text);
 // "3 done, 1 running, 6 waiting"
 std::string format_counts(const ShownJob& job);
-// The share of the hosts whose turn is over.
+// The share of the hosts whose task is over.
 std::int64_t percent_of(const ShownJob& job);
-// Paints the state of a job, a turn or progress.
+// Paints the state of a job, a task or progress.
 std::string paint_job_state(const Console& console, std::string_view state);
 
 }  // namespace agent::cli

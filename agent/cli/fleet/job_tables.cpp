@@ -72,16 +72,16 @@ std::string format_job(const Console& console, const ShownJob& job) {
     if (!job.away.empty()) text += "away, and so left out: " + printable(join(job.away)) + "\n";
     std::vector<Row> rows{{"HOST", "STATE", "DETAILS"}};
     std::string outputs;
-    for (const auto& turn : job.turns) {
-        const auto node = printable(turn.node);
+    for (const auto& task : job.tasks) {
+        const auto node = printable(task.node);
         const auto details =
-            turn.percent && turn.why.empty() ? format_progress(*turn.percent, turn.text) : turn.why;
+            task.percent && task.why.empty() ? format_progress(*task.percent, task.text) : task.why;
         rows.push_back(
-            {node, paint_job_state(console, jobs::word(turn.state)), or_dash(printable(details))});
-        if (std::cmp_greater(turn.output_bytes, turn.output.size()))
+            {node, paint_job_state(console, jobs::word(task.state)), or_dash(printable(details))});
+        if (std::cmp_greater(task.output_bytes, task.output.size()))
             outputs +=
-                node + " | [only the end of " + std::to_string(turn.output_bytes) + " bytes]\n";
-        std::istringstream lines(turn.output);
+                node + " | [only the end of " + std::to_string(task.output_bytes) + " bytes]\n";
+        std::istringstream lines(task.output);
         for (std::string line; std::getline(lines, line);)
             outputs += node + " | " + printable(line, "\t") + "\n";
     }

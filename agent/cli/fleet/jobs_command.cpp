@@ -1,8 +1,8 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/fleet/job_follower.hpp"
 #include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/fleet/job_tables.hpp"
-#include "agent/cli/fleet/order_follower.hpp"
 #include "agent/cli/fleet/progress_report.hpp"
 #include "agent/cli/fleet/share_tables.hpp"
 #include "agent/cli/reply.hpp"
@@ -21,7 +21,7 @@ constexpr std::size_t ended_jobs_shown = 10;
 constexpr std::size_t parts_shown = 20;
 
 struct JobsOptions {
-    OrderFlags flags;
+    JobFlags flags;
     bool all = false;
     bool follows = false;
     std::int64_t id = 0;
@@ -32,12 +32,12 @@ struct JobsOptions {
     [[nodiscard]] std::string job_route() const { return "/v1/roster/jobs/" + std::to_string(id); }
 };
 
-// Shares work where orders are off, too.
+// Shares work where jobs are off, too.
 ApiResult ask_for_jobs(const Console& console, const JobsOptions& options) {
-    constexpr int orders_are_off = 501;
+    constexpr int jobs_are_off = 501;
     auto reply = options.api().get("/v1/roster/jobs");
     const auto* failure = std::get_if<ApiFailure>(&reply);
-    if (failure == nullptr || failure->status != orders_are_off) return reply;
+    if (failure == nullptr || failure->status != jobs_are_off) return reply;
     auto of_shares = options.api().get("/v1/roster/shares");
     auto* listed = std::get_if<net::HttpReply>(&of_shares);
     if (listed == nullptr || listed->body.starts_with("[]")) return reply;
@@ -94,10 +94,10 @@ int run_job(const Console& console, const JobsOptions& options) {
     if (auto fault = jobs::find_fault(params); !fault.empty()) return misused(std::move(fault));
     auto body = targets_json(options.flags.targets);
     body["Params"] = value_json(params, &Keys::consul);
-    const auto placed =
+    const auto answer =
         options.api().put("/v1/roster/commands/" + coord::percent_encode(options.command),
                           boost::json::serialize(body));
-    return follow_order(console, "jobs run", options.flags, placed);
+    return follow_new_job(console, "jobs run", options.flags, answer);
 }
 
 int show_job(const Console& console, const JobsOptions& options) {
@@ -170,7 +170,7 @@ void add_jobs_run(CLI::App& jobs, Choice& choice) {
         ->check(check_plain_name)
         ->required();
     command.add_option("params", options.params, "Its parameters")->type_name("NAME=VALUE");
-    add_order_flags(command, options.flags);
+    add_job_flags(command, options.flags);
 }
 
 }  // namespace

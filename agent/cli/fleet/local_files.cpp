@@ -8,7 +8,7 @@
 namespace agent::cli {
 namespace {
 
-// The shelf of a set, and the former files beside it.
+// The staging folder of a set, and the former files beside it.
 bool is_kept_by_roster(const std::string& name) {
     return name.starts_with(".roster-") ||
            (name.starts_with('.') &&
@@ -83,8 +83,11 @@ private:
     void refuse_if_foreign(const std::filesystem::path& file) const {
         if (open_folders_.empty()) return;
         const auto real = std::filesystem::canonical(file);
-        const auto is_shelf = [](const auto& part) { return is_kept_by_roster(part.string()); };
-        if (lies_in(real, open_folders_.front()) || std::any_of(real.begin(), real.end(), is_shelf))
+        const auto is_staging_folder = [](const auto& part) {
+            return is_kept_by_roster(part.string());
+        };
+        if (lies_in(real, open_folders_.front()) ||
+            std::any_of(real.begin(), real.end(), is_staging_folder))
             return;
         if (is_open_to_all(real, open_folders_.front())) return;
         throw std::runtime_error(

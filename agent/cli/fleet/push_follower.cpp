@@ -1,8 +1,8 @@
 #include "agent/cli/fleet/push_follower.hpp"
 
 #include "agent/base/net/duration.hpp"
+#include "agent/cli/fleet/job_follower.hpp"
 #include "agent/cli/fleet/job_lines.hpp"
-#include "agent/cli/fleet/order_follower.hpp"
 #include "agent/cli/fleet/set_tables.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
@@ -19,14 +19,14 @@ namespace {
 // From the end of the job until the outcome is recorded, and hosts have gone back.
 constexpr std::chrono::minutes outcome_patience{2};
 
-struct PlacedPush {
+struct SubmittedPush {
     ShownJob job;
     std::string set;
     std::string version;
     std::string ignored;  // the files that no host takes
 };
 
-PlacedPush read_placed_push(const JsonReader& in) {
+SubmittedPush read_submitted_push(const JsonReader& in) {
     const auto param = [&in](std::string_view key) {
         return read_inner(
             in, "Params", [key](const JsonReader& params) { return printable(params.text(key)); });
@@ -34,7 +34,7 @@ PlacedPush read_placed_push(const JsonReader& in) {
     return {read_job(in), in.text("Name"), param("version"), param("ignored")};
 }
 
-void announce_push(const Console& console, const PlacedPush& push, bool is_dry_run) {
+void announce_push(const Console& console, const SubmittedPush& push, bool is_dry_run) {
     const auto& job = push.job;
     console.out << (is_dry_run ? "would push" : "job " + std::to_string(job.id) + ": pushing")
                 << " version " << push.version << " of " << printable(push.set) << " to "
@@ -57,17 +57,17 @@ struct PushEnd {
 };
 
 // Returns what it knows at the end of its patience.
-PushEnd await_outcome(const ApiClient& api, const PlacedPush& placed) {
+PushEnd await_outcome(const ApiClient& api, const SubmittedPush& answer) {
     boost::asio::io_context io;
     const auto deadline = std::chrono::steady_clock::now() + outcome_patience;
     PushEnd end;
     coord::Backoff backoff(std::chrono::milliseconds(5), std::chrono::milliseconds(500));
     while (std::chrono::steady_clock::now() < deadline) {
         auto read =
-            read_object(api.get("/v1/roster/files/" + coord::percent_encode(placed.set)), read_set);
+            read_object(api.get("/v1/roster/files/" + coord::percent_encode(answer.set)), read_set);
         if (auto* set = std::get_if<ShownSet>(&read)) {
             for (const auto& push : set->history)
-                if (push.job == placed.job.id) end.outcome = push.outcome;
+                if (push.job == answer.job.id) end.outcome = push.outcome;
             end.stragglers = std::move(set->hosts);
             std::erase_if(end.stragglers, [](const auto& host) {
                 return host.state != "behind" && host.state != "failed";
@@ -84,18 +84,18 @@ PushEnd await_outcome(const ApiClient& api, const PlacedPush& placed) {
 
 int follow_push(const Console& console,
                 const std::string& command,
-                const OrderFlags& flags,
-                const ApiResult& placed) {
-    const auto read = read_object(placed, read_placed_push);
+                const JobFlags& flags,
+                const ApiResult& answer) {
+    const auto read = read_object(answer, read_submitted_push);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, command, *failure);
-    const auto& push = std::get<PlacedPush>(read);
+    const auto& push = std::get<SubmittedPush>(read);
     if (!flags.json) announce_push(console, push, flags.targets.is_dry_run);
     if (!push.ignored.empty())
         console.err << "roster " << command << ": no chosen host takes " << printable(push.ignored)
                     << ": see \"into\" of [[files]]\n";
     if (flags.targets.is_dry_run || net::parse_duration(flags.wait) == std::chrono::milliseconds(0))
-        return flags.json ? print_json(console, placed) : exit_ok;
+        return flags.json ? print_json(console, answer) : exit_ok;
 
     const auto code = follow_job(console, command, flags, push.job.id);
     if (code != exit_ok && code != exit_failed) return code;

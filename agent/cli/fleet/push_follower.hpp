@@ -8,16 +8,16 @@
 // Fails:   exit_failed: no file was touched. See ExitCode for the others.
 
 #include "agent/cli/api_client.hpp"
-#include "agent/cli/fleet/order_flags.hpp"
+#include "agent/cli/fleet/job_flags.hpp"
 
 #include <string>
 
 namespace agent::cli {
 
-// `placed`: the agent's reply to the push. `command` is for messages: "files push".
+// `answer`: the agent's reply to the push. `command` is for messages: "files push".
 int follow_push(const Console& console,
                 const std::string& command,
-                const OrderFlags& flags,
-                const ApiResult& placed);
+                const JobFlags& flags,
+                const ApiResult& answer);
 
 }  // namespace agent::cli

@@ -24,7 +24,7 @@ namespace {
 constexpr std::chrono::seconds leave_patience{3};
 
 struct ShareOptions {
-    shares::Application application;
+    shares::JoinRequest join_request;
     PartOptions run;
     std::string stop_timeout;
 };
@@ -33,11 +33,11 @@ class ShareRun {
 public:
     ShareRun(const Console& console, const ShareOptions& options, coord::ClientOptions core)
         : console_(console),
-          application_(options.application),
+          join_request_(options.join_request),
           core_(core.connect),
           client_(io_, std::move(core)),
           programs_(io_, options.run, reports()),
-          worker_(client_, application_, crew()) {}
+          worker_(client_, join_request_, programs()) {}
 
     int run() {
         for (const int signal : host::without_ignored({SIGHUP, SIGINT, SIGTERM}))
@@ -68,7 +68,7 @@ private:
                 .give_up = [this](int code) { end(code); }};
     }
 
-    shares::Crew crew() {
+    shares::ProgramControl programs() {
         return {.start =
                     [this](shares::Part part, coord::Zxid fence) {
                         programs_.start(part, static_cast<std::int64_t>(fence));
@@ -81,7 +81,7 @@ private:
 
     coord::Task<std::optional<ApiFailure>> work() {
         const auto error = co_await worker_.run();
-        const auto& name = application_.share;
+        const auto& name = join_request_.share;
         if (!error) co_return std::nullopt;
         if (error == coord::Errc::no_node)
             co_return ApiFailure{exit_lost, "this worker was removed from " + name};
@@ -118,7 +118,7 @@ private:
     void say(const std::string& text) { console_.err << "roster share: " + printable(text) + "\n"; }
 
     const Console& console_;
-    const shares::Application& application_;
+    const shares::JoinRequest& join_request_;
     std::string core_;
     boost::asio::io_context io_;
     coord::Client client_;
@@ -138,8 +138,8 @@ void close_input() {
 }
 
 int run_share(const Console& console, ShareOptions options) {
-    options.run.share = options.application.share;
-    options.run.parts = options.application.parts;
+    options.run.share = options.join_request.share;
+    options.run.parts = options.join_request.parts;
     if (const auto timeout = net::parse_duration(options.stop_timeout))
         options.run.stop_timeout = *timeout;
     const auto refusal = check_rights(console, "share", options.run.program);
@@ -149,7 +149,7 @@ int run_share(const Console& console, ShareOptions options) {
     if (const auto* failure = std::get_if<ApiFailure>(&core))
         return complain(console, "share", {exit_no_core, failure->message});
     auto& offered = std::get<OfferedCore>(core);
-    options.application.process = label_of(options.run.program, offered.node);
+    options.join_request.process = label_of(options.run.program, offered.node);
     close_input();
     try {
         const int code = ShareRun(console, options, std::move(offered.client)).run();
@@ -162,7 +162,7 @@ int run_share(const Console& console, ShareOptions options) {
 }
 
 void add_share_options(CLI::App& command, ShareOptions& options) {
-    command.add_option("name", options.application.share, "The name of the work")
+    command.add_option("name", options.join_request.share, "The name of the work")
         ->type_name("NAME")
         ->required()
         ->check([](const std::string& text) {
@@ -174,13 +174,13 @@ void add_share_options(CLI::App& command, ShareOptions& options) {
     command.add_option("program", options.run.program, "The program and its arguments, after --")
         ->type_name("PROGRAM")
         ->required();
-    command.add_option("--parts", options.application.parts, "All workers must give the same N")
+    command.add_option("--parts", options.join_request.parts, "All workers must give the same N")
         ->type_name("N")
         ->required()
         ->transform(whole_number(1, shares::parts_max));
     command
         .add_option("--at-once",
-                    options.application.capacity,
+                    options.join_request.capacity,
                     "Run at most N parts here at a time [" +
                         std::to_string(shares::default_capacity) + "]")
         ->type_name("N")
@@ -194,7 +194,7 @@ void add_share_options(CLI::App& command, ShareOptions& options) {
     add_duration(
         command, "--stop-timeout", options.stop_timeout, "From SIGTERM to SIGKILL [10s]", "30s");
     command.add_flag(
-        "--anew", options.application.anew, "Forget which parts are done, unless others work");
+        "--anew", options.join_request.anew, "Forget which parts are done, unless others work");
     add_http_addr(command, options.run.http_addr);
 }
 
@@ -214,9 +214,9 @@ void add_share_command(CLI::App& app, Choice& choice) {
     const auto options = std::make_shared<ShareOptions>();
     add_share_options(*command, *options);
     command->callback([command, options, &choice] {
-        const auto& application = options->application;
-        if (command->count("--at-once") == 0 && application.parts > application.capacity)
-            choice.console.err << "roster share: at most " << application.capacity
+        const auto& join_request = options->join_request;
+        if (command->count("--at-once") == 0 && join_request.parts > join_request.capacity)
+            choice.console.err << "roster share: at most " << join_request.capacity
                                << " parts run here at a time, and others may have to wait: see "
                                   "--at-once\n";
         choice.command = [options, &console = choice.console] {

@@ -2,8 +2,8 @@
 
 #include "agent/base/net/server_link.hpp"
 #include "agent/discovery/catalog/chosen_part.hpp"
+#include "agent/discovery/following/excerpt_cache.hpp"
 #include "agent/discovery/following/interest.hpp"
-#include "agent/discovery/following/loans.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
@@ -25,9 +25,9 @@ using std::chrono_literals::operator""s;
 using Clock = std::chrono::steady_clock;
 using Kind = Subject::Kind;
 
-constexpr auto loan_fresh = 1s;
-constexpr auto loan_fresh_without_core = 10s;  // nothing changes, and all hosts ask at once
-constexpr auto loan_shown = 15s;               // longer than any request that uses it
+constexpr auto excerpt_fresh = 1s;
+constexpr auto excerpt_fresh_without_core = 10s;  // nothing changes, and all hosts ask at once
+constexpr auto excerpt_shown = 15s;               // longer than any request that uses it
 constexpr auto sinks_patience = 20s;
 constexpr auto write_recent = 2s;
 constexpr auto server_silence_max = 700ms;  // then the next one is asked
@@ -35,7 +35,7 @@ constexpr auto excerpt_patience = 10s;
 constexpr std::size_t excerpt_bytes_max = std::size_t{256} << 20U;
 constexpr std::size_t requests_max = 8;      // to servers, at a time
 constexpr std::size_t questions_max = 1000;  // different ones that wait
-constexpr std::size_t loans_max = 2000;      // beyond it, those that are not fresh end early
+constexpr std::size_t excerpts_max = 2000;   // beyond it, those that are not fresh end early
 constexpr int sweeps_in_keep = 24;
 
 bool can_be_followed(const Subject& subject) {
@@ -53,7 +53,7 @@ struct Following::State : std::enable_shared_from_this<State> {
           chosen(*part.chosen()),
           options(std::move(given)),
           interest(options.config.keep, options.config.follow_max),
-          loan_timer(io),
+          expiry_timer(io),
           sweep_timer(io) {}
 
     // ---- questions
@@ -67,20 +67,20 @@ struct Following::State : std::enable_shared_from_this<State> {
     [[nodiscard]] bool is_fresh(Clock::time_point asked_at) const {
         const auto age = Clock::now() - asked_at;
         return asked_at > written_at.load() &&
-               age < (is_connected ? loan_fresh : loan_fresh_without_core);
+               age < (is_connected ? excerpt_fresh : excerpt_fresh_without_core);
     }
 
-    // The loan comes first. It tells how a node is spelled, and which instances the guard holds.
+    // The excerpt comes first. It tells how a node is spelled, and which instances the guard holds.
     coord::Task<Known> know(Subject subject, Keep keep) {
         bool is_known = true;
         if (is_synced && find(subject) == Presence::elsewhere) {
             const bool is_cached = keep == Keep::cached || subject.kind != Kind::service;
             const bool is_again =
                 can_be_followed(subject) &&
-                interest.is_asked_again(subject, Clock::now(), is_cached ? loan_fresh : 0s);
-            is_known = co_await borrow(subject, is_cached);
+                interest.is_asked_again(subject, Clock::now(), is_cached ? excerpt_fresh : 0s);
+            is_known = co_await fetch(subject, is_cached);
             if (keep == Keep::followed || is_again)
-                for (const auto& part : loans.contents(subject)) want(part);
+                for (const auto& part : cache.contents(subject)) want(part);
         }
         const bool must_follow = keep == Keep::followed && subject.kind == Kind::service;
         if (must_follow && !want(subject) && find(subject) != Presence::followed)
@@ -88,9 +88,9 @@ struct Following::State : std::enable_shared_from_this<State> {
         co_return is_known ? Known::yes : Known::unreachable;
     }
 
-    // An old loan is better than no answer.
-    coord::Task<bool> borrow(Subject subject, bool is_cached) {
-        const auto asked_at = loans.asked_at(subject);
+    // An old excerpt is better than no answer.
+    coord::Task<bool> fetch(Subject subject, bool is_cached) {
+        const auto asked_at = cache.asked_at(subject);
         if (asked_at && (is_cached || !is_connected) && is_fresh(*asked_at)) co_return true;
         if (questions.size() >= questions_max && !questions.contains(subject)) {
             refused.add();
@@ -106,7 +106,7 @@ struct Following::State : std::enable_shared_from_this<State> {
         const auto is_known = co_await answered->wait();
         const auto still = questions.find(subject);
         if (still != questions.end() && still->second == answered) questions.erase(still);
-        co_return is_known.value_or(false) || loans.asked_at(subject).has_value();
+        co_return is_known.value_or(false) || cache.asked_at(subject).has_value();
     }
 
     void answer(const Subject& subject, bool is_known) {
@@ -153,10 +153,10 @@ struct Following::State : std::enable_shared_from_this<State> {
     void take(const Subject& subject, const catalog::SavedCatalog& excerpt, Clock::time_point at) {
         if (std::exchange(has_failed, false))
             coord::logger("agent.following").info("a server's agent answers again");
-        if (loans.size() >= loans_max) end_loans(loan_fresh);
-        show_changes(loans.lend(subject, excerpt, at));
+        if (cache.size() >= excerpts_max) expire_excerpts(excerpt_fresh);
+        show_changes(cache.put(subject, excerpt, at));
         answer(subject, true);
-        end_loans_later();
+        expire_excerpts_later();
     }
 
     // Servers of an earlier release give no excerpts, but the core may answer in time.
@@ -168,30 +168,30 @@ struct Following::State : std::enable_shared_from_this<State> {
                       "why=\"{}\"",
                       coord::percent_encode(why, [](char c) { return c >= ' ' && c != '"'; }));
         const bool is_coming = subject.kind == Kind::service && want(subject) && is_connected;
-        // A loan from before a client's write is the last resort: the core has that write.
-        const auto lent_at = loans.asked_at(subject);
-        if (!is_coming || (lent_at && *lent_at > written_at.load())) answer(subject, false);
+        // An excerpt from before a client's write is the last resort: the core has that write.
+        const auto cached_at = cache.asked_at(subject);
+        if (!is_coming || (cached_at && *cached_at > written_at.load())) answer(subject, false);
     }
 
-    // ---- loans
+    // ---- excerpts
 
     void show(catalog::Publication publication) {
         const auto shared = std::make_shared<const catalog::Publication>(std::move(publication));
         for (const auto& face : faces) face(shared);
-        borrowed.set(loans.size());
+        cache_size.set(cache.size());
     }
 
     void show_changes(catalog::Publication publication) {
         if (!publication.services.empty() || !publication.nodes.empty())
             show(std::move(publication));
-        borrowed.set(loans.size());
+        cache_size.set(cache.size());
     }
 
     // A blocking query must not see its service vanish while the catalog has not read it yet.
-    void end_loans(Clock::duration age_max) {
+    void expire_excerpts(Clock::duration age_max) {
         const auto now = Clock::now();
         const auto lists = coverage.lists();
-        show_changes(loans.end([&](const Subject& subject, Clock::time_point asked_at) {
+        show_changes(cache.end([&](const Subject& subject, Clock::time_point asked_at) {
             const bool is_awaited = subject.kind == Kind::service && interest.is_wanted(subject) &&
                                     lists->directory->contains_any_case(subject.name) &&
                                     !lists->services->contains_any_case(subject.name);
@@ -199,14 +199,14 @@ struct Following::State : std::enable_shared_from_this<State> {
         }));
     }
 
-    void end_loans_later() {
-        if (loans.size() == 0 || std::exchange(is_ending_loans, true)) return;
-        loan_timer.expires_after(loan_fresh);
-        loan_timer.async_wait([self = shared_from_this()](const auto& cancelled) {
+    void expire_excerpts_later() {
+        if (cache.size() == 0 || std::exchange(is_expiring, true)) return;
+        expiry_timer.expires_after(excerpt_fresh);
+        expiry_timer.async_wait([self = shared_from_this()](const auto& cancelled) {
             if (cancelled || self->is_stopped) return;
-            self->is_ending_loans = false;
-            self->end_loans(loan_shown);
-            self->end_loans_later();
+            self->is_expiring = false;
+            self->expire_excerpts(excerpt_shown);
+            self->expire_excerpts_later();
         });
     }
 
@@ -220,7 +220,7 @@ struct Following::State : std::enable_shared_from_this<State> {
         }
         choose(subject);
         if (subject.kind == Kind::service)
-            for (const auto& view : loans.find_service(subject.name)) chosen.assume(view);
+            for (const auto& view : cache.find_service(subject.name)) chosen.assume(view);
         return true;
     }
 
@@ -229,13 +229,13 @@ struct Following::State : std::enable_shared_from_this<State> {
         const bool is_wanted = interest.is_wanted(subject);
         if (subject.kind == Kind::service)
             return chosen.want_service(subject.name, is_wanted || own.contains(subject.name));
-        // Znodes have their case. A node that is followed already, or borrowed, tells it.
+        // Znodes have their case. A node that is followed already, or cached, tells it.
         for (const auto& name : spellings_of_node(subject.name))
             chosen.want_node(name, is_wanted || name == options.node || servers.contains(name));
     }
 
     [[nodiscard]] std::vector<std::string> spellings_of_node(const std::string& name) const {
-        auto all = loans.spellings_of_node(name);
+        auto all = cache.spellings_of_node(name);
         for (const auto followed : coverage.lists()->nodes->spellings(name))
             all.emplace_back(followed);
         return all;
@@ -289,7 +289,7 @@ struct Following::State : std::enable_shared_from_this<State> {
     std::vector<catalog::CatalogSubscriber> faces;
     Coverage coverage;
     Interest interest;
-    Loans loans{coverage};
+    ExcerptCache cache{coverage};
     std::set<std::string> own;      // services of this host, in lower case
     std::set<std::string> servers;  // their nodes
     std::vector<std::string> server_addresses;
@@ -300,16 +300,16 @@ struct Following::State : std::enable_shared_from_this<State> {
     bool is_synced = false;
     bool is_connected = false;
     bool has_failed = false;  // the last request to the servers
-    bool is_ending_loans = false;
+    bool is_expiring = false;
     bool is_stopped = false;
-    boost::asio::steady_timer loan_timer;
+    boost::asio::steady_timer expiry_timer;
     boost::asio::steady_timer sweep_timer;
 
     coord::MetricSet metrics;
     coord::Gauge wanted{metrics,
                         "roster_following_wanted",
                         "Services and nodes that are followed because they were asked for."};
-    coord::Gauge borrowed{
+    coord::Gauge cache_size{
         metrics, "roster_following_borrowed", "Answers of servers that this agent keeps now."};
     coord::Counter asked{
         metrics, "roster_following_asked_total", "Questions that were asked of a server's agent."};
@@ -339,7 +339,7 @@ void Following::show_to(catalog::CatalogSubscriber face) {
 void Following::restore(const catalog::SavedCatalog& saved, const catalog::Publication& restored) {
     auto& state = *state_;
     state.is_synced = true;
-    state.loans.merge(restored);
+    state.cache.merge(restored);
     state.coverage.add_new(restored);
     state.note_servers(restored);
     for (const auto& subject : state.interest.restore(saved.asked, Clock::now()))
@@ -357,7 +357,7 @@ void Following::start() {
 
 void Following::stop() {
     state_->is_stopped = true;
-    state_->loan_timer.cancel();
+    state_->expiry_timer.cancel();
     state_->sweep_timer.cancel();
     for (const auto& [subject, question] : std::exchange(state_->questions, {}))
         question->set(false);
@@ -369,7 +369,7 @@ void Following::publish(const catalog::Publication& publication) {
     state.is_connected = publication.connected;
     state.note_servers(publication);
     state.coverage.remove_gone(publication);
-    state.show(state.loans.merge(publication));
+    state.show(state.cache.merge(publication));
     state.coverage.add_new(publication);
     for (const auto& change : publication.services)
         if (!change.before) state.answer({Kind::service, change.after->name}, true);

@@ -1,7 +1,7 @@
 #pragma once
 // Makes an agent that follows only what its host asks for answer as if it followed everything.
 //
-// A subject that it does not follow is borrowed from the agent of a server. If it is
+// A subject that it does not follow is fetched from the agent of a server, and cached. If it is
 // asked for again, the catalog follows it, until a day after the last question.
 //
 // Fed by:  dns and http, with questions; the catalog; the registrar, sinks and bulletins, whose

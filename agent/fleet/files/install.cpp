@@ -35,8 +35,8 @@ public:
     Installation(boost::asio::io_context& io,
                  boost::asio::thread_pool& disk,
                  const config::FilesConfig& config,
-                 Shelf shelf)
-        : io_(io), disk_(disk), config_(config), shelf_(std::move(shelf)) {}
+                 StagingFolder staging)
+        : io_(io), disk_(disk), config_(config), staging_(std::move(staging)) {}
 
     coord::Task<InstallReply> perform(const InstallRequest& request) {
         reply_.error = co_await look();
@@ -51,47 +51,50 @@ public:
 
 private:
     coord::Task<std::string> look() {
-        auto found = co_await on_disk(disk_, [this] { return shelf_.look(); });
-        reply_.holding = std::move(found.value);
+        auto found = co_await on_disk(disk_, [this] { return staging_.look(); });
+        reply_.installed = std::move(found.value);
         co_return std::move(found.error);
     }
 
     [[nodiscard]] bool has(const Label& label) const {
-        const auto& holding = *reply_.holding;
-        return holding.label == label && holding.is_complete && holding.edits.empty() &&
-               !holding.has_links;
+        const auto& installed = *reply_.installed;
+        return installed.label == label && installed.is_complete && installed.edits.empty() &&
+               !installed.has_links;
     }
 
     coord::Task<std::string> stage(const InstallRequest& request) {
         if (has(request.label)) co_return std::string();
-        const auto edits = reply_.holding->edits;
+        const auto edits = reply_.installed->edits;
         if (!edits.empty() && !request.overwrites)
             co_return describe_edits(edits) + ": push with --overwrite to set that aside";
         const auto files = co_await on_disk(disk_, [&] { return unpack(request); });
         if (!files.value) co_return files.error;
         const auto staged =
-            co_await on_disk(disk_, [&] { return shelf_.stage(request.label, *files.value); });
+            co_await on_disk(disk_, [&] { return staging_.stage(request.label, *files.value); });
         if (!staged.value) co_return staged.error;
         sinks::Command check{with_folder(config_.check, *staged.value), config_.timeout};
         auto failure = co_await sinks::run_command(io_, std::move(check));
         if (failure.empty()) failure = co_await look();
-        if (failure.empty() && reply_.holding->edits != edits)
-            failure = "while the check ran, " + describe_edits(reply_.holding->edits);
+        if (failure.empty() && reply_.installed->edits != edits)
+            failure = "while the check ran, " + describe_edits(reply_.installed->edits);
         co_await on_disk(disk_, [&] {
-            if (failure.empty()) failure = shelf_.seal(*staged.value, request.label, *files.value);
-            if (!failure.empty()) shelf_.drop(*staged.value);
+            if (failure.empty())
+                failure = staging_.seal(*staged.value, request.label, *files.value);
+            if (!failure.empty()) staging_.drop(*staged.value);
         });
         co_return failure;
     }
 
     coord::Task<std::string> activate(const Label& label) {
-        if (has(label) && reply_.holding->is_approved) co_return std::string();
+        if (has(label) && reply_.installed->is_approved) co_return std::string();
         std::string failure;
         if (!has(label)) {
-            const auto sealed = co_await on_disk(disk_, [&] { return shelf_.find_sealed(label); });
+            const auto sealed =
+                co_await on_disk(disk_, [&] { return staging_.find_sealed(label); });
             reply_.is_unstaged = sealed.empty();
             if (sealed.empty()) co_return describe(label) + " is not staged";
-            const auto switched = co_await on_disk(disk_, [&] { return shelf_.activate(sealed); });
+            const auto switched =
+                co_await on_disk(disk_, [&] { return staging_.activate(sealed); });
             reply_.note = switched.value.value_or("");
             failure = switched.error;
         }
@@ -103,20 +106,20 @@ private:
 
     // If the reload fails, the version stays unapproved, so the keeper reloads again later.
     coord::Task<std::string> restore() {
-        auto failure = co_await on_disk(disk_, [this] { return shelf_.restore(); });
+        auto failure = co_await on_disk(disk_, [this] { return staging_.restore(); });
         if (failure.empty()) failure = co_await reload(io_, config_);
         if (failure.empty()) failure = co_await approve();
         co_return failure;
     }
 
     coord::Task<std::string> approve() {
-        co_return co_await on_disk(disk_, [this] { return shelf_.approve(); });
+        co_return co_await on_disk(disk_, [this] { return staging_.approve(); });
     }
 
     boost::asio::io_context& io_;
     boost::asio::thread_pool& disk_;
     const config::FilesConfig& config_;
-    Shelf shelf_;
+    StagingFolder staging_;
     InstallReply reply_;
 };
 
@@ -126,9 +129,9 @@ coord::Task<InstallReply> install(boost::asio::io_context& io,
                                   boost::asio::thread_pool& disk,
                                   config::FilesConfig config,
                                   InstallRequest request) {
-    auto shelf =
-        co_await on_disk(disk, [&] { return std::optional(Shelf(config.set, config.into)); });
-    Installation installation(io, disk, config, std::move(*shelf));
+    auto staging = co_await on_disk(
+        disk, [&] { return std::optional(StagingFolder(config.set, config.into)); });
+    Installation installation(io, disk, config, std::move(*staging));
     co_return co_await installation.perform(request);
 }
 

@@ -2,13 +2,13 @@
 // The steps that bring a version onto this host: stage and check, activate and reload, go back.
 //
 // Fed by:  Keeper; for a set with `as_root`, through the root helper.
-// Thread:  the one that runs `io`; the shelf is used on a thread of `disk`.
+// Thread:  the one that runs `io`; the staging folder is used on a thread of `disk`.
 // Holds:   a request has the name of a set and the files of a version. Paths and commands come from
 //          this host's configuration. A set gets one request at a time.
 // Fails:   InstallReply::error. If a switch or a reload fails, the last good version is back.
 
 #include "agent/base/config/settings/files.hpp"
-#include "agent/fleet/files/shelf.hpp"
+#include "agent/fleet/files/staging_folder.hpp"
 #include "coord/base/async.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -45,8 +45,8 @@ struct InstallRequest {
 struct InstallReply {
     std::string error = {};
     std::string note = {};
-    bool is_unstaged = false;             // stage it, and activate again
-    std::optional<Holding> holding = {};  // afterwards; nothing: unknown
+    bool is_unstaged = false;                        // stage it, and activate again
+    std::optional<InstalledVersion> installed = {};  // afterwards; nothing: unknown
 
     bool operator==(const InstallReply&) const = default;
 };
@@ -65,7 +65,7 @@ constexpr auto fields_of(const InstallReply*) {
         Field{&InstallReply::error, {.znode = "error"}},
         Field{&InstallReply::note, {.znode = "note"}},
         Field{&InstallReply::is_unstaged, {.znode = "unstaged"}},
-        Field{&InstallReply::holding, {.znode = "holding"}},
+        Field{&InstallReply::installed, {.znode = "holding"}},
     };
 }
 

@@ -1,11 +1,11 @@
 #include "agent/fleet/files/keeper.hpp"
 
 #include "agent/discovery/sinks/root_sink.hpp"
+#include "agent/fleet/files/async_mutex.hpp"
 #include "agent/fleet/files/install.hpp"
 #include "agent/fleet/files/rollout.hpp"
 #include "agent/fleet/files/root_install.hpp"
 #include "agent/fleet/files/service_trial.hpp"
-#include "agent/fleet/files/turnstile.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
@@ -30,7 +30,7 @@ constexpr std::size_t bytes_per_offered_name = 6;  // of JSON; escapes may doubl
 // One set of this host.
 struct KeptSet {
     KeptSet(boost::asio::io_context& io, config::FilesConfig given)
-        : config(std::move(given)), turnstile(io), timer(io) {}
+        : config(std::move(given)), mutex(io), timer(io) {}
 
     void wake() {
         is_due = true;
@@ -39,10 +39,10 @@ struct KeptSet {
     }
 
     config::FilesConfig config;
-    Turnstile turnstile;
+    AsyncMutex mutex;
     boost::asio::steady_timer timer;  // until the next look
     coord::Backoff retry{first_retry, look_interval};
-    std::optional<Holding> holding;
+    std::optional<InstalledVersion> installed;
     SetReport report;
     std::string awaited;  // why its services are critical; empty: they are not
     bool is_returning = false;
@@ -55,12 +55,12 @@ using SetPtr = std::shared_ptr<KeptSet>;
 
 struct Keeper::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent,
-          jobs::Orders& engine,
+          jobs::JobEngine& engine,
           registry::Registrar& services,
           checks::CheckRunner& runner,
           KeeperOptions given)
         : client(of_agent),
-          orders(engine),
+          engine(engine),
           registrar(services),
           checks(runner),
           options(std::move(given)),
@@ -88,13 +88,13 @@ struct Keeper::State : std::enable_shared_from_this<State> {
                 name_bytes += 2 * name.size() + bytes_per_offered_name;
             }
             if (name_bytes > offered_name_bytes_max) taken.clear();
-            offers.push_back({order_kind, config.set, std::move(taken)});
+            offers.push_back({job_kind, config.set, std::move(taken)});
         }
         for (const auto& [name, set] : former) {
             set->is_removed = true;
             set->wake();
         }
-        orders.offer(order_kind, std::move(offers));
+        engine.offer(job_kind, std::move(offers));
         if (!sets.empty() || !former.empty()) publish();
     }
 
@@ -171,11 +171,11 @@ struct Keeper::State : std::enable_shared_from_this<State> {
 
     // Returns false if it must be tried again soon.
     coord::Task<bool> catch_up(KeptSet& set) {
-        const auto passage = co_await set.turnstile.enter();
+        const auto lock = co_await set.mutex.lock();
         set.is_due = false;
         if (client.state() != coord::SessionState::connected)
             co_return true;  // A connect wakes it.
-        std::string error = orders.why_off();
+        std::string error = engine.why_off();
         if (!error.empty()) {
             settle(set, Decision(), std::move(error));
             co_return false;
@@ -184,11 +184,11 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         if (!decision) co_return false;
         const InstallRequest look{InstallVerb::look};
         error = (co_await ask(set, look)).error;
-        const auto course = steer(*decision, options.node, set.holding, set.is_returning);
-        if (course.take && error.empty()) {
+        const auto plan = plan_catch_up(*decision, options.node, set.installed, set.is_returning);
+        if (plan.take && error.empty()) {
             settle(set, *decision, set.report.error);
             if (!options.knows_servers()) co_return false;
-            error = co_await take(set, *course.take);
+            error = co_await take(set, *plan.take);
         }
         if (!error.empty() && error != set.report.error)
             coord::logger("agent.files").error("behind set={} why=\"{}\"", set.config.set, error);
@@ -199,15 +199,15 @@ struct Keeper::State : std::enable_shared_from_this<State> {
     // Tells the cluster what the host has now, and lets its services wait or pass.
     void settle(KeptSet& set, const Decision& decision, std::string error) {
         if (set.is_removed) return;
-        const auto course = steer(decision, options.node, set.holding, set.is_returning);
+        const auto plan = plan_catch_up(decision, options.node, set.installed, set.is_returning);
         set.report.error = std::move(error);
         if (set.is_due && set.is_returning) return publish();  // The decision may be out of date.
         set.awaited.clear();
-        if (course.must_wait)
+        if (plan.must_wait)
             set.awaited = "Waits for " + describe(decided_for(decision, options.node)) +
                           " of the files \"" + set.config.set + "\"" +
                           (set.report.error.empty() ? "" : ": " + set.report.error);
-        if (!course.must_wait) set.is_returning = false;
+        if (!plan.must_wait) set.is_returning = false;
         publish();
     }
 
@@ -232,14 +232,14 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         if (set.is_removed) co_return InstallReply{"the host no longer takes this set"};
         request.set = set.config.set;
         auto& io = client.io();
-        auto task = set.config.as_root
+        auto call = set.config.as_root
                         ? install_as_root(io, sinks::root_helper_socket, set.config, request)
                         : install(io, *disk, set.config, request);
-        auto reply = co_await std::move(task);
-        if (reply.holding) {
-            set.holding = reply.holding;
-            set.report.label = reply.holding->label;
-            set.report.edits = describe_edits(reply.holding->edits);
+        auto reply = co_await std::move(call);
+        if (reply.installed) {
+            set.installed = reply.installed;
+            set.report.label = reply.installed->label;
+            set.report.edits = describe_edits(reply.installed->edits);
         }
         co_return reply;
     }
@@ -265,7 +265,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
             if (!refusal.empty()) co_return refusal;
             reply = co_await ask(set, activate);
         }
-        if (reply.error.empty() && reply.holding->is_approved) co_return std::string();
+        if (reply.error.empty() && reply.installed->is_approved) co_return std::string();
         set.report.note = reply.note;
         if (reply.error.empty()) reply.error = co_await confirm(set, trial);
         co_await trial.refresh();
@@ -289,36 +289,36 @@ struct Keeper::State : std::enable_shared_from_this<State> {
             (again.empty() ? "" : "; then " + again);
     }
 
-    // ---- turns
+    // ---- tasks
 
     // Both steps may be repeated, so a restarted agent simply begins the step again.
-    coord::Task<void> perform(jobs::Duty& duty) {
-        auto& turn = duty.turn;
-        const auto found = sets.find(turn.name);
-        const auto label = label_in(turn.params);
+    coord::Task<void> perform(jobs::ClaimedTask& claimed) {
+        auto& task = claimed.task;
+        const auto found = sets.find(task.name);
+        const auto label = label_in(task.params);
         if (found == sets.end() || !label) {
-            turn.state = jobs::TurnState::refused;
-            turn.why = label ? "the host no longer takes this set" : "the order names no version";
+            task.state = jobs::TaskState::refused;
+            task.why = label ? "the host no longer takes this set" : "the order names no version";
             co_return;
         }
         const auto set = found->second;
-        const auto passage = co_await set->turnstile.enter();
-        const bool is_vote = turn.step == stage_step;
+        const auto lock = co_await set->mutex.lock();
+        const bool is_vote = task.step == stage_step;
         if (is_vote)
-            turn.why = co_await stage(*set, *label, turn.params.contains(overwrite_param));
+            task.why = co_await stage(*set, *label, task.params.contains(overwrite_param));
         else
-            turn.why = co_await activate(*set, *label, duty);
-        const auto failed = is_vote ? jobs::TurnState::refused : jobs::TurnState::failed;
-        turn.state = turn.why.empty() ? jobs::TurnState::done : failed;
-        if (!turn.why.empty())
+            task.why = co_await activate(*set, *label, claimed);
+        const auto failed = is_vote ? jobs::TaskState::refused : jobs::TaskState::failed;
+        task.state = task.why.empty() ? jobs::TaskState::done : failed;
+        if (!task.why.empty())
             coord::logger("agent.files")
-                .warn("{} failed set={} why=\"{}\"", turn.step, turn.name, turn.why);
-        if (!turn.why.empty()) set->wake();
+                .warn("{} failed set={} why=\"{}\"", task.step, task.name, task.why);
+        if (!task.why.empty()) set->wake();
     }
 
-    coord::Task<std::string> activate(KeptSet& set, Label label, jobs::Duty& duty) {
+    coord::Task<std::string> activate(KeptSet& set, Label label, jobs::ClaimedTask& claimed) {
         auto decision = co_await read_decision(set);
-        while (!decision && !duty.is_abandoned()) {
+        while (!decision && !claimed.is_abandoned()) {
             boost::asio::steady_timer pause(client.io(), first_retry);
             co_await pause.async_wait(coord::use_tuple);
             decision = co_await read_decision(set);
@@ -327,15 +327,15 @@ struct Keeper::State : std::enable_shared_from_this<State> {
             co_return describe(label) + " is no longer decided";
         set.report.note.clear();
         auto failure = co_await take(set, label);
-        duty.turn.output = set.report.note;
-        duty.turn.output_bytes = std::ssize(set.report.note);
+        claimed.task.output = set.report.note;
+        claimed.task.output_bytes = std::ssize(set.report.note);
         if (failure.empty()) settle(set, *decision, {});
         co_await writer.reached(report_path(options.node), report_patience);
         co_return failure;
     }
 
     coord::Client& client;
-    jobs::Orders& orders;
+    jobs::JobEngine& engine;
     registry::Registrar& registrar;
     checks::CheckRunner& checks;
     const KeeperOptions options;
@@ -356,12 +356,12 @@ struct Keeper::State : std::enable_shared_from_this<State> {
 };
 
 Keeper::Keeper(coord::Client& client,
-               jobs::Orders& orders,
+               jobs::JobEngine& engine,
                registry::Registrar& registrar,
                checks::CheckRunner& checks,
                KeeperOptions options)
-    : state_(std::make_shared<State>(client, orders, registrar, checks, std::move(options))) {
-    orders.add(order_kind, *this);
+    : state_(std::make_shared<State>(client, engine, registrar, checks, std::move(options))) {
+    engine.add(job_kind, *this);
     client.on_event([weak = std::weak_ptr(state_)](const coord::WatcherEvent& event) {
         const auto state = weak.lock();
         if (!state || !event.path.starts_with(files_root)) return;
@@ -402,13 +402,13 @@ void Keeper::on_session_state(coord::SessionState state) {
 
 void Keeper::configure(const std::vector<config::FilesConfig>& sets) { state_->configure(sets); }
 
-coord::Task<void> Keeper::perform(std::shared_ptr<jobs::Duty> duty) {
+coord::Task<void> Keeper::perform(std::shared_ptr<jobs::ClaimedTask> claimed) {
     const auto state = state_;
-    co_await state->perform(*duty);
+    co_await state->perform(*claimed);
 }
 
-coord::Task<void> Keeper::resume(std::shared_ptr<jobs::Duty> duty) {
-    return perform(std::move(duty));
+coord::Task<void> Keeper::resume(std::shared_ptr<jobs::ClaimedTask> claimed) {
+    return perform(std::move(claimed));
 }
 
 std::vector<coord::Metric> Keeper::metrics() const { return state_->metrics.read(); }

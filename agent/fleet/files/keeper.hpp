@@ -1,19 +1,19 @@
 #pragma once
-// Keeps this host's sets at their decided versions: votes and activates in its turns, and catches up
+// Keeps this host's sets at their decided versions: votes and activates in its tasks, and catches up
 // by itself after an absence or a withdrawn push.
 //
-// Fed by:  Orders, with turns; the decision of each set, through a watch; the configuration.
-// Read by: Library, through the host's report; Registrar, which learns which services must wait.
+// Fed by:  JobEngine, with tasks; the decision of each set, through a watch; the configuration.
+// Read by: VersionStore, through the host's report; Registrar, which learns which services must wait.
 // Thread:  agent. metrics() may be called from any thread.
 // Holds:   a version is activated only if the decision, read at that moment, allows it. In a new
 //          session, the services of a set are critical until the host has its decided version.
-// Fails:   the turn and the report say why. Catching up is retried, at least every five minutes.
+// Fails:   the task and the report say why. Catching up is retried, at least every five minutes.
 
 #include "agent/base/config/settings/files.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/registry/registrar.hpp"
-#include "agent/fleet/jobs/orders.hpp"
-#include "agent/fleet/jobs/performer.hpp"
+#include "agent/fleet/jobs/job_engine.hpp"
+#include "agent/fleet/jobs/task_handler.hpp"
 #include "coord/client/client.hpp"
 
 #include <filesystem>
@@ -28,14 +28,14 @@ struct KeeperOptions {
     std::string node;
     std::vector<config::FilesConfig> sets;
     std::filesystem::path data_dir;
-    std::function<bool()> knows_servers;  // so that Orders::why_off() is reliable
+    std::function<bool()> knows_servers;  // so that JobEngine::why_off() is reliable
 };
 
-class Keeper final : public jobs::Performer {
+class Keeper final : public jobs::TaskHandler {
 public:
-    // Call it before Client::start() and Orders::start().
+    // Call it before Client::start() and JobEngine::start().
     Keeper(coord::Client& client,
-           jobs::Orders& orders,
+           jobs::JobEngine& engine,
            registry::Registrar& registrar,
            checks::CheckRunner& checks,
            KeeperOptions options);
@@ -49,8 +49,8 @@ public:
     // Takes new settings, and looks at all sets again.
     void configure(const std::vector<config::FilesConfig>& sets);
 
-    coord::Task<void> perform(std::shared_ptr<jobs::Duty> duty) override;
-    coord::Task<void> resume(std::shared_ptr<jobs::Duty> duty) override;
+    coord::Task<void> perform(std::shared_ptr<jobs::ClaimedTask> claimed) override;
+    coord::Task<void> resume(std::shared_ptr<jobs::ClaimedTask> claimed) override;
 
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 

@@ -1,7 +1,7 @@
 #pragma once
 // Lists the files of a version's folder on a host, and compares the folder with that list.
 //
-// Fed by:  Shelf.
+// Fed by:  StagingFolder.
 // Thread:  any that may wait for a disk.
 // Holds:   follows no link, opens no device, and reads little more than a version may have: other
 //          users may own parts of the folder.

@@ -28,8 +28,8 @@ inline constexpr std::size_t sets_max = 1000;
 inline constexpr std::size_t report_bytes_max = 512U << 10U;
 inline constexpr std::size_t told_bytes_max = 1024;  // of a reason or an error
 
-// A push is an order with these words. Its parameters are those of its label, and these.
-inline constexpr const char* order_kind = "files";
+// A push is a job with these words. Its parameters are those of its label, and these.
+inline constexpr const char* job_kind = "files";
 inline constexpr const char* stage_step = "stage";
 inline constexpr const char* activate_step = "activate";
 inline constexpr const char* version_param = "version";
@@ -49,7 +49,7 @@ struct Group {
 struct Decision {
     Label common = {};  // of all hosts that are in no group
     std::vector<Group> groups = {};
-    // All hosts have staged it, and now take it in their turns. Until the push ends, a host may have
+    // All hosts have staged it, and now take it in their tasks. Until the push ends, a host may have
     // either version.
     std::optional<Label> rolling = {};
     std::vector<Label> withdrawn = {};  // were rolling, but failed on a host; the newest last
@@ -77,7 +77,7 @@ struct Push {
     std::string reason = {};
     std::int64_t time_ms = 0;  // since 1970
     // These are set when it ends:
-    std::uint32_t order = 0;
+    std::uint32_t job = 0;
     Outcome outcome{};
     std::string why = {};
 
@@ -132,7 +132,7 @@ constexpr auto fields_of(const Push*) {
         Field{&Push::by, {.consul = "By", .znode = "by"}},
         Field{&Push::reason, {.consul = "Reason", .znode = "reason"}},
         Field{&Push::time_ms, {.consul = "TimeMs", .znode = "time"}},
-        Field{&Push::order, {.consul = "Job", .znode = "order"}},
+        Field{&Push::job, {.consul = "Job", .znode = "order"}},
         Field{&Push::outcome, {.consul = "Outcome", .znode = "outcome"}},
         Field{&Push::why, {.consul = "Why", .znode = "why"}},
     };

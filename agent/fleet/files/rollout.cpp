@@ -10,11 +10,11 @@
 namespace agent::files {
 namespace {
 
-using jobs::TurnState;
-using Turns = std::map<std::string, jobs::Turn>;
+using jobs::TaskState;
+using HostTasks = std::map<std::string, jobs::HostTask>;
 
 constexpr std::size_t withdrawn_max = 20;
-constexpr std::size_t ignored_bytes_max = 200;  // fits into a parameter of an order
+constexpr std::size_t ignored_bytes_max = 200;  // fits into a parameter of a job
 
 bool contains(const std::vector<Label>& labels, const Label& label) {
     return std::find(labels.begin(), labels.end(), label) != labels.end();
@@ -37,12 +37,12 @@ bool is_needed(const History& history, const Decision& decision, const Label& la
 }
 
 // "host3: nginx refuses it; and 2 more hosts"
-std::string name_failures(const Turns& turns) {
+std::string name_failures(const HostTasks& tasks) {
     std::string first;
     std::size_t count = 0;
-    for (const auto& [host, turn] : turns) {
-        const bool has_failed = turn.state == TurnState::failed || turn.state == TurnState::refused;
-        if (has_failed && count++ == 0) first = host + ": " + turn.why;
+    for (const auto& [host, task] : tasks) {
+        const bool has_failed = task.state == TaskState::failed || task.state == TaskState::refused;
+        if (has_failed && count++ == 0) first = host + ": " + task.why;
     }
     if (count < 2) return first;
     return std::to_string(count) + " hosts, such as " + first;
@@ -50,23 +50,23 @@ std::string name_failures(const Turns& turns) {
 
 // A host that fell silent after its vote is like one that is away: it takes the version later.
 // If all fell silent, the version may be the cause.
-bool has_reached_all(const jobs::Order& order, const Turns& turns) {
-    if (order.state == jobs::OrderState::done) return true;
-    const auto has_had_turn = [&](const auto& host) {
-        const auto turn = turns.find(host);
-        if (turn == turns.end() || turn->second.step != activate_step) return false;
-        const auto state = turn->second.state;
-        return state == TurnState::done || state == TurnState::lost || state == TurnState::unknown;
+bool has_reached_all(const jobs::Job& job, const HostTasks& tasks) {
+    if (job.state == jobs::JobState::done) return true;
+    const auto has_had_task = [&](const auto& host) {
+        const auto task = tasks.find(host);
+        if (task == tasks.end() || task->second.step != activate_step) return false;
+        const auto state = task->second.state;
+        return state == TaskState::done || state == TaskState::lost || state == TaskState::unknown;
     };
-    const auto is_done = [](const auto& turn) { return turn.second.state == TurnState::done; };
-    return order.state == jobs::OrderState::failed &&
-           std::any_of(turns.begin(), turns.end(), is_done) &&
-           std::all_of(order.hosts.begin(), order.hosts.end(), has_had_turn);
+    const auto is_done = [](const auto& task) { return task.second.state == TaskState::done; };
+    return job.state == jobs::JobState::failed &&
+           std::any_of(tasks.begin(), tasks.end(), is_done) &&
+           std::all_of(job.hosts.begin(), job.hosts.end(), has_had_task);
 }
 
-void decide_for_some(Decision& decision, const Label& label, const jobs::Order& order) {
-    auto hosts = order.hosts;
-    hosts.insert(hosts.end(), order.away.begin(), order.away.end());
+void decide_for_some(Decision& decision, const Label& label, const jobs::Job& job) {
+    auto hosts = job.hosts;
+    hosts.insert(hosts.end(), job.away.begin(), job.away.end());
     std::sort(hosts.begin(), hosts.end());
     for (auto& group : decision.groups) {
         std::erase_if(group.hosts, [&](const auto& host) {
@@ -97,17 +97,17 @@ bool may_activate(const Decision& decision, const std::string& host, const Label
     return label == decision.rolling || label == decided_for(decision, host);
 }
 
-Course steer(const Decision& decision,
-             const std::string& host,
-             const std::optional<Holding>& holding,
-             bool is_returning) {
+CatchUp plan_catch_up(const Decision& decision,
+                      const std::string& host,
+                      const std::optional<InstalledVersion>& installed,
+                      bool is_returning) {
     const auto& decided = decided_for(decision, host);
-    if (!holding) return {.must_wait = is_returning && decided.number != 0};
+    if (!installed) return {.must_wait = is_returning && decided.number != 0};
     // All hosts leave a withdrawn version at once. If they all waited, no host would serve.
-    if (!is_allowed(decision, host, holding->label))
-        return {decided, is_returning || !contains(decision.withdrawn, holding->label)};
-    if (!holding->is_approved) return {holding->label, is_returning && decided.number != 0};
-    if (!holding->is_complete && holding->label == decided) return {decided};
+    if (!is_allowed(decision, host, installed->label))
+        return {decided, is_returning || !contains(decision.withdrawn, installed->label)};
+    if (!installed->is_approved) return {installed->label, is_returning && decided.number != 0};
+    if (!installed->is_complete && installed->label == decided) return {decided};
     return {};
 }
 
@@ -161,20 +161,20 @@ std::vector<Label> add_push(History& history, const Decision& decision, Push pus
     return unneeded;
 }
 
-jobs::Order
-make_order(const std::string& set, const History& history, Decision decision, bool overwrites) {
+jobs::Job
+make_job(const std::string& set, const History& history, Decision decision, bool overwrites) {
     const auto& push = history.pushes.back();
     decision.rolling = push.label;
-    jobs::Order order{.kind = order_kind,
-                      .name = set,
-                      .params = {{version_param, std::to_string(push.label.number)},
-                                 {digest_param, push.label.digest},
-                                 {push_param, std::to_string(push.serial)}},
-                      .steps = {stage_step, activate_step},
-                      .decision = {{decision_path(set), encode(decision)}},
-                      .by = push.by};
-    if (overwrites) order.params[overwrite_param] = "true";
-    return order;
+    jobs::Job job{.kind = job_kind,
+                  .name = set,
+                  .params = {{version_param, std::to_string(push.label.number)},
+                             {digest_param, push.label.digest},
+                             {push_param, std::to_string(push.serial)}},
+                  .steps = {stage_step, activate_step},
+                  .decision = {{decision_path(set), encode(decision)}},
+                  .by = push.by};
+    if (overwrites) job.params[overwrite_param] = "true";
+    return job;
 }
 
 std::optional<Label> label_in(const jobs::Params& params) {
@@ -187,22 +187,22 @@ std::optional<Label> label_in(const jobs::Params& params) {
     return label.number == 0 ? std::nullopt : std::optional(label);
 }
 
-void conclude(History& history, Decision& decision, const jobs::Order& order, const Turns& turns) {
+void conclude(History& history, Decision& decision, const jobs::Job& job, const HostTasks& tasks) {
     auto& push = history.pushes.back();
     const bool has_rolled = std::exchange(decision.rolling, {}).has_value();
     if (has_rolled) std::erase(decision.withdrawn, push.label);
-    if (has_rolled && has_reached_all(order, turns)) {
+    if (has_rolled && has_reached_all(job, tasks)) {
         push.outcome = Outcome::activated;
         if (push.on.empty())
             decision = {push.label};
         else
-            decide_for_some(decision, push.label, order);
+            decide_for_some(decision, push.label, job);
         return;
     }
     push.outcome = has_rolled ? Outcome::withdrawn : Outcome::refused;
-    push.why = name_failures(turns);
+    push.why = name_failures(tasks);
     if (push.why.empty())
-        push.why = order.cancelled_by.empty() ? order.why : "cancelled by " + order.cancelled_by;
+        push.why = job.cancelled_by.empty() ? job.why : "cancelled by " + job.cancelled_by;
     if (has_rolled) decision.withdrawn.push_back(push.label);
     if (decision.withdrawn.size() > withdrawn_max)
         decision.withdrawn.erase(decision.withdrawn.begin());

@@ -1,14 +1,14 @@
 #pragma once
 // Decides about a set: which version a host must take, and what a push changes in the records.
 //
-// Fed by:  Keeper, on each host; Library, on servers.
+// Fed by:  Keeper, on each host; VersionStore, on servers.
 // Thread:  any; pure functions.
 // Holds:   a version becomes decided only if all hosts that voted have staged it, and none has failed
 //          to activate it. Otherwise the hosts keep the version before, or go back to it.
 
 #include "agent/fleet/files/records.hpp"
-#include "agent/fleet/files/shelf.hpp"
-#include "agent/fleet/jobs/order.hpp"
+#include "agent/fleet/files/staging_folder.hpp"
+#include "agent/fleet/jobs/job.hpp"
 
 #include <map>
 #include <optional>
@@ -25,21 +25,21 @@ inline constexpr std::size_t activated_pushes_min = 10;  // stay, however many o
 const Label& decided_for(const Decision& decision, const std::string& host);
 // Whether the host may have this version now.
 bool is_allowed(const Decision& decision, const std::string& host, const Label& label);
-// Whether the host may obey a turn that says to activate it.
+// Whether the host may obey a task that says to activate it.
 bool may_activate(const Decision& decision, const std::string& host, const Label& label);
 
-struct Course {
-    std::optional<Label> take = {};  // activate it without waiting for a turn
+struct CatchUp {
+    std::optional<Label> take = {};  // activate it without waiting for a task
     bool must_wait = false;          // the host's services must not pass meanwhile
 
-    bool operator==(const Course&) const = default;
+    bool operator==(const CatchUp&) const = default;
 };
-// `holding`: nothing if it is unknown. `is_returning`: the host has been away, and has not had the
+// `installed`: nothing if it is unknown. `is_returning`: the host has been away, and has not had the
 // decided version since.
-Course steer(const Decision& decision,
-             const std::string& host,
-             const std::optional<Holding>& holding,
-             bool is_returning);
+CatchUp plan_catch_up(const Decision& decision,
+                      const std::string& host,
+                      const std::optional<InstalledVersion>& installed,
+                      bool is_returning);
 
 // ---- a push
 
@@ -52,15 +52,15 @@ Label label_for(const History& history, const std::string& digest);
 std::optional<Label> find_earlier(const History& history);
 // Numbers the push and adds it. Returns the versions that nothing needs any more.
 std::vector<Label> add_push(History& history, const Decision& decision, Push push);
-// Returns the order for the history's last push.
-jobs::Order
-make_order(const std::string& set, const History& history, Decision decision, bool overwrites);
+// Returns the job for the history's last push.
+jobs::Job
+make_job(const std::string& set, const History& history, Decision decision, bool overwrites);
 std::optional<Label> label_in(const jobs::Params& params);
 
-// Ends the history's last push. `turns`: by host; they are needed unless the order is done.
+// Ends the history's last push. `tasks`: by host; they are needed unless the job is done.
 void conclude(History& history,
               Decision& decision,
-              const jobs::Order& order,
-              const std::map<std::string, jobs::Turn>& turns);
+              const jobs::Job& job,
+              const std::map<std::string, jobs::HostTask>& tasks);
 
 }  // namespace agent::files

@@ -6,7 +6,7 @@
 #include "agent/base/model/plain_name.hpp"
 #include "agent/discovery/sinks/root_sink.hpp"
 #include "agent/discovery/sinks/sink.hpp"
-#include "agent/fleet/files/turnstile.hpp"
+#include "agent/fleet/files/async_mutex.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
@@ -29,7 +29,7 @@ Parsed<config::FilesConfig> find_root_set(const std::filesystem::path& config,
     if (found == sets.end())
         return {{}, config.string() + " has no set \"" + name + "\" with as_root = true"};
     // The files themselves may belong to the program that reads them.
-    std::vector<std::filesystem::path> folders{Shelf(name, found->into).folder()};
+    std::vector<std::filesystem::path> folders{StagingFolder(name, found->into).folder()};
     for (const auto& [entry, target] : found->into)
         folders.push_back(std::filesystem::path(target).parent_path());
     for (const auto& folder : folders) {
@@ -65,15 +65,15 @@ private:
                       request->set,
                       request->label.number);
         // An agent that has restarted may ask before the work for its predecessor is done.
-        auto& turnstile = turnstiles_.try_emplace(request->set, io_).first->second;
-        const auto passage = co_await turnstile.enter();
+        auto& mutex = mutexes_.try_emplace(request->set, io_).first->second;
+        const auto lock = co_await mutex.lock();
         co_return co_await install(io_, disk_, std::move(*found.value), std::move(*request));
     }
 
     boost::asio::io_context& io_;
     std::filesystem::path config_;
     boost::asio::thread_pool disk_{2};
-    std::map<std::string, Turnstile> turnstiles_;  // by set
+    std::map<std::string, AsyncMutex> mutexes_;  // by set
 };
 
 }  // namespace
@@ -89,7 +89,7 @@ coord::Task<InstallReply> install_as_root(boost::asio::io_context& io,
     const auto answer = co_await sinks::ask_root_helper(io, helper, std::move(line));
     if (!answer.value) co_return InstallReply{answer.error};
     auto reply = decode_fields<InstallReply>(*answer.value).value;
-    if (!reply || (!reply->holding && reply->error.empty()))
+    if (!reply || (!reply->installed && reply->error.empty()))
         co_return InstallReply{sinks::invalid_helper_reply};
     co_return std::move(*reply);
 }

@@ -1,7 +1,7 @@
 #pragma once
 // How far each host is with a set.
 //
-// Fed by:  Library, with the set's records and the hosts' reports.
+// Fed by:  VersionStore, with the set's records and the hosts' reports.
 // Read by: http.
 // Thread:  any; values and pure functions.
 

@@ -1,7 +1,7 @@
 #pragma once
 // Copies a file or a folder durably, with its owners and modes.
 //
-// Fed by:  Shelf.
+// Fed by:  StagingFolder.
 // Thread:  any that may wait for a disk.
 // Holds:   follows no link, because other users may own parts of the folder. Links are copied as
 //          links; devices, pipes and sockets are left out.

@@ -28,9 +28,9 @@ struct Dispatcher::State {
         coord::Awaited<bool> over;
     };
 
-    State(coord::Client& of_agent, Board& shown, coord::Zxid number, DispatcherOptions given)
+    State(coord::Client& of_agent, JobCache& shown, coord::Zxid number, DispatcherOptions given)
         : client(of_agent),
-          board(shown),
+          cache(shown),
           fence(static_cast<std::int64_t>(number)),
           options(std::move(given)),
           timer(client.io()) {}
@@ -45,7 +45,7 @@ struct Dispatcher::State {
     }
 
     coord::Task<void> take_over() {
-        const std::string root(orders_root);
+        const std::string root(jobs_root);
         const auto there = co_await client.get_data(root);
         if (is_ended) co_return;
         if (!there) co_return co_await rest(retry_after);
@@ -63,44 +63,44 @@ struct Dispatcher::State {
     }
 
     coord::Task<void> dispatch() {
-        // The ledger must have all earlier writes, also those whose replies were lost.
+        // The index must have all earlier writes, also those whose replies were lost.
         if (!is_current) is_current = co_await catch_up();
         if (is_ended) co_return;
         if (!is_current || !options.knows_hosts()) co_return co_await idle(retry_after);
         is_woken = false;
         const auto begun = Clock::now();
         auto plan = planner->plan(
-            {board.ledger(), options.find_host, begun, options.clock_ms(), options.is_forgotten});
+            {cache.index(), options.find_host, begun, options.clock_ms(), options.is_forgotten});
         const auto took = Clock::now() - begun;
         if (!plan.empty()) co_return co_await write(std::move(plan));
         co_await rest(took * rest_factor);
-        const auto& jobs = board.ledger().jobs();
+        const auto& jobs = cache.index().jobs();
         const bool has_deadlines = std::any_of(
-            jobs.begin(), jobs.end(), [](const auto& job) { return job.second.is_running(); });
+            jobs.begin(), jobs.end(), [](const auto& entry) { return entry.second.is_running(); });
         co_await idle(has_deadlines ? retry_after : sweep_every);
     }
 
     coord::Task<bool> catch_up() {
         if (std::exchange(is_unsure, false)) {
-            const auto synced = co_await client.sync(std::string(orders_root));
+            const auto synced = co_await client.sync(std::string(jobs_root));
             is_unsure = !synced;
         }
         if (is_unsure || is_ended) co_return false;
-        co_return co_await board.catch_up();
+        co_return co_await cache.catch_up();
     }
 
     coord::Task<void> write(std::vector<Transaction> plan) {
         is_current = false;
         const auto round = std::make_shared<Round>(client.io(), plan.size());
         for (auto& ops : plan) {
-            ops.insert(ops.begin(), coord::CheckOp{std::string(orders_root), version});
+            ops.insert(ops.begin(), coord::CheckOp{std::string(jobs_root), version});
             coord::spawn(client.io(), "turn", commit(round, std::move(ops)));
         }
         co_await round->over.wait();
         if (round->committed > 0) backoff.reset();
         if (round->committed > 0 || is_ended) co_return;
         const auto pause = backoff.next();
-        // A single conflict is usual: a host has written its turn meanwhile.
+        // A single conflict is usual: a host has written its task meanwhile.
         if (!coord::is_conflict(round->error) || pause == retry_after)
             coord::logger("agent.orders")
                 .warn("turns not written error={}", round->error.message());
@@ -139,13 +139,13 @@ struct Dispatcher::State {
     }
 
     coord::Client& client;
-    Board& board;
+    JobCache& cache;
     const std::int64_t fence;
     const DispatcherOptions options;
     boost::asio::steady_timer timer;
     std::optional<Planner> planner;  // once the fence is written
     std::int32_t version = 0;        // of the znode with the fence
-    bool is_current = false;         // the ledger has all that was written here
+    bool is_current = false;         // the index has all that was written here
     bool is_unsure = false;          // whether a transaction was committed
     coord::Backoff backoff{std::chrono::milliseconds(10), retry_after};
     bool is_woken = false;
@@ -154,10 +154,10 @@ struct Dispatcher::State {
 };
 
 Dispatcher::Dispatcher(coord::Client& client,
-                       Board& board,
+                       JobCache& cache,
                        coord::Zxid fence,
                        DispatcherOptions options)
-    : state_(std::make_shared<State>(client, board, fence, std::move(options))) {
+    : state_(std::make_shared<State>(client, cache, fence, std::move(options))) {
     coord::spawn(client.io(), "dispatcher", State::run(state_));
 }
 

@@ -1,14 +1,14 @@
 #pragma once
-// The master's part of orders: writes what the Planner decides.
+// The master's side of jobs: writes what the Planner decides.
 //
-// Fed by:  Master; Board, with each change; the catalog, when hosts come and go.
+// Fed by:  Master; JobCache, with each change; the catalog, when hosts come and go.
 // Thread:  agent.
 // Holds:   a master first writes its number into /roster/orders, unless a higher one is there. Each
 //          of its transactions checks that znode's version. So the core refuses all writes of an
 //          earlier master, and no host ever sees one.
 // Fails:   a write that fails is planned again.
 
-#include "agent/fleet/jobs/board.hpp"
+#include "agent/fleet/jobs/job_cache.hpp"
 #include "agent/fleet/jobs/planner.hpp"
 #include "coord/client/client.hpp"
 
@@ -26,15 +26,18 @@ struct DispatcherOptions {
     std::function<bool(const std::string& host)> is_forgotten = {};  // see Situation
 };
 
-// Dispatches from its construction to its destruction. The board must outlive the io_context's run.
+// Dispatches from its construction to its destruction. The cache must outlive the io_context's run.
 class Dispatcher {
 public:
-    Dispatcher(coord::Client& client, Board& board, coord::Zxid fence, DispatcherOptions options);
+    Dispatcher(coord::Client& client,
+               JobCache& cache,
+               coord::Zxid fence,
+               DispatcherOptions options);
     ~Dispatcher();
     Dispatcher(const Dispatcher&) = delete;
     Dispatcher& operator=(const Dispatcher&) = delete;
 
-    // The ledger or the hosts have changed.
+    // The index or the hosts have changed.
     void wake();
 
 private:

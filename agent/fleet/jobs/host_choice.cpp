@@ -46,7 +46,7 @@ bool has_key(const Selector& selector, Term::Key key) {
         selector.begin(), selector.end(), [key](const auto& term) { return term.key == key; });
 }
 
-// Compares a selector with all hosts that may take the order.
+// Compares a selector with all hosts that may take the job.
 class HostSurvey {
 public:
     HostSurvey(const Selector& selector, const Fleet& fleet)
@@ -66,9 +66,9 @@ public:
         return {};
     }
 
-    void add_hosts(Order& order) const {
+    void add_hosts(Job& job) const {
         for (const auto& [host, matched] : present_)
-            if (matched.count() == selector_.size()) order.hosts.push_back(host);
+            if (matched.count() == selector_.size()) job.hosts.push_back(host);
         // The tags, the zone and the metadata of an absent host are unknown.
         const bool is_sure = !has_key(selector_, Term::Key::tag) &&
                              !has_key(selector_, Term::Key::zone) &&
@@ -79,11 +79,11 @@ public:
                 return term.key == Term::Key::host && term.values.contains(fold_case(host));
             };
             if (fleet_.is_eligible)
-                (is_sure ? order.away : order.left_out).push_back(host);
+                (is_sure ? job.away : job.left_out).push_back(host);
             else if (is_sure && std::any_of(selector_.begin(), selector_.end(), names_it))
-                order.hosts.push_back(host);
+                job.hosts.push_back(host);
             else
-                order.away.push_back(host);
+                job.away.push_back(host);
         }
     }
 
@@ -157,18 +157,18 @@ std::uint32_t count_batch(const Batch& batch, std::size_t hosts) {
     return static_cast<std::uint32_t>(std::clamp<std::int64_t>(wanted, 1, all));
 }
 
-using Places = std::map<std::string_view, std::uint32_t>;  // in the order's hosts
+using Places = std::map<std::string_view, std::uint32_t>;  // in the job's hosts
 using Groups = std::set<std::set<std::uint32_t>>;
 
 // A service on a single host cannot be spared, and one on more hosts than a batch has needs no care.
-void group_services(const Order& order, const Places& places, const Fleet& fleet, Groups& to) {
+void group_services(const Job& job, const Places& places, const Fleet& fleet, Groups& to) {
     for (const auto& service : fleet.catalog.services) {
         std::set<std::uint32_t> group;
         const auto is_inside = [&](const auto& instance) {
             if (instance.health == Health::critical) return true;
             const auto place = places.find(instance.record.node());
             if (place != places.end()) group.insert(place->second);
-            return place != places.end() && group.size() <= order.batch;
+            return place != places.end() && group.size() <= job.batch;
         };
         const auto& instances = service->instances;
         if (std::all_of(instances.begin(), instances.end(), is_inside) && group.size() > 1)
@@ -178,32 +178,31 @@ void group_services(const Order& order, const Places& places, const Fleet& fleet
 
 // Servers of the core act one at a time, so that a majority stays. Without a batch, that holds only
 // for those that reboot.
-void group_servers(const Order& order, const Places& places, const Fleet& fleet, Groups& to) {
+void group_servers(const Job& job, const Places& places, const Fleet& fleet, Groups& to) {
     std::vector<std::uint32_t> servers;
     for (const auto& node : fleet.catalog.nodes) {
         const auto place = places.find(node->record.name);
         if (node->record.raft_id.empty() || place == places.end()) continue;
-        if (order.batch == 0 && !fleet.reboots(node->record.name)) continue;
+        if (job.batch == 0 && !fleet.reboots(node->record.name)) continue;
         for (const auto other : servers) to.insert({other, place->second});
         servers.push_back(place->second);
     }
 }
 
-void find_groups(Order& order, const Fleet& fleet) {
+void find_groups(Job& job, const Fleet& fleet) {
     Places places;
-    for (const auto& host : order.hosts) places.emplace(host, places.size());
+    for (const auto& host : job.hosts) places.emplace(host, places.size());
     Groups groups;
-    if (order.batch > 0) group_services(order, places, fleet, groups);
-    group_servers(order, places, fleet, groups);
-    for (const auto& group : groups) order.groups.emplace_back(group.begin(), group.end());
+    if (job.batch > 0) group_services(job, places, fleet, groups);
+    group_servers(job, places, fleet, groups);
+    for (const auto& group : groups) job.groups.emplace_back(group.begin(), group.end());
 }
 
-std::string say_no_host(const Order& order, const Fleet& fleet) {
-    return fleet.is_eligible ? "no host with [[" + order.kind + "]] \"" + order.name + "\""
-                             : "no host";
+std::string say_no_host(const Job& job, const Fleet& fleet) {
+    return fleet.is_eligible ? "no host with [[" + job.kind + "]] \"" + job.name + "\"" : "no host";
 }
 
-std::string say_none_matches(const Order& order, const Selector& selector) {
+std::string say_none_matches(const Job& job, const Selector& selector) {
     std::string why = selector.empty() ? " is there" : " matches";
     std::set<std::string> keys;
     for (const auto& term : selector) {
@@ -212,13 +211,13 @@ std::string say_none_matches(const Order& order, const Selector& selector) {
     }
     if (keys.size() < selector.size())
         return why + ": a repeated key narrows the choice; for either value, write a,b";
-    if (!order.away.empty()) why += " now; " + order.away.front() + " is away";
+    if (!job.away.empty()) why += " now; " + job.away.front() + " is away";
     return why;
 }
 
 }  // namespace
 
-Parsed<Order> address(Order order, const Targets& targets, const Fleet& fleet) {
+Parsed<Job> address(Job job, const Targets& targets, const Fleet& fleet) {
     if (targets.on.empty() && !fleet.is_eligible)
         return {{}, "say which hosts are meant, such as service=web, host1 or all"};
     const auto selector = parse_selector(targets.on);
@@ -227,18 +226,18 @@ Parsed<Order> address(Order order, const Targets& targets, const Fleet& fleet) {
     if (!batch.value && !targets.batch.empty()) return {{}, batch.error};
     const HostSurvey survey(*selector.value, fleet);
     if (const auto unmatched = survey.find_unmatched(); !unmatched.empty())
-        return {{}, say_no_host(order, fleet) + " matches " + unmatched};
-    survey.add_hosts(order);
-    for (auto* hosts : {&order.hosts, &order.away, &order.left_out}) sort_hosts(*hosts);
-    if (order.hosts.empty())
-        return {{}, say_no_host(order, fleet) + say_none_matches(order, *selector.value)};
-    if (order.hosts.size() > hosts_max)
+        return {{}, say_no_host(job, fleet) + " matches " + unmatched};
+    survey.add_hosts(job);
+    for (auto* hosts : {&job.hosts, &job.away, &job.left_out}) sort_hosts(*hosts);
+    if (job.hosts.empty())
+        return {{}, say_no_host(job, fleet) + say_none_matches(job, *selector.value)};
+    if (job.hosts.size() > hosts_max)
         return {{}, "an order can have at most " + std::to_string(hosts_max) + " hosts"};
-    order.batch = batch.value ? count_batch(*batch.value, order.hosts.size()) : 0;
-    if (order.batch != 1) find_groups(order, fleet);
-    order.stops_on_failure = targets.stops_on_failure;
-    order.reason = targets.reason;
-    return {std::move(order), {}};
+    job.batch = batch.value ? count_batch(*batch.value, job.hosts.size()) : 0;
+    if (job.batch != 1) find_groups(job, fleet);
+    job.stops_on_failure = targets.stops_on_failure;
+    job.reason = targets.reason;
+    return {std::move(job), {}};
 }
 
 }  // namespace agent::jobs

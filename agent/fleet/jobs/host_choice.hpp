@@ -1,14 +1,14 @@
 #pragma once
-// Finds the hosts that an order is for, and how many of them may act at once.
+// Finds the hosts that a job is for, and how many of them may act at once.
 //
-// Fed by:  Orders, with the catalog.
+// Fed by:  JobEngine, with the catalog.
 // Thread:  any; pure functions.
 // Fails:   an error message for a malformed selector (selector.hpp) or batch, for a value that no
 //          host has, or if no host matches.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"
-#include "agent/fleet/jobs/placement.hpp"
+#include "agent/fleet/jobs/job_request.hpp"
 
 #include <functional>
 #include <string>
@@ -21,13 +21,13 @@ struct Fleet {
     const std::vector<bulletins::AbsentHost>& absent;
     // If set, only these hosts count, and there may be no terms.
     std::function<bool(const std::string& host)> is_eligible = {};
-    // Whether the order would reboot this host.
+    // Whether the job would reboot this host.
     std::function<bool(const std::string& host)> reboots = [](const auto&) { return false; };
 };
 
-// Returns the order with its hosts, its batch and its groups. An absent host is in `away` if it may
+// Returns the job with its hosts, its batch and its groups. An absent host is in `away` if it may
 // match, and among the hosts if it was named and surely matches. With `is_eligible`, it is in `away`
 // only if it surely matches, and otherwise in `left_out`.
-Parsed<Order> address(Order order, const Targets& targets, const Fleet& fleet);
+Parsed<Job> address(Job job, const Targets& targets, const Fleet& fleet);
 
 }  // namespace agent::jobs

@@ -1,13 +1,13 @@
 #pragma once
 // Starts the commands that this host allows, and looks after them.
 //
-// Fed by:  CommandPerformer, for orders; repair.
+// Fed by:  CommandHandler, for jobs; repair.
 // Thread:  agent.
 // Holds:   a request names a command and its parameters. The program, its user and its limits come
 //          from this host's configuration, if no other user can change that.
 // Fails:   RunStatus::error.
 
-#include "agent/fleet/jobs/order.hpp"
+#include "agent/fleet/jobs/job.hpp"
 #include "coord/base/async.hpp"
 
 #include <boost/asio/io_context.hpp>

@@ -1,7 +1,7 @@
 #include "agent/fleet/jobs/own_progress.hpp"
 
 #include "agent/discovery/registry/local_services.hpp"
-#include "agent/fleet/jobs/ledger.hpp"
+#include "agent/fleet/jobs/job_index.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -39,15 +39,15 @@ OwnProgress::OwnProgress(coord::Client& client,
           },
           [](const auto&) {}) {}
 
-bool OwnProgress::put(const std::string& name, Progress progress, Lifeline lifeline) {
+bool OwnProgress::put(const std::string& name, Progress progress, Liveness liveness) {
     const auto path = progress_path({name, node_});
     const bool is_new = !entries_.contains(path);
     while (is_new && !has_room_for(path))
         if (!forget_oldest_result()) return false;
-    if (lifeline.process == 0 && lifeline.ttl.count() == 0) lifeline.ttl = progress_ttl;
+    if (liveness.process == 0 && liveness.ttl.count() == 0) liveness.ttl = progress_ttl;
     auto& entry = entries_[path];
     const bool is_urgent = is_new || progress.state != entry.progress.state;
-    entry = {std::move(progress), lifeline, Clock::now(), job_of(name), !is_urgent};
+    entry = {std::move(progress), liveness, Clock::now(), job_of(name), !is_urgent};
     if (is_urgent) writer_.changed(path);
     tick_later();
     return true;
@@ -58,7 +58,7 @@ bool OwnProgress::end(const std::string& name, ProgressState result, int process
     const auto found = entries_.find(progress_path({name, node_}));
     if (found == entries_.end()) return false;
     auto progress = found->second.progress;
-    const bool is_own = process != 0 && process == found->second.lifeline.process;
+    const bool is_own = process != 0 && process == found->second.liveness.process;
     if (progress.state != ProgressState::running && !is_own) return false;
     progress.state = result;
     if (result == ProgressState::done) progress.percent = whole;
@@ -112,7 +112,7 @@ void OwnProgress::tick_later() {
 
 bool OwnProgress::look_at(const std::string& path, Entry& entry) {
     const auto silence = Clock::now() - entry.reported;
-    const auto& [process, ttl] = entry.lifeline;
+    const auto& [process, ttl] = entry.liveness;
     if (entry.job != 0) {
         if (!is_performing_(entry.job)) return false;
     } else if (entry.progress.state != ProgressState::running) {

@@ -5,9 +5,9 @@
 // Thread:  agent.
 // Holds:   a znode is written once a second at most, and at once with a result. Progress without a
 //          result is lost when its process has ended, or its time to live is over. Results stay for
-//          an hour. The progress of an order ends with the host's turn.
+//          an hour. The progress of a job ends with the host's task.
 
-#include "agent/fleet/jobs/order.hpp"
+#include "agent/fleet/jobs/job.hpp"
 #include "agent/fleet/jobs/progress.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/reconciler.hpp"
@@ -27,7 +27,7 @@ inline constexpr std::size_t own_progress_max = 11'000;
 inline constexpr std::chrono::minutes progress_ttl{10};
 
 // How the agent knows that the program still runs. Without either: `progress_ttl`.
-struct Lifeline {
+struct Liveness {
     int process = 0;
     std::chrono::milliseconds ttl{0};
 };
@@ -39,7 +39,7 @@ public:
     OwnProgress& operator=(const OwnProgress&) = delete;
 
     // Returns false if there are too many.
-    bool put(const std::string& name, Progress progress, Lifeline lifeline);
+    bool put(const std::string& name, Progress progress, Liveness liveness);
     // Explains why put() has failed.
     [[nodiscard]] std::string describe_limit() const;
     // Sets the result of progress that has none, or that `process` has reported. Returns false if
@@ -53,7 +53,7 @@ private:
     using Clock = std::chrono::steady_clock;
     struct Entry {
         Progress progress;
-        Lifeline lifeline;
+        Liveness liveness;
         Clock::time_point reported;
         Number job = 0;
         bool is_due = false;  // it has changed since it was written

@@ -1,8 +1,8 @@
 #pragma once
-// Tells which services of this host serve, so that an order can wait for them.
+// Tells which services of this host serve, so that a job can wait for them.
 //
 // Fed by:  Registrar, CheckRunner and the catalog.
-// Read by: CommandPerformer.
+// Read by: CommandHandler.
 // Thread:  agent.
 // Holds:   an instance serves if the catalog has it in its answers, so other hosts can use it, too.
 

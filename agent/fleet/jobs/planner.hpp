@@ -1,15 +1,15 @@
 #pragma once
-// Decides what the master writes next: which hosts get their turn, which are lost, when a step or an
-// order ends, and which old orders are removed.
+// Decides what the master writes next: which hosts get their task, which are lost, when a step or a
+// job ends, and which old jobs are removed.
 //
-// Fed by:  Dispatcher, with the ledger, which must have all that this master has written.
+// Fed by:  Dispatcher, with the index, which must have all that this master has written.
 // Thread:  agent; it has no clock.
 // Holds:   each transaction checks the versions that it was decided on, so a plan that is out of
-//          date does no harm. A turn is claimed by its host or withdrawn here, never both. A host
+//          date does no harm. A task is claimed by its host or withdrawn here, never both. A host
 //          whose services did not come back, or whose result is unknown, keeps its place in the
 //          batch. The hosts of a group never act all at once.
 
-#include "agent/fleet/jobs/ledger.hpp"
+#include "agent/fleet/jobs/job_index.hpp"
 #include "coord/client/client.hpp"
 
 #include <chrono>
@@ -25,20 +25,20 @@
 namespace agent::jobs {
 
 inline constexpr std::chrono::seconds claim_patience{30};
-// For a host that has claimed its turn, after the end of its session. It may ask for more.
+// For a host that has claimed its task, after the end of its session. It may ask for more.
 inline constexpr std::chrono::seconds absence_patience{10};
-// An order that has rested for longer may be from a restored backup, and hosts may have done it.
+// A job that has rested for longer may be from a restored backup, and hosts may have done it.
 inline constexpr std::chrono::minutes rest_max{10};
 inline constexpr std::size_t transactions_max = 256;  // of one plan
 inline constexpr std::chrono::hours sweep_every{1};
-inline constexpr std::size_t orders_kept = 100;
-inline constexpr std::size_t turns_kept = 20'000;
-inline constexpr std::chrono::hours order_kept_for{7 * 24};
+inline constexpr std::size_t jobs_kept = 100;
+inline constexpr std::size_t tasks_kept = 20'000;
+inline constexpr std::chrono::hours job_kept_for{7 * 24};
 
 enum class Presence : std::uint8_t { away, earlier_release, there };
 
 struct Situation {
-    const Ledger& ledger;
+    const JobIndex& index;
     std::function<Presence(const std::string& host)> find_host;
     std::chrono::steady_clock::time_point now = {};
     std::int64_t now_ms = 0;  // by the core's clock; 0: unknown
@@ -58,7 +58,7 @@ public:
 private:
     class Step;
     struct Silence {
-        std::int32_t version = 0;  // of the turn
+        std::int32_t version = 0;  // of the task
         std::chrono::steady_clock::time_point since;
     };
     using Silences = std::map<std::pair<Number, std::string>, Silence>;

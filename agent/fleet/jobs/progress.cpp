@@ -1,7 +1,7 @@
 #include "agent/fleet/jobs/progress.hpp"
 
 #include "agent/base/model/field_json.hpp"
-#include "agent/fleet/jobs/order.hpp"
+#include "agent/fleet/jobs/job.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>

@@ -17,7 +17,7 @@ namespace agent::jobs {
 inline constexpr std::string_view progress_root = "/roster/progress";
 inline constexpr std::size_t progress_name_bytes_max = 300;
 inline constexpr std::size_t progress_text_bytes_max = 200;
-// The name of an order's progress is this and its number.
+// The name of a job's progress is this and its number.
 inline constexpr std::string_view job_progress = "job/";
 
 enum class ProgressState : std::uint8_t { running, done, failed, lost };

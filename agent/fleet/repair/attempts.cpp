@@ -7,19 +7,19 @@
 
 namespace agent::repair {
 
-Leave Attempts::ask(Time now, const config::RepairConfig& budget) {
-    if (spent_at_ && now - *spent_at_ < budget.cool_down) return Leave::spent;
+Allowance Attempts::ask(Time now, const config::RepairConfig& budget) {
+    if (spent_at_ && now - *spent_at_ < budget.cool_down) return Allowance::spent;
     const bool has_cooled = std::exchange(spent_at_, std::nullopt).has_value();
     if (has_cooled) in_vain_ = 0;
     while (!recent_.empty() && now - recent_.front() >= budget.window) recent_.pop_front();
     const auto used = std::max<std::size_t>(recent_.size(), in_vain_);
     if (used >= budget.attempts_max) {
         spent_at_ = now;
-        return Leave::spent;
+        return Allowance::spent;
     }
-    if (recent_.empty()) return Leave::granted;
+    if (recent_.empty()) return Allowance::granted;
     const auto pause = coord::Backoff(budget.pause, budget.pause * (1U << 16U)).after(used - 1);
-    return now - recent_.back() < pause ? Leave::pausing : Leave::granted;
+    return now - recent_.back() < pause ? Allowance::pausing : Allowance::granted;
 }
 
 void Attempts::add(Time now, bool has_helped) {

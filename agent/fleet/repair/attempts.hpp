@@ -18,12 +18,12 @@ namespace agent::repair {
 
 using Time = std::chrono::steady_clock::time_point;
 
-enum class Leave : std::uint8_t { granted, pausing, spent };
+enum class Allowance : std::uint8_t { granted, pausing, spent };
 
 class Attempts {
 public:
     // Call it when an attempt is wanted.
-    Leave ask(Time now, const config::RepairConfig& budget);
+    Allowance ask(Time now, const config::RepairConfig& budget);
     // An attempt has ended. `has_helped`: the instance is well.
     void add(Time now, bool has_helped);
 

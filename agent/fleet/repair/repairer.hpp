@@ -1,16 +1,16 @@
 #pragma once
 // Repairs the instances and faults of this host, as far as its files and the budgets allow.
 //
-// Fed by:  this host's checks, units and disks, through Clinic. It diagnoses as the master does, but
+// Fed by:  this host's checks, units and disks, through RepairHooks. It diagnoses as the master does, but
 //          needs none.
 // Read by: the journal, with each step; Witness and HostWatch, with what could not be mended.
 // Thread:  agent. metrics() may be called from any thread.
-// Holds:   every attempt has leave from Attempts and a turn from Turns, which it keeps until the
-//          patient is well or has had its time. Only evident faults are repaired while the network
-//          is suspected. Without the core for a session timeout, they are repaired without a turn.
+// Holds:   every attempt is within the budget of Attempts, and has a permit, which it keeps until the
+//          target is well or has had its time. Only evident faults are repaired while the network
+//          is suspected. Without the core for a session timeout, they are repaired without a permit.
 // Fails:   an action that fails counts as an attempt.
 
-#include "agent/fleet/repair/remedy.hpp"
+#include "agent/fleet/repair/action_choice.hpp"
 #include "agent/status/journal/entry.hpp"
 #include "coord/client/client.hpp"
 
@@ -23,14 +23,14 @@
 
 namespace agent::repair {
 
-inline constexpr std::size_t treatments_max = 16;  // at a time
+inline constexpr std::size_t in_repair_max = 16;  // at a time
 
 // The calls to the rest of the agent.
-struct Clinic {
+struct RepairHooks {
     std::string node;
     std::chrono::milliseconds session_timeout{};
     std::function<std::vector<config::Repairable>()> list;
-    std::function<Signs(const config::Repairable&)> read;
+    std::function<Observations(const config::Repairable&)> read;
     std::function<coord::Task<diagnosis::Sighting>(const config::Repairable&)> examine;
     std::function<std::size_t()> count_hosts;
     std::function<std::string()> common_cause;  // see find_common_cause()
@@ -44,7 +44,7 @@ struct Clinic {
 
 class Repairer {
 public:
-    Repairer(coord::Client& client, Clinic clinic, config::RepairConfig budget);
+    Repairer(coord::Client& client, RepairHooks hooks, config::RepairConfig budget);
     ~Repairer();
     Repairer(const Repairer&) = delete;
     Repairer& operator=(const Repairer&) = delete;
@@ -53,7 +53,7 @@ public:
     void stop();
     void on_session_state(coord::SessionState state);
     void configure(const config::RepairConfig& budget);
-    // Looks at the patients now, because a unit has changed.
+    // Looks at the targets now, because a unit has changed.
     void wake();
 
     // Returns what was tried in vain for an instance: "restart 3 times"; empty: repair has not failed.

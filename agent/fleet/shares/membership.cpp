@@ -17,18 +17,18 @@ using coord::Errc;
 constexpr int join_attempts_max = 20;
 constexpr int listings_max = 10;  // in one step, while others take the same parts
 
-std::string seat_prefix(coord::SessionId session) {
+std::string worker_name_prefix(coord::SessionId session) {
     return fmt::format("{:016x}-", static_cast<std::uint64_t>(session));
 }
 
 }  // namespace
 
-Membership::Membership(coord::Client& client, Application application, bool watches)
+Membership::Membership(coord::Client& client, JoinRequest join_request, bool watches)
     : client_(client),
-      application_(std::move(application)),
-      paths_(application_.share),
+      join_request_(std::move(join_request)),
+      paths_(join_request_.share),
       watches_(watches),
-      record_{application_.process} {}
+      record_{join_request_.process} {}
 
 // ---- joining
 
@@ -62,7 +62,7 @@ coord::Task<coord::Result<std::size_t>> Membership::find_own() {
     if (!children && children.error() != Errc::no_node) co_return children.error();
     path_.clear();
     if (!children) co_return std::size_t(0);
-    const auto prefix = seat_prefix(client_.session().id);
+    const auto prefix = worker_name_prefix(client_.session().id);
     for (const auto& name : children->names)
         if (name.starts_with(prefix)) path_ = paths_.workers + "/" + name;
     co_return children->names.size();
@@ -70,13 +70,14 @@ coord::Task<coord::Result<std::size_t>> Membership::find_own() {
 
 coord::Task<coord::Error> Membership::enter() {
     const auto refused =
-        co_await open_share(client_, application_.share, application_.parts, application_.anew);
+        co_await open_share(client_, join_request_.share, join_request_.parts, join_request_.anew);
     if (refused) co_return refused;
-    application_.anew = false;
+    join_request_.anew = false;
     // Without a connection, the request could wait for another session than the name has.
     if (client_.state() != coord::SessionState::connected) co_return Errc::connection_loss;
     record_.parts.clear();
-    const auto name = seat_prefix(client_.session().id) + std::to_string(application_.capacity);
+    const auto name =
+        worker_name_prefix(client_.session().id) + std::to_string(join_request_.capacity);
     const auto made = co_await client_.create(paths_.workers + "/" + name + "-",
                                               encode(record_),
                                               coord::CreateMode::ephemeral_sequential);
@@ -92,9 +93,9 @@ coord::Task<coord::Error> Membership::read_own() {
     const auto& own = found->back();
     if (!root || !own) co_return Errc::no_node;
     const auto parts = decode_size(root->data);
-    if (application_.parts == 0) application_.parts = parts.value_or(0);
+    if (join_request_.parts == 0) join_request_.parts = parts.value_or(0);
     auto record = decode_worker(own->data);
-    if (!record || parts != application_.parts) co_return Errc::bad_arguments;
+    if (!record || parts != join_request_.parts) co_return Errc::bad_arguments;
     session_ = own->stat.ephemeral_owner;
     version_ = own->stat.version;
     record_ = std::move(*record);
@@ -127,13 +128,13 @@ coord::Task<coord::Result<Membership::Place>> Membership::find_place() {
     }
     const auto children = co_await client_.get_children(paths_.workers, watches_);
     if (!children) co_return children.error();
-    const auto seats = read_seats(children->names);
-    const auto own = std::find_if(seats.begin(), seats.end(), [this](const Seat& seat) {
-        return seat.name == coord::node_name(path_);
+    const auto workers = read_worker_names(children->names);
+    const auto own = std::find_if(workers.begin(), workers.end(), [this](const WorkerName& worker) {
+        return worker.name == coord::node_name(path_);
     });
-    if (own == seats.end()) co_return Errc::no_node;
-    const auto rank = static_cast<std::size_t>(own - seats.begin());
-    co_return Place{rank, seats.size(), deal(application_.parts, seats).at(rank)};
+    if (own == workers.end()) co_return Errc::no_node;
+    const auto rank = static_cast<std::size_t>(own - workers.begin());
+    co_return Place{rank, workers.size(), compute_quotas(join_request_.parts, workers).at(rank)};
 }
 
 coord::Task<coord::Error> Membership::give_up(const Moves& moves) {
@@ -161,7 +162,7 @@ coord::Task<coord::Result<std::size_t>> Membership::take(std::size_t wanted, Pla
             if (++listings > listings_max) co_return Errc::node_exists;
             const auto taken = co_await client_.get_children(paths_.parts, watches_);
             if (!taken) co_return taken.error();
-            free_ = order_free(application_.parts, taken->names, place.rank, place.workers);
+            free_ = order_free(join_request_.parts, taken->names, place.rank, place.workers);
             if (free_.empty()) break;
         }
         auto held = record_.parts;
@@ -218,7 +219,7 @@ coord::Task<coord::Result<Assignment>> Membership::assign(Parts stopping) {
     if (!record_.parts.empty()) co_return assignment;
     const auto done = co_await client_.exists(paths_.done, watches_);
     if (!done) co_return done.error();
-    assignment.is_finished = std::cmp_greater_equal(done->version, application_.parts);
+    assignment.is_finished = std::cmp_greater_equal(done->version, join_request_.parts);
     co_return assignment;
 }
 
@@ -233,8 +234,8 @@ coord::Task<coord::Error> Membership::leave(Parts done) {
     if (!removed) co_return removed.error();
     const auto count = co_await client_.exists(paths_.done);
     if (count &&
-        (count->version == 0 || std::cmp_greater_equal(count->version, application_.parts)))
-        co_await forget_share(client_, application_.share);  // Fails unless we were the last.
+        (count->version == 0 || std::cmp_greater_equal(count->version, join_request_.parts)))
+        co_await forget_share(client_, join_request_.share);  // Fails unless we were the last.
     co_return coord::Error();
 }
 

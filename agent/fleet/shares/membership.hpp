@@ -2,7 +2,7 @@
 // One session as a worker of a share: takes the locks of free parts up to its quota, and gives up
 // those above it.
 //
-// Fed by:  Worker and visit(), with what the programs do.
+// Fed by:  Worker and serve_worker(), with what the programs do.
 // Thread:  the Client's; one call at a time.
 // Holds:   a part's lock changes only together with the worker's znode, which lists its parts. So
 //          one read tells what a request without a reply has done, and a late request or one of an
@@ -22,7 +22,7 @@
 
 namespace agent::shares {
 
-struct Application {
+struct JoinRequest {
     std::string share;
     std::uint32_t parts = 0;
     std::uint32_t capacity = default_capacity;
@@ -40,7 +40,7 @@ struct Assignment {
 class Membership {
 public:
     // With `watches`, the client gets an event whenever step() may have something new to do.
-    Membership(coord::Client& client, Application application, bool watches);
+    Membership(coord::Client& client, JoinRequest join_request, bool watches);
 
     // Becomes a worker, unless this session is one.
     coord::Task<coord::Error> join();
@@ -73,7 +73,7 @@ private:
     coord::Task<coord::Result<Assignment>> assign(Parts stopping);
 
     coord::Client& client_;
-    Application application_;
+    JoinRequest join_request_;
     const SharePaths paths_;
     const bool watches_;
     coord::SessionId session_{};  // that has joined

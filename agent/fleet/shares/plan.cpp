@@ -15,49 +15,50 @@ std::optional<std::uint32_t> read_digits(std::string_view text) {
     return error == std::errc() && last == end ? std::optional(number) : std::nullopt;
 }
 
-std::optional<Seat> read_seat(const std::string& name) {
+std::optional<WorkerName> read_worker_name(const std::string& name) {
     const auto first = name.find('-');
     const auto last = name.rfind('-');
     if (first == last) return std::nullopt;
     const auto capacity = read_digits(std::string_view(name).substr(first + 1, last - first - 1));
     const auto number = read_digits(std::string_view(name).substr(last + 1));
     if (!capacity || !number) return std::nullopt;
-    return Seat{name, *capacity, *number};
+    return WorkerName{name, *capacity, *number};
 }
 
-std::uint64_t count_dealt(const std::vector<Seat>& seats, std::uint32_t rounds) {
+std::uint64_t count_dealt(const std::vector<WorkerName>& workers, std::uint32_t rounds) {
     std::uint64_t sum = 0;
-    for (const auto& seat : seats) sum += std::min(seat.capacity, rounds);
+    for (const auto& worker : workers) sum += std::min(worker.capacity, rounds);
     return sum;
 }
 
 }  // namespace
 
-std::vector<Seat> read_seats(const std::vector<std::string>& names) {
-    std::vector<Seat> seats;
+std::vector<WorkerName> read_worker_names(const std::vector<std::string>& names) {
+    std::vector<WorkerName> workers;
     for (const auto& name : names)
-        if (auto seat = read_seat(name)) seats.push_back(std::move(*seat));
-    std::sort(seats.begin(), seats.end(), [](const Seat& a, const Seat& b) {
+        if (auto worker = read_worker_name(name)) workers.push_back(std::move(*worker));
+    std::sort(workers.begin(), workers.end(), [](const WorkerName& a, const WorkerName& b) {
         return a.number != b.number ? a.number < b.number : a.name < b.name;
     });
-    return seats;
+    return workers;
 }
 
-std::vector<std::uint32_t> deal(std::uint32_t parts, const std::vector<Seat>& seats) {
+std::vector<std::uint32_t> compute_quotas(std::uint32_t parts,
+                                          const std::vector<WorkerName>& workers) {
     std::uint32_t rounds = 0;  // that are complete
     for (auto most = parts; rounds < most;) {
         const auto middle = std::midpoint(most, rounds);
-        if (count_dealt(seats, middle) <= parts)
+        if (count_dealt(workers, middle) <= parts)
             rounds = middle;
         else
             most = middle - 1;
     }
-    auto left = parts - count_dealt(seats, rounds);
+    auto left = parts - count_dealt(workers, rounds);
     std::vector<std::uint32_t> quotas;
-    for (const auto& seat : seats) {
-        const std::uint32_t more = left > 0 && seat.capacity > rounds ? 1 : 0;
+    for (const auto& worker : workers) {
+        const std::uint32_t more = left > 0 && worker.capacity > rounds ? 1 : 0;
         left -= more;
-        quotas.push_back(std::min(seat.capacity, rounds) + more);
+        quotas.push_back(std::min(worker.capacity, rounds) + more);
     }
     return quotas;
 }

@@ -20,18 +20,19 @@ using Part = std::uint32_t;  // from 0
 using Parts = std::set<Part>;
 
 // A worker, as the name of its znode describes it: "<session>-<capacity>-<number>".
-struct Seat {
+struct WorkerName {
     std::string name;
     std::uint32_t capacity = 0;  // parts that it runs at a time
     std::int64_t number = 0;     // the oldest worker has the lowest
 };
 
 // Returns the workers among `names`, the oldest first.
-std::vector<Seat> read_seats(const std::vector<std::string>& names);
+std::vector<WorkerName> read_worker_names(const std::vector<std::string>& names);
 
 // Returns how many parts each worker may hold: as if they were dealt like cards, to all who have
 // room.
-std::vector<std::uint32_t> deal(std::uint32_t parts, const std::vector<Seat>& seats);
+std::vector<std::uint32_t> compute_quotas(std::uint32_t parts,
+                                          const std::vector<WorkerName>& workers);
 
 // The state of a worker's programs.
 struct Work {

@@ -2,7 +2,7 @@
 // The znodes of a share of work, and their limits.
 //
 //   /roster/shares/<name>                  {"parts":100}
-//                        /workers/<seat>   ephemeral: the process, and the parts that it holds
+//                        /workers/<worker>   ephemeral: the process, and the parts that it holds
 //                        /parts/<number>   ephemeral: the part's lock. Persistent: the part is done
 //                        /done             its version counts the parts that are done
 //

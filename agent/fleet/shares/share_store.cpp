@@ -58,10 +58,11 @@ coord::Task<coord::Result<ListedShare>> read_share(coord::Client& client, std::s
     if (!done) co_return done.error();
     const auto children = co_await client.get_children(paths.workers);
     if (!children) co_return children.error();
-    std::vector<std::string> seats;
-    for (const auto& seat : read_seats(children->names))
-        if (seats.size() < workers_max) seats.push_back(paths.workers + "/" + seat.name);
-    const auto znodes = co_await client.get_data_of(std::move(seats));
+    std::vector<std::string> znode_paths;
+    for (const auto& worker : read_worker_names(children->names))
+        if (znode_paths.size() < workers_max)
+            znode_paths.push_back(paths.workers + "/" + worker.name);
+    const auto znodes = co_await client.get_data_of(std::move(znode_paths));
     if (!znodes) co_return znodes.error();
     ListedShare share{std::move(name),
                       decode_size(root->data).value_or(0),

@@ -16,11 +16,11 @@ constexpr std::chrono::milliseconds list_every{100};  // while no part is free
 
 }  // namespace
 
-Worker::Worker(coord::Client& client, const Application& application, Crew crew)
+Worker::Worker(coord::Client& client, const JoinRequest& join_request, ProgramControl programs)
     : client_(client),
-      crew_(std::move(crew)),
-      membership_(client, application, true),
-      changes_(client, SharePaths(application.share).root + "/"),
+      programs_(std::move(programs)),
+      membership_(client, join_request, true),
+      changes_(client, SharePaths(join_request.share).root + "/"),
       lease_(client),
       guard_timer_(client.io()) {}
 
@@ -54,7 +54,7 @@ coord::Task<coord::Error> Worker::join() {
 coord::Task<void> Worker::serve() {
     is_in_doubt_ = false;
     is_serving_ = is_guarding_ = true;
-    crew_.allow_until(lease_.runs_out_at(lost_percent));
+    programs_.allow_until(lease_.runs_out_at(lost_percent));
     coord::spawn(client_.io(), "guard parts", guard());
     co_await follow_plan();
     stop_all();
@@ -87,10 +87,11 @@ coord::Task<void> Worker::follow_plan() {
 // A part that is ours again while its program stops starts anew once that has ended.
 void Worker::follow(const Assignment& assignment) {
     for (const auto part : work_.running)
-        if (!assignment.fences.contains(part) && stopping_.insert(part).second) crew_.stop(part);
+        if (!assignment.fences.contains(part) && stopping_.insert(part).second)
+            programs_.stop(part);
     for (const auto& [part, fence] : assignment.fences)
         if (!work_.done.contains(part) && work_.running.insert(part).second)
-            crew_.start(part, fence);
+            programs_.start(part, fence);
 }
 
 // Runs beside follow_plan(), which may wait for the core for a long time.
@@ -98,9 +99,9 @@ coord::Task<void> Worker::guard() {
     while (is_serving_) {
         const auto end = lease_.runs_out_at(lost_percent);
         const auto now = Clock::now();
-        crew_.allow_until(end);
+        programs_.allow_until(end);
         if (!is_certain()) doubt();
-        if (now >= end) crew_.kill_all();
+        if (now >= end) programs_.kill_all();
         const auto next = now + client_.session_timeout() / looks_per_timeout;
         guard_timer_.expires_at(now < end ? std::min(next, end) : next);
         co_await guard_timer_.async_wait(coord::use_tuple);
@@ -112,14 +113,14 @@ coord::Task<void> Worker::guard() {
 bool Worker::is_certain() const { return Clock::now() < lease_.runs_out_at(doubtful_percent); }
 
 void Worker::doubt() {
-    if (!std::exchange(is_in_doubt_, true) && !is_idle()) crew_.lost();
+    if (!std::exchange(is_in_doubt_, true) && !is_idle()) programs_.lost();
     stop_all();
     changes_.add();
 }
 
 void Worker::stop_all() {
     for (const auto part : work_.running)
-        if (stopping_.insert(part).second) crew_.stop(part);
+        if (stopping_.insert(part).second) programs_.stop(part);
 }
 
 void Worker::ended(Part part, bool is_done) {

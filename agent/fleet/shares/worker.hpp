@@ -20,7 +20,7 @@
 namespace agent::shares {
 
 // None of these calls the Worker back at once. Each started part is reported to ended() in the end.
-struct Crew {
+struct ProgramControl {
     std::function<void(Part part, coord::Zxid fence)> start;
     std::function<void(Part part)> stop;
     std::function<void()> kill_all;
@@ -32,7 +32,7 @@ struct Crew {
 class Worker {
 public:
     // It must live until the client's io_context has stopped.
-    Worker(coord::Client& client, const Application& application, Crew crew);
+    Worker(coord::Client& client, const JoinRequest& join_request, ProgramControl programs);
 
     // Completes when all parts are done, or after stop(). No program runs then.
     coord::Task<coord::Error> run();
@@ -56,7 +56,7 @@ private:
     void stop_all();
 
     coord::Client& client_;
-    const Crew crew_;
+    const ProgramControl programs_;
     Membership membership_;
     coord::Changes changes_;
     coord::Lease lease_;

@@ -16,11 +16,11 @@ RepairUser::RepairUser(SimulatedWorld& world,
     : ClientMachine(world, cluster, network),
       record_(record),
       client_(io(), client_options()),
-      turns_(client_, node) {}
+      permits_(client_, node) {}
 
 void RepairUser::start() {
     client_.on_state([this](SessionState state) {
-        if (state == SessionState::connected) turns_.refresh();
+        if (state == SessionState::connected) permits_.refresh();
     });
     client_.start();
     spawn(io(), "live", live());
@@ -32,16 +32,16 @@ Task<void> RepairUser::live() {
     while (!is_finishing_) {
         pause.expires_after(world().dice.time(1ms, 300ms));
         co_await pause.async_wait(use_tuple);
-        const agent::repair::Wish wish{"service" + std::to_string(world().dice.below(3)),
-                                       RepairRecord::hosts_max};
-        const auto obstacle = co_await turns_.take(wish);
+        const agent::repair::PermitRequest request{
+            "service" + std::to_string(world().dice.below(3)), RepairRecord::hosts_max};
+        const auto obstacle = co_await permits_.take(request);
         if (obstacle && !obstacle->empty()) ++world().tally["repair waits"];
         if (!obstacle || !obstacle->empty()) continue;
-        begin_repair(wish.service);
+        begin_repair(request.service);
         pause.expires_after(world().dice.time(1ms, 600ms));
         co_await pause.async_wait(use_tuple);
-        record_.turns.erase(this);
-        turns_.release(wish.service);
+        record_.permits.erase(this);
+        permits_.release(request.service);
     }
     co_await client_.close(std::chrono::seconds(60));
 }
@@ -49,11 +49,11 @@ Task<void> RepairUser::live() {
 void RepairUser::begin_repair(const std::string& service) {
     ++times_owned_;
     ++world().tally["repair begun"];
-    record_.turns[this] = {client_.session().id, service};
+    record_.permits[this] = {client_.session().id, service};
     std::set<std::string> services;
-    for (const auto& [machine, turn] : record_.turns)
-        if (record_.model.sessions().contains(turn.session))
-            insist(services.insert(turn.service).second, "two repair the same service");
+    for (const auto& [machine, permit] : record_.permits)
+        if (record_.model.sessions().contains(permit.session))
+            insist(services.insert(permit.service).second, "two repair the same service");
     insist(services.size() <= RepairRecord::hosts_max, "more hosts repair than the budget allows");
 }
 

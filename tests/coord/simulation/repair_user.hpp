@@ -1,12 +1,12 @@
 #pragma once
-// A machine whose instances fail again and again. It takes a turn for each repair, with the real
-// Turns.
+// A machine whose instances fail again and again. It takes a permit for each repair, with the real
+// Permits.
 //
 // Holds:   among the sessions that live, no two repair the same service, and no more repair than
 //          the share allows.
 // Fails:   throws Violation.
 
-#include "agent/fleet/repair/turns.hpp"
+#include "agent/fleet/repair/permits.hpp"
 #include "tests/coord/simulation/client_machine.hpp"
 #include "tests/coord/simulation/tree_model.hpp"
 
@@ -20,12 +20,12 @@ namespace coord {
 struct RepairRecord {
     static constexpr std::size_t hosts_max = 2;
 
-    struct Turn {
+    struct Permit {
         SessionId session{};
         std::string service;
     };
     const TreeModel& model;
-    std::map<const void*, Turn> turns = {};  // by machine
+    std::map<const void*, Permit> permits = {};  // by machine
 };
 
 class RepairUser : public ClientMachine {
@@ -48,7 +48,7 @@ private:
 
     RepairRecord& record_;
     Client client_;
-    agent::repair::Turns turns_;
+    agent::repair::Permits permits_;
     std::uint64_t times_owned_ = 0;
     bool is_finishing_ = false;
 };

@@ -17,7 +17,7 @@ void ShareUser::start() {
 }
 
 Task<void> ShareUser::live() {
-    const agent::shares::Crew crew{
+    const agent::shares::ProgramControl programs{
         .start = [this](Part part, Zxid fence) { start_program(part, fence); },
         .stop =
             [this](Part part) {
@@ -36,8 +36,8 @@ Task<void> ShareUser::live() {
         .allow_until = [](auto) {}};
     while (!is_finishing_) {
         const auto capacity = static_cast<std::uint32_t>(world().dice.between(1, 7));
-        const agent::shares::Application application{"work", ShareRecord::parts, capacity};
-        co_await workers_.emplace_back(client_, application, crew).run();
+        const agent::shares::JoinRequest join_request{"work", ShareRecord::parts, capacity};
+        co_await workers_.emplace_back(client_, join_request, programs).run();
         boost::asio::steady_timer pause(io(), world().dice.time(10ms, 300ms));
         co_await pause.async_wait(use_tuple);
     }

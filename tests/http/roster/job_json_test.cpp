@@ -9,43 +9,43 @@ class JobJson : public testing::Test {
 protected:
     JobJson() {
         using agent::jobs::Offers;
-        const agent::jobs::Order order{
+        const agent::jobs::Job job{
             .kind = "command", .name = "restart", .steps = {"run"}, .hosts = {"a", "b"}};
-        ledger.put({"/roster/orders/1", encode(order), {}});
-        ledger.put(
+        index.put({"/roster/orders/1", encode(job), {}});
+        index.put(
             {"/roster/turns/a/1", R"({"step":"run","state":"running","memo":{"claim":"x"}})", {}});
         for (const std::string host : {"a", "b"})
-            ledger.put({"/roster/turns/" + host,
-                        encode(Offers{{{"command", "restart"}, {"files", "web"}}}),
-                        {}});
+            index.put({"/roster/turns/" + host,
+                       encode(Offers{{{"command", "restart"}, {"files", "web"}}}),
+                       {}});
     }
 
-    agent::jobs::Ledger ledger;
+    agent::jobs::JobIndex index;
     Principal who;
 };
 
 TEST_F(JobJson, a_job_counts_its_hosts_and_lists_those_that_have_changed) {
-    const auto whole = encode_job(ledger, 1, who, 0);
-    const auto stamp = ledger.stamp();
+    const auto whole = encode_job(index, 1, who, 0);
+    const auto stamp = index.stamp();
     EXPECT_EQ(whole.at("Counts"), boost::json::parse(R"({"waiting":1,"running":1})"));
     EXPECT_EQ(whole.at("Turns").as_array().size(), 2U);
-    EXPECT_TRUE(encode_job(ledger, 1, who, stamp).at("Turns").as_array().empty());
+    EXPECT_TRUE(encode_job(index, 1, who, stamp).at("Turns").as_array().empty());
 
-    ledger.put({"/roster/progress/job%2F1@a", "40 copying", {}});
+    index.put({"/roster/progress/job%2F1@a", "40 copying", {}});
 
-    const auto changed = encode_job(ledger, 1, who, stamp).at("Turns").as_array();
+    const auto changed = encode_job(index, 1, who, stamp).at("Turns").as_array();
     ASSERT_EQ(changed.size(), 1U);
     EXPECT_EQ(changed[0].at("Percent"), 40);
-    EXPECT_TRUE(encode_jobs(ledger, who).at("Progress").as_array().empty());
+    EXPECT_TRUE(encode_jobs(index, who).at("Progress").as_array().empty());
 }
 
 TEST_F(JobJson, hosts_with_the_same_command_are_one_entry) {
-    EXPECT_EQ(encode_commands(ledger, who),
+    EXPECT_EQ(encode_commands(index, who),
               boost::json::parse(R"([{"Name":"restart","Params":{},"Nodes":["a","b"]}])"));
 }
 
 TEST_F(JobJson, a_host_that_has_left_allows_nothing) {
-    EXPECT_EQ(encode_commands(ledger, who, [](const auto& host) { return host == "a"; }),
+    EXPECT_EQ(encode_commands(index, who, [](const auto& host) { return host == "a"; }),
               boost::json::parse(R"([{"Name":"restart","Params":{},"Nodes":["b"]}])"));
 }
 
@@ -55,8 +55,8 @@ TEST_F(JobJson, a_token_sees_only_the_commands_that_it_may_read) {
     who.from = std::make_shared<const agent::rights::Permissions>(
         agent::config::AccessControl::on, std::vector<agent::config::Grant>(), 0);
 
-    EXPECT_TRUE(encode_jobs(ledger, who).at("Jobs").as_array().empty());
-    EXPECT_TRUE(encode_commands(ledger, who).empty());
+    EXPECT_TRUE(encode_jobs(index, who).at("Jobs").as_array().empty());
+    EXPECT_TRUE(encode_commands(index, who).empty());
 }
 
 }  // namespace

@@ -7,8 +7,8 @@
 namespace http {
 namespace {
 
-// The system test of jobs has agents with orders.
-TEST(JobsApi, a_malformed_order_is_refused_before_it_is_passed_on) {
+// The system test of jobs has agents with jobs.
+TEST(JobsApi, a_malformed_job_is_refused_before_it_is_passed_on) {
     const Face face;
 
     for (const auto* body : {"",
@@ -32,7 +32,7 @@ TEST(JobsApi, each_refusal_has_its_status) {
                                           {Refusal::missing, 404},
                                           {Refusal::conflict, 409},
                                           {Refusal::unavailable, 503}})
-        EXPECT_EQ(reply_placed({}, {refusal}).status, status);
+        EXPECT_EQ(reply_job_answer({}, {refusal}).status, status);
 }
 
 }  // namespace

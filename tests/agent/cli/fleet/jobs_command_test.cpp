@@ -42,13 +42,13 @@ TEST(JobsCommand, each_verb_has_its_route) {
         EXPECT_EQ(tests::run_command(words).code, exit_not_found);
     }
 
-    const std::string order = R"({"On":["all"],"Params":{"a":"b=c"}})";
+    const std::string job = R"({"On":["all"],"Params":{"a":"b=c"}})";
     EXPECT_EQ(fake.requests(),
               (std::vector<std::string>{"GET /v1/roster/jobs",
                                         "GET /v1/roster/jobs/7",
                                         "DELETE /v1/roster/jobs/7",
                                         "GET /v1/roster/commands",
-                                        "PUT /v1/roster/commands/x\n" + order}));
+                                        "PUT /v1/roster/commands/x\n" + job}));
 }
 
 }  // namespace

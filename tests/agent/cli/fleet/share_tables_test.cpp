@@ -29,7 +29,7 @@ TEST(ShareTables, say_who_has_which_parts_and_how_far_they_are) {
     EXPECT_EQ(format_shares({}, progress_of_parts()), "");
 }
 
-TEST(ShareTables, are_shown_where_orders_are_off) {
+TEST(ShareTables, are_shown_where_jobs_are_off) {
     const tests::FakeAgent fake([](const std::string& line, const auto&) {
         return line == "GET /v1/roster/shares" ? tests::FakeReply{200, R"([{"Name":"index"}])"}
                                                : tests::FakeReply{501, "orders are off"};

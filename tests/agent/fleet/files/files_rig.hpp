@@ -2,7 +2,7 @@
 // A core, and agents that take the set "web", connected as in main. The first is the master.
 
 #include "agent/fleet/files/keeper.hpp"
-#include "agent/fleet/files/library.hpp"
+#include "agent/fleet/files/version_store.hpp"
 #include "tests/agent/fleet/files/on_disk.hpp"
 #include "tests/support/running_agent.hpp"
 
@@ -39,25 +39,25 @@ struct FilesAgent {
           registrar(
               io, client, {.node = node_of(host), .data_dir = {}, .clock_ms = [] { return 1; }}),
           runner(io, {}, {}),
-          orders(client, catalog, {host.name, true, [] { return true; }, [] { return 0; }}),
+          engine(client, catalog, {host.name, true, [] { return true; }, [] { return 0; }}),
           keeper(client,
-                 orders,
+                 engine,
                  registrar,
                  runner,
                  {host.name, {host.config()}, host.root.path(), [] { return true; }}),
-          library(client, orders, {[] { return 1; }}) {
+          store(client, engine, {[] { return 1; }}) {
         client.on_state([this](coord::SessionState state) {
             registrar.on_session_state(state);
-            orders.on_session_state(state);
+            engine.on_session_state(state);
             keeper.on_session_state(state);
             catalog.set_connected(state == coord::SessionState::connected);
         });
-        catalog.subscribe([this](const auto& publication) { orders.publish(*publication); });
+        catalog.subscribe([this](const auto& publication) { engine.publish(*publication); });
         catalog.start();
         registrar.start();
         keeper.start();
-        orders.start();
-        library.start();
+        engine.start();
+        store.start();
         client.start();
     }
     static NodeRecord node_of(const FilesHost& host) {
@@ -66,9 +66,9 @@ struct FilesAgent {
         return node;
     }
     void stop() {
-        library.stop();
+        store.stop();
         keeper.stop();
-        orders.stop();
+        engine.stop();
         registrar.stop();
         catalog.stop();
     }
@@ -77,9 +77,9 @@ struct FilesAgent {
     catalog::Catalog catalog{client};
     registry::Registrar registrar;
     checks::CheckRunner runner;
-    jobs::Orders orders;
+    jobs::JobEngine engine;
     Keeper keeper;
-    Library library;
+    VersionStore store;
 };
 
 class FilesRig : public testing::Test {
@@ -87,7 +87,7 @@ protected:
     void SetUp() override {
         start(a);
         second = &start(b);
-        first().orders.begin(coord::Zxid{1});
+        first().engine.begin(coord::Zxid{1});
         ASSERT_TRUE(await([&] {
             return first().catalog.find_node("a") && first().catalog.find_node("b") &&
                    is_state(0, HostState::active) && is_state(1, HostState::active);
@@ -108,26 +108,26 @@ protected:
         return coord::run_until(io, condition);
     }
     SetView view() {
-        const auto all = first().library.view("web");
+        const auto all = first().store.view("web");
         return all.empty() ? SetView() : all.front();
     }
     bool is_state(std::size_t host, HostState state) {
         return view().hosts.size() > host && view().hosts[host].state == state;
     }
-    jobs::Placed place(const PushRequest& request) {
-        return coord::run_task(io, first().library.push(request));
+    jobs::JobAnswer submit(const PushRequest& request) {
+        return coord::run_task(io, first().store.push(request));
     }
-    Outcome await_outcome(const jobs::Placed& placed) {
-        EXPECT_EQ(placed.why, "");
+    Outcome await_outcome(const jobs::JobAnswer& answer) {
+        EXPECT_EQ(answer.why, "");
         const auto has_ended = [&] {
             const auto pushes = view().pushes;
-            return !pushes.empty() && pushes[0].order == placed.number &&
+            return !pushes.empty() && pushes[0].job == answer.number &&
                    pushes[0].outcome != Outcome::running;
         };
-        return placed.why.empty() && await(has_ended) ? view().pushes[0].outcome : Outcome::running;
+        return answer.why.empty() && await(has_ended) ? view().pushes[0].outcome : Outcome::running;
     }
     Outcome push(const std::string& text) {
-        return await_outcome(place({"web", files_with(text)}));
+        return await_outcome(submit({"web", files_with(text)}));
     }
 
     coord::RunningCore core{quick_core()};

@@ -36,8 +36,9 @@ TEST_F(FilesInstall, a_version_is_checked_switched_reloaded_and_approved) {
     EXPECT_EQ(stage(1, "one").error, "");
     EXPECT_TRUE(show("old"));
 
-    EXPECT_FALSE(activate(1, "one").holding.value().is_approved);
-    EXPECT_EQ(ask({InstallVerb::approve}).holding, Holding{label_of(1, files_with("one"))});
+    EXPECT_FALSE(activate(1, "one").installed.value().is_approved);
+    EXPECT_EQ(ask({InstallVerb::approve}).installed,
+              InstalledVersion{label_of(1, files_with("one"))});
 
     EXPECT_TRUE(show("one"));
     EXPECT_EQ(stage(1, "one").error, "");
@@ -68,7 +69,7 @@ TEST_F(FilesInstall, a_reload_that_fails_goes_back_and_reloads_again) {
     const auto reply = activate(1, "fatal");
 
     EXPECT_NE(reply.error, "");
-    EXPECT_EQ(reply.holding, Holding());
+    EXPECT_EQ(reply.installed, InstalledVersion());
     EXPECT_TRUE(show("old"));
     EXPECT_EQ(read_text(etc / "loads"), "fatalold");
 }

@@ -60,7 +60,7 @@ TEST_F(FilesKeeper, a_host_that_was_away_serves_once_it_has_the_decided_version)
 
 TEST_F(FilesKeeper, an_agent_that_restarts_during_its_vote_votes_again) {
     write_text(b.root / "hold", "");
-    const auto placed = place({"web", files_with("one")});
+    const auto answer = submit({"web", files_with("one")});
     ASSERT_TRUE(await([&] { return exists(b.etc / ".roster-web/v1/site/deep/one"); }));
     const auto session = second->client.session();
     second->stop();
@@ -70,25 +70,25 @@ TEST_F(FilesKeeper, an_agent_that_restarts_during_its_vote_votes_again) {
 
     start(b, session);
 
-    EXPECT_EQ(await_outcome(placed), Outcome::activated);
+    EXPECT_EQ(await_outcome(answer), Outcome::activated);
     EXPECT_TRUE(a.show("one") && b.show("one"));
 }
 
-TEST_F(FilesKeeper, a_turn_to_activate_is_not_obeyed_without_the_decision) {
+TEST_F(FilesKeeper, a_task_to_activate_is_not_obeyed_without_the_decision) {
     write_text(a.root / "refuse", "");
-    const auto placed = place({"web", files_with("one")});
-    ASSERT_EQ(await_outcome(placed), Outcome::refused);
-    struct StaleDuty : jobs::Duty {
+    const auto answer = submit({"web", files_with("one")});
+    ASSERT_EQ(await_outcome(answer), Outcome::refused);
+    struct StaleTask : jobs::ClaimedTask {
         void report() override {}
         coord::Task<bool> commit() override { co_return true; }
         [[nodiscard]] bool is_abandoned() const override { return false; }
     };
-    const auto duty = std::make_shared<StaleDuty>();
-    duty->turn = {.name = "web", .params = placed.order.params, .step = activate_step};
+    const auto claimed = std::make_shared<StaleTask>();
+    claimed->task = {.name = "web", .params = answer.job.params, .step = activate_step};
 
-    coord::run_task(io, second->keeper.perform(duty));
+    coord::run_task(io, second->keeper.perform(claimed));
 
-    EXPECT_EQ(duty->turn.state, jobs::TurnState::failed);
+    EXPECT_EQ(claimed->task.state, jobs::TaskState::failed);
     EXPECT_TRUE(b.show("old"));
 }
 

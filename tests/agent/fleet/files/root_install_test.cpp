@@ -51,7 +51,7 @@ TEST_F(FilesRootInstall, paths_come_from_the_helpers_configuration) {
 
 TEST_F(FilesRootInstall, other_sets_are_refused) {
     for (const auto* set : {"plain", "unknown", "../web", ""})
-        EXPECT_FALSE(ask({InstallVerb::look, set}).holding) << set;
+        EXPECT_FALSE(ask({InstallVerb::look, set}).installed) << set;
 }
 
 TEST_F(FilesRootInstall, nothing_is_written_where_others_can_write) {

@@ -1,4 +1,4 @@
-// Pushes under faults, from seeds: the real planner, rollout and shelf, with models of the tree and
+// Pushes under faults, from seeds: the real planner, rollout and staging folder, with models of the tree and
 // of the agents around them. Masters are replaced while their writes are on the way. Hosts are cut
 // off, paused, and killed between any two changes on their disks. Checks and reloads fail.
 
@@ -16,7 +16,7 @@
 namespace agent::files {
 namespace {
 
-using jobs::TurnState;
+using jobs::TaskState;
 
 Files simulated_files(std::uint32_t number) {
     return files_with(number == 0 ? "old" : "v" + std::to_string(number));
@@ -28,7 +28,7 @@ public:
         : random_(seed), tally_(tally) {
         for (const auto* name : {"a", "b", "c", "d"}) {
             hosts_[name].name = name;
-            tree_.put(jobs::offers_path(name), encode(jobs::Offers{{{order_kind, "web"}}}));
+            tree_.put(jobs::offers_path(name), encode(jobs::Offers{{{job_kind, "web"}}}));
         }
         tree_.put(decision_path("web"), encode(Decision()));
         elect();
@@ -58,7 +58,7 @@ private:
     struct Master {
         std::int32_t fence;
         jobs::Planner planner{fence, 0};
-        jobs::Ledger ledger = jobs::Ledger();
+        jobs::JobIndex index = jobs::JobIndex();
         std::size_t told = 0;
         std::vector<jobs::Transaction> in_flight = {};
     };
@@ -70,8 +70,8 @@ private:
         Link link = Link::there;
         Phase phase = Phase::idle;
         Label label;            // that it works on
-        jobs::Number turn = 0;  // 0: it catches up by itself
-        TurnState result{};
+        jobs::Number task = 0;  // 0: it catches up by itself
+        TaskState result{};
         std::uint32_t loaded = 0;  // the version that its program has read
     };
     struct Killed {};
@@ -94,7 +94,7 @@ private:
         if (fault > 10) pick_host().link = Link::there;
     }
 
-    // ---- servers, as Library and Dispatcher
+    // ---- servers, as VersionStore and Dispatcher
 
     [[nodiscard]] bool is_pushing() const {
         return !history_.pushes.empty() && history_.pushes.back().outcome == Outcome::running;
@@ -110,28 +110,27 @@ private:
             history_,
             decision(),
             {.label = label_of(number, simulated_files(number)), .on = pick(4) == 0 ? "some" : ""});
-        auto order = make_order("web", history_, decision(), false);
-        order.id = "0a1b2c3d";
-        order.hosts = std::move(present);
-        order.batch = static_cast<std::uint32_t>(pick(3));
-        order.stops_on_failure = order.batch > 0;
-        tree_.put(jobs::order_path(number), encode(order));
+        auto job = make_job("web", history_, decision(), false);
+        job.id = "0a1b2c3d";
+        job.hosts = std::move(present);
+        job.batch = static_cast<std::uint32_t>(pick(3));
+        job.stops_on_failure = job.batch > 0;
+        tree_.put(jobs::job_path(number), encode(job));
     }
 
     void end_push() {
         const auto number = history_.last_number;
-        const auto order = tree_.order(number);
-        if (order.state == jobs::OrderState::running) return;
-        std::map<std::string, jobs::Turn> turns;
-        for (const auto& host : order.hosts)
-            if (const auto turn = tree_.turn(host, number)) turns[host] = *turn;
+        const auto job = tree_.job(number);
+        if (job.state == jobs::JobState::running) return;
+        std::map<std::string, jobs::HostTask> tasks;
+        for (const auto& host : job.hosts)
+            if (const auto task = tree_.task(host, number)) tasks[host] = *task;
         auto decided = decision();
-        conclude(history_, decided, order, turns);
+        conclude(history_, decided, job, tasks);
         tree_.put(decision_path("web"), encode(decided));
         const auto outcome = history_.pushes.back().outcome;
         ++tally_[std::string(jobs::word(outcome))];
-        if (outcome == Outcome::activated && order.state != jobs::OrderState::done)
-            ++tally_["partly"];
+        if (outcome == Outcome::activated && job.state != jobs::JobState::done) ++tally_["partly"];
         if (outcome == Outcome::refused) refused_.insert(number);
         EXPECT_FALSE(outcome == Outcome::refused && activated_.contains(number));
     }
@@ -146,14 +145,14 @@ private:
         if (master.in_flight.empty()) {
             for (; master.told < tree_.history.size(); ++master.told) {
                 const auto& path = tree_.history[master.told];
-                if (path.starts_with(jobs::orders_root) || path.starts_with(jobs::turns_root))
-                    tree_.tell(master.ledger, master.told);
+                if (path.starts_with(jobs::jobs_root) || path.starts_with(jobs::tasks_root))
+                    tree_.tell(master.index, master.told);
             }
             const auto find = [this](const auto& host) {
                 return hosts_[host].link == Link::there ? jobs::Presence::there
                                                         : jobs::Presence::away;
             };
-            master.in_flight = master.planner.plan({master.ledger, find, now_, 0});
+            master.in_flight = master.planner.plan({master.index, find, now_, 0});
             return;
         }
         auto ops = std::move(master.in_flight.back());
@@ -165,17 +164,17 @@ private:
         if (!is_newest) ++tally_["fenced"];
     }
 
-    // ---- hosts, as Inbox, Keeper and install()
+    // ---- hosts, as TaskReceiver, Keeper and install()
 
     void step_host(Host& host) {
         const bool needs_core = host.phase != Phase::activate && host.phase != Phase::reload;
         if (host.link == Link::paused || (host.link == Link::cut && needs_core)) return;
-        Shelf shelf("web", host.paths.into(), [&] {
+        StagingFolder staging("web", host.paths.into(), [&] {
             expect_whole(host);
             if (happens(150)) throw Killed();
         });
         try {
-            host.phase = work(host, shelf);
+            host.phase = work(host, staging);
         } catch (const Killed&) {
             ++tally_["killed"];
             host.phase = Phase::idle;
@@ -183,77 +182,77 @@ private:
         }
     }
 
-    Phase work(Host& host, Shelf& shelf) {
+    Phase work(Host& host, StagingFolder& staging) {
         switch (host.phase) {
-            case Phase::idle: return find_work(host, shelf);
-            case Phase::vote: return vote(host, shelf);
+            case Phase::idle: return find_work(host, staging);
+            case Phase::vote: return vote(host, staging);
             case Phase::read_decision:
-                host.result = TurnState::failed;
+                host.result = TaskState::failed;
                 return may_activate(decision(), host.name, host.label) ? Phase::activate
                                                                        : Phase::report;
-            case Phase::activate: return activate(host, shelf);
-            case Phase::reload: return reload(host, shelf);
+            case Phase::activate: return activate(host, staging);
+            case Phase::reload: return reload(host, staging);
             case Phase::report: break;
         }
-        if (auto turn = tree_.turn(host.name, host.turn)) {
-            turn->state = host.result;
-            tree_.put(jobs::turn_path(host.name, host.turn), encode(*turn));
+        if (auto task = tree_.task(host.name, host.task)) {
+            task->state = host.result;
+            tree_.put(jobs::task_path(host.name, host.task), encode(*task));
         }
         return Phase::idle;
     }
 
-    Phase find_work(Host& host, Shelf& shelf) {
-        for (host.turn = history_.last_number; host.turn > 0; --host.turn) {
-            auto turn = tree_.turn(host.name, host.turn);
-            if (!turn || (turn->state != TurnState::ordered && turn->state != TurnState::running))
+    Phase find_work(Host& host, StagingFolder& staging) {
+        for (host.task = history_.last_number; host.task > 0; --host.task) {
+            auto task = tree_.task(host.name, host.task);
+            if (!task || (task->state != TaskState::ordered && task->state != TaskState::running))
                 continue;
-            turn->state = TurnState::running;
-            tree_.put(jobs::turn_path(host.name, host.turn), encode(*turn));
-            host.label = label_in(turn->params).value();
-            return turn->step == stage_step ? Phase::vote : Phase::read_decision;
+            task->state = TaskState::running;
+            tree_.put(jobs::task_path(host.name, host.task), encode(*task));
+            host.label = label_in(task->params).value();
+            return task->step == stage_step ? Phase::vote : Phase::read_decision;
         }
-        const auto course = steer(decision(), host.name, shelf.look().value, false);
-        if (!course.take) return Phase::idle;
+        const auto catch_up = plan_catch_up(decision(), host.name, staging.look().value, false);
+        if (!catch_up.take) return Phase::idle;
         ++tally_["caught up"];
-        host.label = *course.take;
+        host.label = *catch_up.take;
         return Phase::activate;
     }
 
-    static void stage(Shelf& shelf, const Label& label) {
+    static void stage(StagingFolder& staging, const Label& label) {
         const auto files = simulated_files(label.number);
-        EXPECT_EQ(shelf.seal(shelf.stage(label, files).value.value(), label, files), "");
+        EXPECT_EQ(staging.seal(staging.stage(label, files).value.value(), label, files), "");
     }
 
-    Phase vote(Host& host, Shelf& shelf) {
-        host.result = happens(25) ? TurnState::refused : TurnState::done;
-        if (host.result == TurnState::refused) refused_.insert(host.label.number);
-        if (host.result == TurnState::done) stage(shelf, host.label);
-        if (host.result == TurnState::done) votes_[host.label.number].insert(host.name);
+    Phase vote(Host& host, StagingFolder& staging) {
+        host.result = happens(25) ? TaskState::refused : TaskState::done;
+        if (host.result == TaskState::refused) refused_.insert(host.label.number);
+        if (host.result == TaskState::done) stage(staging, host.label);
+        if (host.result == TaskState::done) votes_[host.label.number].insert(host.name);
         return Phase::report;
     }
 
-    Phase activate(Host& host, Shelf& shelf) {
+    Phase activate(Host& host, StagingFolder& staging) {
         const auto number = host.label.number;
-        const auto holding = shelf.look().value.value();
-        if (holding.label == host.label && !holding.has_links) return Phase::reload;
+        const auto installed = staging.look().value.value();
+        if (installed.label == host.label && !installed.has_links) return Phase::reload;
         EXPECT_FALSE(refused_.contains(number)) << host.name << " activates what was refused";
         if (number != 0) {
-            for (const auto& voter : tree_.order(number).hosts)
+            for (const auto& voter : tree_.job(number).hosts)
                 EXPECT_TRUE(votes_[number].contains(voter)) << voter << " has not said yes";
         }
         activated_.insert(number);
-        if (shelf.find_sealed(host.label).empty()) stage(shelf, host.label);
-        EXPECT_EQ(shelf.activate(shelf.find_sealed(host.label)).error, "");
+        if (staging.find_sealed(host.label).empty()) stage(staging, host.label);
+        EXPECT_EQ(staging.activate(staging.find_sealed(host.label)).error, "");
         return Phase::reload;
     }
 
-    Phase reload(Host& host, Shelf& shelf) {
-        host.result = happens(15) ? TurnState::failed : TurnState::done;
-        if (host.result == TurnState::failed) {
-            EXPECT_EQ(shelf.restore(), "");
+    Phase reload(Host& host, StagingFolder& staging) {
+        host.result = happens(15) ? TaskState::failed : TaskState::done;
+        if (host.result == TaskState::failed) {
+            EXPECT_EQ(staging.restore(), "");
         }
         host.loaded = expect_whole(host);
-        EXPECT_EQ(shelf.approve(), "");
+        EXPECT_EQ(staging.approve(), "");
         return Phase::report;
     }
 
@@ -267,7 +266,7 @@ private:
     std::mt19937_64 random_;
     std::map<std::string, int>& tally_;
     jobs::ModelTree tree_;
-    History history_;             // Orders have the numbers of their versions.
+    History history_;             // JobEngine have the numbers of their versions.
     std::deque<Master> masters_;  // the last is the newest
     std::map<std::string, Host> hosts_;
     std::chrono::steady_clock::time_point now_;

@@ -1,6 +1,6 @@
 #include "agent/fleet/jobs/dispatcher.hpp"
 
-#include "tests/agent/fleet/jobs/order_rig.hpp"
+#include "tests/agent/fleet/jobs/job_rig.hpp"
 #include "tests/support/faulty_link.hpp"
 
 #include <gtest/gtest.h>
@@ -8,67 +8,67 @@
 namespace agent::jobs {
 namespace {
 
-class OrderDispatcher : public OrderRig {
+class JobDispatcher : public JobRig {
 protected:
     struct Master {
-        Master(coord::Client& client, std::int64_t fence) : board(client, [] { return 0; }) {
-            board.subscribe([this] { dispatcher->wake(); });
-            board.start();
+        Master(coord::Client& client, std::int64_t fence) : cache(client, [] { return 0; }) {
+            cache.subscribe([this] { dispatcher->wake(); });
+            cache.start();
             dispatcher.emplace(client,
-                               board,
+                               cache,
                                coord::Zxid{fence},
                                DispatcherOptions{[](const auto&) { return Presence::there; },
                                                  [] { return true; },
                                                  [] { return 0; }});
         }
-        Board board;
+        JobCache cache;
         std::optional<Dispatcher> dispatcher;
     };
 
     void report_done(const std::string& host) {
-        auto turn = turn_of(host);
-        turn.state = TurnState::done;
-        put(turn_path(host, 1), encode(turn));
+        auto task = task_of(host);
+        task.state = TaskState::done;
+        put(task_path(host, 1), encode(task));
     }
-    void place(const Order& order) {
-        for (const auto& host : order.hosts) put(offers_path(host), offering_restart());
-        create(order_path(1), encode(order));
+    void submit(const Job& job) {
+        for (const auto& host : job.hosts) put(offers_path(host), offering_restart());
+        create(job_path(1), encode(job));
     }
 };
 
-TEST_F(OrderDispatcher, an_earlier_master_gives_no_turn_once_a_later_one_has_begun) {
+TEST_F(JobDispatcher, an_earlier_master_gives_no_task_once_a_later_one_has_begun) {
     const Master earlier(connect(), 1);
-    place(order_for({"a", "b"}, 1));
-    ASSERT_TRUE(await_state("a", TurnState::ordered));
+    submit(job_for({"a", "b"}, 1));
+    ASSERT_TRUE(await_state("a", TaskState::ordered));
     put("/roster/orders", R"({"fence":2})");  // A later master takes over, and then does nothing.
     report_done("a");
     ASSERT_TRUE(
-        await([&] { return earlier.board.ledger().find(1)->state_of("a") == TurnState::done; }));
+        await([&] { return earlier.cache.index().find(1)->state_of("a") == TaskState::done; }));
 
     const Master latest(connect(), 3);
 
-    ASSERT_TRUE(await_state("b", TurnState::ordered));
-    EXPECT_EQ(turn_of("a").fence, 1);
-    EXPECT_EQ(turn_of("b").fence, 3);
+    ASSERT_TRUE(await_state("b", TaskState::ordered));
+    EXPECT_EQ(task_of("a").fence, 1);
+    EXPECT_EQ(task_of("b").fence, 3);
 }
 
-TEST_F(OrderDispatcher, a_thousand_hosts_get_one_turn_each_over_a_link_that_breaks) {
+TEST_F(JobDispatcher, a_thousand_hosts_get_one_task_each_over_a_link_that_breaks) {
     coord::FaultyLink link(io, core.port());
     const Master master(connect(link.address()), 1);
-    ASSERT_TRUE(await([&] { return master.board.is_synced(); }));
-    auto order = order_for({});
-    for (int i = 0; i < 1000; ++i) order.hosts.push_back("host" + std::to_string(i));
+    ASSERT_TRUE(await([&] { return master.cache.is_synced(); }));
+    auto job = job_for({});
+    for (int i = 0; i < 1000; ++i) job.hosts.push_back("host" + std::to_string(i));
     link.cut_after(30'000);
 
-    create(order_path(1), encode(order));
+    create(job_path(1), encode(job));
 
     ASSERT_TRUE(await([&] {
-        return master.board.ledger().find(1) != nullptr &&
-               !master.board.ledger().find(1)->is_running();
+        return master.cache.index().find(1) != nullptr &&
+               !master.cache.index().find(1)->is_running();
     }));
-    const auto& turns = master.board.ledger().find(1)->turns;
-    EXPECT_EQ(turns.size(), 1000U);
-    for (const auto& [host, turn] : turns) EXPECT_EQ(turn.version, 0) << host;
+    const auto& tasks = master.cache.index().find(1)->tasks;
+    EXPECT_EQ(tasks.size(), 1000U);
+    for (const auto& [host, task] : tasks) EXPECT_EQ(task.version, 0) << host;
     EXPECT_GT(link.accepted(), 1U);
 }
 

@@ -30,11 +30,11 @@ protected:
                                    {.node = printer}}),
             support::make_service("cache", {{.node = web10}, {.node = db}})};
     }
-    [[nodiscard]] Parsed<Order> choose(Hosts on, std::string batch = {}) const {
+    [[nodiscard]] Parsed<Job> choose(Hosts on, std::string batch = {}) const {
         return address({}, {std::move(on), std::move(batch)}, {catalog, absent, is_eligible});
     }
     [[nodiscard]] Hosts hosts(Hosts on) const {
-        return choose(std::move(on)).value.value_or(Order()).hosts;
+        return choose(std::move(on)).value.value_or(Job()).hosts;
     }
 
     catalog::SavedCatalog catalog;

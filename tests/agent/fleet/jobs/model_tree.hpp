@@ -1,5 +1,5 @@
 #pragma once
-// Znodes with versions and transactions, without a server, for the planner and the ledger.
+// Znodes with versions and transactions, without a server, for the planner and the index.
 
 #include "agent/fleet/jobs/planner.hpp"
 
@@ -27,21 +27,21 @@ public:
         commit({znodes.contains(path) ? coord::Op(coord::SetDataOp{path, data})
                                       : coord::CreateOp{path, data}});
     }
-    // Tells the ledger of the change with this place in `history`.
-    void tell(Ledger& ledger, std::size_t change) const {
+    // Tells the index of the change with this place in `history`.
+    void tell(JobIndex& index, std::size_t change) const {
         const auto found = znodes.find(history.at(change));
         if (found == znodes.end())
-            ledger.remove(history.at(change), now_ms);
+            index.remove(history.at(change), now_ms);
         else
-            ledger.put(found->second);
+            index.put(found->second);
     }
 
-    [[nodiscard]] Order order(Number number) const {
-        return decode_order(znodes.at(order_path(number)).data).value.value();
+    [[nodiscard]] Job job(Number number) const {
+        return decode_job(znodes.at(job_path(number)).data).value.value();
     }
-    [[nodiscard]] std::optional<Turn> turn(const std::string& host, Number number) const {
-        const auto found = znodes.find(turn_path(host, number));
-        return found == znodes.end() ? std::nullopt : decode_turn(found->second.data).value;
+    [[nodiscard]] std::optional<HostTask> task(const std::string& host, Number number) const {
+        const auto found = znodes.find(task_path(host, number));
+        return found == znodes.end() ? std::nullopt : decode_task(found->second.data).value;
     }
 
     std::map<std::string, coord::CachedZnode> znodes;
@@ -80,7 +80,7 @@ private:
     }
 };
 
-inline Order order_for(std::vector<std::string> hosts, std::uint32_t batch = 0) {
+inline Job job_for(std::vector<std::string> hosts, std::uint32_t batch = 0) {
     return {.id = "0a1b2c3d",
             .kind = "command",
             .name = "restart",

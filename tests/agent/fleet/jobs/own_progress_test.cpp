@@ -1,6 +1,6 @@
 #include "agent/fleet/jobs/own_progress.hpp"
 
-#include "tests/agent/fleet/jobs/order_rig.hpp"
+#include "tests/agent/fleet/jobs/job_rig.hpp"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 namespace agent::jobs {
 namespace {
 
-class OwnProgressTest : public OrderRig {
+class OwnProgressTest : public JobRig {
 protected:
     OwnProgressTest() {
         EXPECT_TRUE(run(client.exists("/")));
@@ -52,7 +52,7 @@ TEST_F(OwnProgressTest, only_its_own_process_can_change_a_result) {
     EXPECT_TRUE(shows("lock/x", "failed 100 "));
 }
 
-TEST_F(OwnProgressTest, that_of_an_order_ends_with_the_turn) {
+TEST_F(OwnProgressTest, that_of_a_job_ends_with_the_task) {
     progress.put("job/7", {.percent = 40}, {});
     ASSERT_TRUE(shows("job/7", "40 "));
 

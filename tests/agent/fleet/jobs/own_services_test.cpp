@@ -1,13 +1,13 @@
 #include "agent/fleet/jobs/own_services.hpp"
 
-#include "tests/agent/fleet/jobs/order_rig.hpp"
+#include "tests/agent/fleet/jobs/job_rig.hpp"
 
 #include <gtest/gtest.h>
 
 namespace agent::jobs {
 namespace {
 
-using OwnServicesTest = OrderRig;
+using OwnServicesTest = JobRig;
 
 TEST_F(OwnServicesTest, counts_what_others_can_use_and_with_a_time_only_what_was_checked_since) {
     RunningAgent agent(io, {address_of(core)});

@@ -9,125 +9,125 @@ namespace {
 
 using std::chrono::seconds;
 
-class OrderPlanner : public testing::Test {
+class JobPlanner : public testing::Test {
 protected:
-    void place(const Order& order, Number number = 1) {
-        for (const auto& host : order.hosts) tree.put(offers_path(host), offering_restart());
-        tree.put(order_path(number), encode(order));
+    void submit(const Job& job, Number number = 1) {
+        for (const auto& host : job.hosts) tree.put(offers_path(host), offering_restart());
+        tree.put(job_path(number), encode(job));
     }
     std::vector<Transaction> plan() {
-        for (; told < tree.history.size(); ++told) tree.tell(ledger, told);
+        for (; told < tree.history.size(); ++told) tree.tell(index, told);
         const auto find = [this](const auto& host) {
             return presence.contains(host) ? presence[host] : Presence::there;
         };
         return planner.plan(
-            {ledger, find, now, tree.now_ms, [](const auto& host) { return host == "forgotten"; }});
+            {index, find, now, tree.now_ms, [](const auto& host) { return host == "forgotten"; }});
     }
-    // Returns the state of each host of the first order: "done ordered waiting".
+    // Returns the state of each host of the first job: "done ordered waiting".
     std::string settle() {
         for (auto next = plan(); !next.empty(); next = plan())
             for (const auto& ops : next) EXPECT_TRUE(tree.commit(ops));
         std::string states;
-        if (const auto* job = ledger.find(1))
-            for (const auto& host : job->order->value.hosts)
-                (states += states.empty() ? "" : " ") += word(job->state_of(host));
+        if (const auto* entry = index.find(1))
+            for (const auto& host : entry->job->value.hosts)
+                (states += states.empty() ? "" : " ") += word(entry->state_of(host));
         return states;
     }
-    void report(const std::string& host, TurnState state, bool is_down = false) {
-        auto turn = tree.turn(host, 1).value();
-        turn.state = state;
-        turn.is_down = is_down;
-        tree.put(turn_path(host, 1), encode(turn));
+    void report(const std::string& host, TaskState state, bool is_down = false) {
+        auto task = tree.task(host, 1).value();
+        task.state = state;
+        task.is_down = is_down;
+        tree.put(task_path(host, 1), encode(task));
     }
     void cancel() {
-        auto order = tree.order(1);
-        order.cancelled_by = "root";
-        tree.put(order_path(1), encode(order));
+        auto job = tree.job(1);
+        job.cancelled_by = "root";
+        tree.put(job_path(1), encode(job));
     }
-    Order in_two_steps(std::uint32_t batch) {
-        auto order = order_for({"a", "b"}, batch);
-        order.steps = {"stage", "activate"};
-        order.decision = {{"/version", "7"}};
+    Job in_two_steps(std::uint32_t batch) {
+        auto job = job_for({"a", "b"}, batch);
+        job.steps = {"stage", "activate"};
+        job.decision = {{"/version", "7"}};
         tree.put("/version", "6");
-        return order;
+        return job;
     }
 
     ModelTree tree;
-    Ledger ledger;
+    JobIndex index;
     std::size_t told = 0;
     Planner planner{5, tree.now_ms};
     std::map<std::string, Presence> presence;
     std::chrono::steady_clock::time_point now;
 };
 
-TEST_F(OrderPlanner, a_host_begins_when_another_has_ended) {
-    place(order_for({"a", "b", "c"}, 2));
+TEST_F(JobPlanner, a_host_begins_when_another_has_ended) {
+    submit(job_for({"a", "b", "c"}, 2));
     EXPECT_EQ(settle(), "ordered ordered waiting");
 
-    report("a", TurnState::recovering);
+    report("a", TaskState::recovering);
     EXPECT_EQ(settle(), "recovering ordered waiting");
-    report("a", TurnState::done);
+    report("a", TaskState::done);
     EXPECT_EQ(settle(), "done ordered ordered");
-    report("b", TurnState::done);
-    report("c", TurnState::done);
+    report("b", TaskState::done);
+    report("c", TaskState::done);
     settle();
 
-    EXPECT_EQ(tree.order(1).state, OrderState::done);
+    EXPECT_EQ(tree.job(1).state, JobState::done);
 }
 
-TEST_F(OrderPlanner, a_failure_stops_the_rest_only_if_the_order_says_so) {
-    auto order = order_for({"a", "b", "c"}, 1);
-    place(order);
+TEST_F(JobPlanner, a_failure_stops_the_rest_only_if_the_job_says_so) {
+    auto job = job_for({"a", "b", "c"}, 1);
+    submit(job);
     settle();
-    report("a", TurnState::failed);
+    report("a", TaskState::failed);
     EXPECT_EQ(settle(), "failed ordered waiting");
 
-    order.stops_on_failure = true;
-    place(order);
+    job.stops_on_failure = true;
+    submit(job);
 
     EXPECT_EQ(settle(), "failed skipped skipped");
-    EXPECT_EQ(tree.order(1).state, OrderState::failed);
+    EXPECT_EQ(tree.job(1).state, JobState::failed);
 }
 
-TEST_F(OrderPlanner, a_host_whose_services_stay_down_keeps_its_place_in_the_batch) {
-    place(order_for({"a", "b", "c", "d"}, 2));
+TEST_F(JobPlanner, a_host_whose_services_stay_down_keeps_its_place_in_the_batch) {
+    submit(job_for({"a", "b", "c", "d"}, 2));
     settle();
 
-    report("a", TurnState::failed, true);
+    report("a", TaskState::failed, true);
     EXPECT_EQ(settle(), "failed ordered waiting waiting");
-    report("b", TurnState::unknown);
+    report("b", TaskState::unknown);
 
     EXPECT_EQ(settle(), "failed unknown skipped skipped");
 }
 
-TEST_F(OrderPlanner, the_hosts_of_a_small_service_do_not_act_together) {
-    auto order = order_for({"a", "b", "c"}, 2);
-    order.groups = {{0, 1}};
-    place(order);
+TEST_F(JobPlanner, the_hosts_of_a_small_service_do_not_act_together) {
+    auto job = job_for({"a", "b", "c"}, 2);
+    job.groups = {{0, 1}};
+    submit(job);
     EXPECT_EQ(settle(), "ordered waiting ordered");
 
-    report("a", TurnState::failed, true);
-    report("c", TurnState::done);
+    report("a", TaskState::failed, true);
+    report("c", TaskState::done);
 
     EXPECT_EQ(settle(), "failed skipped done");
 }
 
-TEST_F(OrderPlanner, hosts_that_cannot_act_say_so_in_their_states) {
-    place(order_for({"a", "b", "c"}));
+TEST_F(JobPlanner, hosts_that_cannot_act_say_so_in_their_states) {
+    submit(job_for({"a", "b", "c"}));
     tree.commit({coord::RemoveOp{offers_path("c")}});
     presence = {{"a", Presence::away}, {"b", Presence::earlier_release}};
 
     EXPECT_EQ(settle(), "lost refused refused");
-    EXPECT_EQ(tree.order(1).state, OrderState::failed);
+    EXPECT_EQ(tree.job(1).state, JobState::failed);
 }
 
-TEST_F(OrderPlanner, silence_before_the_claim_is_lost_and_after_it_unknown) {
-    place(order_for({"a", "b", "c", "d"}));
+TEST_F(JobPlanner, silence_before_the_claim_is_lost_and_after_it_unknown) {
+    submit(job_for({"a", "b", "c", "d"}));
     settle();
-    for (const auto* host : {"b", "c", "d"}) report(host, TurnState::running);
-    auto rebooting = tree.turn("c", 1).value();
+    for (const auto* host : {"b", "c", "d"}) report(host, TaskState::running);
+    auto rebooting = tree.task("c", 1).value();
     rebooting.patience_ms = 60'000;
-    tree.put(turn_path("c", 1), encode(rebooting));
+    tree.put(task_path("c", 1), encode(rebooting));
     presence = {{"b", Presence::away}, {"c", Presence::away}};
     EXPECT_EQ(settle(), "ordered running running running");
 
@@ -137,24 +137,24 @@ TEST_F(OrderPlanner, silence_before_the_claim_is_lost_and_after_it_unknown) {
     EXPECT_EQ(settle(), "lost unknown unknown running");
 }
 
-TEST_F(OrderPlanner, a_claim_wins_over_a_later_withdrawal) {
-    place(order_for({"a"}));
+TEST_F(JobPlanner, a_claim_wins_over_a_later_withdrawal) {
+    submit(job_for({"a"}));
     settle();
     cancel();
     const auto withdrawal = plan();
 
-    report("a", TurnState::running);
+    report("a", TaskState::running);
 
     EXPECT_FALSE(tree.commit(withdrawal.at(0)));
     EXPECT_EQ(settle(), "running");
-    EXPECT_TRUE(tree.turn("a", 1)->is_cancelled);
-    report("a", TurnState::cancelled);
+    EXPECT_TRUE(tree.task("a", 1)->is_cancelled);
+    report("a", TaskState::cancelled);
     settle();
-    EXPECT_EQ(tree.order(1).state, OrderState::cancelled);
+    EXPECT_EQ(tree.job(1).state, JobState::cancelled);
 }
 
-TEST_F(OrderPlanner, no_turn_is_given_after_a_cancellation) {
-    place(order_for({"a"}));
+TEST_F(JobPlanner, no_task_is_given_after_a_cancellation) {
+    submit(job_for({"a"}));
     const auto giving = plan();
 
     cancel();
@@ -163,60 +163,60 @@ TEST_F(OrderPlanner, no_turn_is_given_after_a_cancellation) {
     EXPECT_EQ(settle(), "skipped");
 }
 
-TEST_F(OrderPlanner, the_last_step_begins_with_the_decision_when_all_have_agreed) {
-    place(in_two_steps(1));
+TEST_F(JobPlanner, the_last_step_begins_with_the_decision_when_all_have_agreed) {
+    submit(in_two_steps(1));
     EXPECT_EQ(settle(), "ordered ordered");
-    report("a", TurnState::done);
+    report("a", TaskState::done);
     settle();
     EXPECT_EQ(tree.znodes["/version"].data, "6");
 
-    report("b", TurnState::done);
+    report("b", TaskState::done);
     EXPECT_EQ(settle(), "ordered waiting");
-    EXPECT_EQ(tree.turn("a", 1)->step, "activate");
+    EXPECT_EQ(tree.task("a", 1)->step, "activate");
     EXPECT_EQ(tree.znodes["/version"].data, "7");
 }
 
-TEST_F(OrderPlanner, one_no_ends_a_vote) {
-    place(in_two_steps(0));
+TEST_F(JobPlanner, one_no_ends_a_vote) {
+    submit(in_two_steps(0));
     settle();
 
-    report("b", TurnState::refused);
+    report("b", TaskState::refused);
 
     EXPECT_EQ(settle(), "skipped refused");
     EXPECT_EQ(tree.znodes["/version"].stat.version, 0);
 }
 
-TEST_F(OrderPlanner, an_order_from_long_before_the_master_is_not_continued) {
-    place(order_for({"a"}));
+TEST_F(JobPlanner, a_job_from_long_before_the_master_is_not_continued) {
+    submit(job_for({"a"}));
 
     planner = Planner(6, tree.now_ms + 601'000);
 
     EXPECT_EQ(settle(), "skipped");
 }
 
-TEST_F(OrderPlanner, the_offers_of_a_forgotten_host_go_after_an_hour) {
+TEST_F(JobPlanner, the_offers_of_a_forgotten_host_go_after_an_hour) {
     for (const auto* host : {"a", "forgotten"}) tree.put(offers_path(host), offering_restart());
     settle();
-    EXPECT_EQ(ledger.offers().size(), 2U);
+    EXPECT_EQ(index.offers().size(), 2U);
 
     now += sweep_every;
     settle();
 
-    EXPECT_EQ(ledger.offers().size(), 1U);
-    EXPECT_TRUE(ledger.offers().contains("a"));
+    EXPECT_EQ(index.offers().size(), 1U);
+    EXPECT_TRUE(index.offers().contains("a"));
 }
 
-TEST_F(OrderPlanner, old_orders_go_with_their_turns_but_the_newest_stays) {
+TEST_F(JobPlanner, old_jobs_go_with_their_tasks_but_the_newest_stays) {
     presence = {{"a", Presence::away}};
-    for (Number number = 1; number <= orders_kept + 2; ++number) place(order_for({"a"}), number);
+    for (Number number = 1; number <= jobs_kept + 2; ++number) submit(job_for({"a"}), number);
     settle();
-    EXPECT_EQ(ledger.jobs().begin()->first, 3U);
+    EXPECT_EQ(index.jobs().begin()->first, 3U);
 
-    tree.now_ms += std::chrono::milliseconds(order_kept_for).count() + 1;
+    tree.now_ms += std::chrono::milliseconds(job_kept_for).count() + 1;
     settle();
 
-    EXPECT_EQ(tree.znodes.size(), 3U);  // the host's folder, one order and one turn
-    EXPECT_NE(ledger.find(orders_kept + 2), nullptr);
+    EXPECT_EQ(tree.znodes.size(), 3U);  // the host's folder, one job and one task
+    EXPECT_NE(index.find(jobs_kept + 2), nullptr);
 }
 
 }  // namespace

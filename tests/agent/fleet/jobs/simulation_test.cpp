@@ -1,4 +1,4 @@
-// Orders under faults, from seeds: the real planner and ledger, with models of the tree and of the
+// Jobs under faults, from seeds: the real planner and index, with models of the tree and of the
 // hosts. Masters are paused, replaced and cut off, ledgers lag, and hosts die and come back.
 
 #include "tests/agent/fleet/jobs/model_tree.hpp"
@@ -12,34 +12,32 @@
 namespace agent::jobs {
 namespace {
 
-class OrderWorld {
+class JobWorld {
 public:
-    OrderWorld(std::uint64_t seed, std::map<std::string, int>& tally)
-        : random_(seed), tally_(tally) {
-        auto order = order_for({"a", "b", "c", "d", "e", "f"}, static_cast<std::uint32_t>(pick(4)));
-        if (pick(2) == 0) order.steps = {"stage", "activate"};
-        order.stops_on_failure = pick(2) == 0;
-        if (order.batch > 1) order.groups = {{0, 1}};
-        for (const auto& host : order.hosts) tree_.put(offers_path(host), offering_restart());
+    JobWorld(std::uint64_t seed, std::map<std::string, int>& tally) : random_(seed), tally_(tally) {
+        auto job = job_for({"a", "b", "c", "d", "e", "f"}, static_cast<std::uint32_t>(pick(4)));
+        if (pick(2) == 0) job.steps = {"stage", "activate"};
+        job.stops_on_failure = pick(2) == 0;
+        if (job.batch > 1) job.groups = {{0, 1}};
+        for (const auto& host : job.hosts) tree_.put(offers_path(host), offering_restart());
         tree_.put("/fence", "0");
-        tree_.put(order_path(1), encode(order));
+        tree_.put(job_path(1), encode(job));
         elect();
     }
 
     void run() {
         constexpr int faulty_steps = 300;
-        for (int step = 0;
-             tree_.order(1).state == OrderState::running && !testing::Test::HasFailure();
+        for (int step = 0; tree_.job(1).state == JobState::running && !testing::Test::HasFailure();
              ++step) {
-            ASSERT_LT(step, 20'000) << "the order does not end";
+            ASSERT_LT(step, 20'000) << "the job does not end";
             if (step < faulty_steps && pick(10) == 0) inject_fault();
             if (step == faulty_steps) away_.clear();
             now_ += std::chrono::milliseconds(pick(300));
             pick(2) == 0 ? step_master(masters_[pick(masters_.size())]) : step_host(pick_host());
             check();
         }
-        ++tally_[std::string(word(tree_.order(1).state))];
-        for (const auto& host : tree_.order(1).hosts) check_result(host);
+        ++tally_[std::string(word(tree_.job(1).state))];
+        for (const auto& host : tree_.job(1).hosts) check_result(host);
     }
 
 private:
@@ -48,7 +46,7 @@ private:
         std::int64_t fence;
         std::int32_t version;
         Planner planner{fence, 0};
-        Ledger ledger = Ledger();
+        JobIndex index = JobIndex();
         std::size_t told = 0;
         std::size_t must_know = 0;
         std::vector<Transaction> in_flight = {};
@@ -71,9 +69,9 @@ private:
         if (fault >= 10 && fault < 14) away_.insert(pick_host());
         if (fault >= 14 && fault < 37) away_.erase(pick_host());
         if (fault == 37) now_ += claim_patience;
-        if (auto order = tree_.order(1); fault == 38) {
-            order.cancelled_by = "root";
-            tree_.put(order_path(1), encode(order));
+        if (auto job = tree_.job(1); fault == 38) {
+            job.cancelled_by = "root";
+            tree_.put(job_path(1), encode(job));
         }
     }
 
@@ -92,59 +90,58 @@ private:
         }
         const auto until =
             std::max(master.must_know, master.told + pick(tree_.history.size() - master.told + 1));
-        for (; master.told < until; ++master.told) tree_.tell(master.ledger, master.told);
+        for (; master.told < until; ++master.told) tree_.tell(master.index, master.told);
         const auto find = [this](const auto& host) {
             return away_.contains(host) ? Presence::away : Presence::there;
         };
-        master.in_flight = master.planner.plan({master.ledger, find, now_, 0});
+        master.in_flight = master.planner.plan({master.index, find, now_, 0});
     }
 
-    // As in TurnDuty: a host claims the version that it has read some time before.
+    // As in TaskReporter: a host claims the version that it has read some time before.
     void step_host(const std::string& host) {
-        const auto path = turn_path(host, 1);
-        auto turn = tree_.turn(host, 1);
-        if (away_.contains(host) || !turn) return;
+        const auto path = task_path(host, 1);
+        auto task = tree_.task(host, 1);
+        if (away_.contains(host) || !task) return;
         if (auto seen = seen_.extract(host)) return claim(host, seen.mapped());
-        if (turn->state == TurnState::ordered) seen_[host] = tree_.znodes[path];
+        if (task->state == TaskState::ordered) seen_[host] = tree_.znodes[path];
         if (acting_.erase(host) == 0) return;
-        turn->state = pick(12) == 0 ? TurnState::failed : TurnState::done;
-        turn->is_down = turn->state == TurnState::failed && pick(2) == 0;
-        if (turn->is_down) down_.insert(host);
-        if (turn->state == TurnState::done) succeeded_.insert({host, turn->step});
-        tree_.put(path, encode(*turn));
+        task->state = pick(12) == 0 ? TaskState::failed : TaskState::done;
+        task->is_down = task->state == TaskState::failed && pick(2) == 0;
+        if (task->is_down) down_.insert(host);
+        if (task->state == TaskState::done) succeeded_.insert({host, task->step});
+        tree_.put(path, encode(*task));
     }
 
     void claim(const std::string& host, const coord::CachedZnode& seen) {
-        auto turn = decode_turn(seen.data).value.value();
-        turn.state = TurnState::running;
-        if (!tree_.commit({coord::SetDataOp{seen.path, encode(turn), seen.stat.version}})) {
+        auto task = decode_task(seen.data).value.value();
+        task.state = TaskState::running;
+        if (!tree_.commit({coord::SetDataOp{seen.path, encode(task), seen.stat.version}})) {
             ++tally_["withdrawn"];
             return;
         }
-        EXPECT_TRUE(begun_.insert({host, turn.step}).second) << host << " acts twice";
+        EXPECT_TRUE(begun_.insert({host, task.step}).second) << host << " acts twice";
         acting_.insert(host);
-        if (turn.step != "activate") return;
-        for (const auto& other : tree_.order(1).hosts)
+        if (task.step != "activate") return;
+        for (const auto& other : tree_.job(1).hosts)
             EXPECT_TRUE(succeeded_.contains({other, "stage"})) << other;
     }
 
     void check() const {
-        const auto order = tree_.order(1);
-        if (order.step + 1 != order.steps.size() || order.batch == 0) return;
+        const auto job = tree_.job(1);
+        if (job.step + 1 != job.steps.size() || job.batch == 0) return;
         auto out = down_;
         out.insert(acting_.begin(), acting_.end());
-        EXPECT_LE(out.size(), order.batch);
-        EXPECT_FALSE(!order.groups.empty() && out.contains("a") && out.contains("b"));
+        EXPECT_LE(out.size(), job.batch);
+        EXPECT_FALSE(!job.groups.empty() && out.contains("a") && out.contains("b"));
     }
 
     void check_result(const std::string& host) {
-        const auto order = tree_.order(1);
-        const auto turn = tree_.turn(host, 1).value_or(Turn{.state = TurnState::skipped});
-        ++tally_["turn " + std::string(word(turn.state))];
-        const bool never_began = turn.state == TurnState::lost || turn.state == TurnState::skipped;
-        EXPECT_NE(begun_.contains({host, turn.step}), never_began) << host;
-        EXPECT_TRUE(order.state != OrderState::done ||
-                    succeeded_.contains({host, order.steps.back()}))
+        const auto job = tree_.job(1);
+        const auto task = tree_.task(host, 1).value_or(HostTask{.state = TaskState::skipped});
+        ++tally_["task " + std::string(word(task.state))];
+        const bool never_began = task.state == TaskState::lost || task.state == TaskState::skipped;
+        EXPECT_NE(begun_.contains({host, task.step}), never_began) << host;
+        EXPECT_TRUE(job.state != JobState::done || succeeded_.contains({host, job.steps.back()}))
             << host;
     }
 
@@ -158,11 +155,11 @@ private:
     std::set<std::pair<std::string, std::string>> begun_, succeeded_;  // hosts and steps
 };
 
-TEST(OrderSimulation, no_host_acts_twice_or_outside_its_batch_or_for_an_earlier_master) {
+TEST(JobSimulation, no_host_acts_twice_or_outside_its_batch_or_for_an_earlier_master) {
     std::map<std::string, int> tally;
     for (std::uint64_t seed = 1; seed <= 1000 && !HasFailure(); ++seed) {
         SCOPED_TRACE("seed " + std::to_string(seed));
-        OrderWorld(seed, tally).run();
+        JobWorld(seed, tally).run();
     }
 
     for (const auto* happened : {"done",
@@ -171,9 +168,9 @@ TEST(OrderSimulation, no_host_acts_twice_or_outside_its_batch_or_for_an_earlier_
                                  "fenced",
                                  "conflict",
                                  "withdrawn",
-                                 "turn lost",
-                                 "turn unknown",
-                                 "turn skipped"})
+                                 "task lost",
+                                 "task unknown",
+                                 "task skipped"})
         EXPECT_GT(tally[happened], 0) << happened;
 }
 

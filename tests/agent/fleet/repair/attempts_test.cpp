@@ -15,7 +15,7 @@ TEST(Attempts, the_pause_doubles_and_then_the_instance_cools_down) {
     std::vector<int> times;
     for (int second = 0; second < 1850; ++second) {
         const Time now{seconds(second)};
-        if (attempts.ask(now, {}) != Leave::granted) continue;
+        if (attempts.ask(now, {}) != Allowance::granted) continue;
         attempts.add(now, false);
         times.push_back(second);
     }
@@ -27,7 +27,7 @@ TEST(Attempts, slow_attempts_that_never_help_run_out_too) {
     Attempts attempts;
     for (const int hour : {0, 1, 2}) attempts.add(Time(std::chrono::hours(hour)), false);
 
-    EXPECT_EQ(attempts.ask(Time(std::chrono::hours(3)), {}), Leave::spent);
+    EXPECT_EQ(attempts.ask(Time(std::chrono::hours(3)), {}), Allowance::spent);
 }
 
 TEST(Attempts, no_window_has_more_than_its_budget) {
@@ -40,7 +40,7 @@ TEST(Attempts, no_window_has_more_than_its_budget) {
         Attempts attempts;
         std::vector<Time> made;
         for (Time now; made.size() < 30; now += seconds(dice() % 30)) {
-            if (attempts.ask(now, budget) != Leave::granted) continue;
+            if (attempts.ask(now, budget) != Allowance::granted) continue;
             if (made.size() >= budget.attempts_max) {
                 ASSERT_GE(now - made[made.size() - budget.attempts_max], budget.window) << seed;
             }

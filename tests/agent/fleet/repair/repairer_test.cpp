@@ -17,8 +17,7 @@ constexpr config::RepairConfig quick_budget{.pause = milliseconds(5), .share_per
 // A host with an instance of web, whose unit and check the test sets.
 struct Ward {
     Ward(boost::asio::io_context& io, const std::string& core, const std::string& node)
-        : client(io, {.connect = core, .resume = {}}),
-          repairer(client, clinic(node), quick_budget) {
+        : client(io, {.connect = core, .resume = {}}), repairer(client, hooks(node), quick_budget) {
         set("active", Health::passing);
         client.on_state([this](auto state) { repairer.on_session_state(state); });
         repairer.start();
@@ -28,7 +27,7 @@ struct Ward {
         check.definition.id = "http";
         check.status = {health, "500"};
     }
-    Clinic clinic(const std::string& node) {
+    RepairHooks hooks(const std::string& node) {
         const config::Repairable web{
             "web", "web", "web.service", {"http"}, {{"web", "http", "restart"}}};
         return {.node = node,
@@ -37,7 +36,7 @@ struct Ward {
                 .read =
                     [this](const auto&) {
                         ++looks;
-                        return Signs{{&check}, &unit};
+                        return Observations{{&check}, &unit};
                     },
                 .examine = [this](const auto&) { return examine(); },
                 .count_hosts = [] { return 10U; },

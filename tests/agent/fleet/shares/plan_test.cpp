@@ -11,28 +11,28 @@ namespace {
 
 using testing::ElementsAre;
 
-std::vector<Seat> seats_with(const std::vector<std::uint32_t>& capacities) {
-    std::vector<Seat> seats;
-    for (const auto capacity : capacities) seats.push_back({"", capacity});
-    return seats;
+std::vector<WorkerName> workers_with(const std::vector<std::uint32_t>& capacities) {
+    std::vector<WorkerName> workers;
+    for (const auto capacity : capacities) workers.push_back({"", capacity});
+    return workers;
 }
 
 TEST(SharePlan, workers_are_ordered_by_age_and_other_names_are_left_out) {
-    const auto seats =
-        read_seats({"aa-5-0000000012", "x", "-", "b-c-1", "ff-200-0000000003", "--"});
+    const auto workers =
+        read_worker_names({"aa-5-0000000012", "x", "-", "b-c-1", "ff-200-0000000003", "--"});
 
-    ASSERT_EQ(seats.size(), 2U);
-    EXPECT_EQ(seats[0].name, "ff-200-0000000003");
-    EXPECT_EQ(seats[0].capacity, 200U);
-    EXPECT_EQ(seats[1].number, 12);
+    ASSERT_EQ(workers.size(), 2U);
+    EXPECT_EQ(workers[0].name, "ff-200-0000000003");
+    EXPECT_EQ(workers[0].capacity, 200U);
+    EXPECT_EQ(workers[1].number, 12);
 }
 
 TEST(SharePlan, parts_are_dealt_evenly_to_those_with_room) {
-    EXPECT_THAT(deal(10, seats_with({9, 9, 9})), ElementsAre(4, 3, 3));
-    EXPECT_THAT(deal(10, seats_with({1, 9, 9})), ElementsAre(1, 5, 4));
-    EXPECT_THAT(deal(2, seats_with({9, 9, 9})), ElementsAre(1, 1, 0));
-    EXPECT_THAT(deal(10'000, seats_with({200})), ElementsAre(200));
-    EXPECT_THAT(deal(5, {}), ElementsAre());
+    EXPECT_THAT(compute_quotas(10, workers_with({9, 9, 9})), ElementsAre(4, 3, 3));
+    EXPECT_THAT(compute_quotas(10, workers_with({1, 9, 9})), ElementsAre(1, 5, 4));
+    EXPECT_THAT(compute_quotas(2, workers_with({9, 9, 9})), ElementsAre(1, 1, 0));
+    EXPECT_THAT(compute_quotas(10'000, workers_with({200})), ElementsAre(200));
+    EXPECT_THAT(compute_quotas(5, {}), ElementsAre());
 }
 
 TEST(SharePlan, no_quota_shrinks_when_a_worker_goes) {
@@ -41,12 +41,12 @@ TEST(SharePlan, no_quota_shrinks_when_a_worker_goes) {
         const auto parts = static_cast<std::uint32_t>(1 + dice() % 120);
         std::vector<std::uint32_t> capacities(2 + dice() % 12);
         for (auto& one : capacities) one = static_cast<std::uint32_t>(1 + dice() % 40);
-        auto before = deal(parts, seats_with(capacities));
+        auto before = compute_quotas(parts, workers_with(capacities));
         const auto gone = static_cast<std::ptrdiff_t>(dice() % capacities.size());
         capacities.erase(capacities.begin() + gone);
         before.erase(before.begin() + gone);
 
-        const auto after = deal(parts, seats_with(capacities));
+        const auto after = compute_quotas(parts, workers_with(capacities));
 
         ASSERT_THAT(after, testing::Pointwise(testing::Ge(), before));
         ASSERT_EQ(std::reduce(after.begin(), after.end()),

@@ -28,7 +28,7 @@ protected:
     }
     Membership& join(std::uint32_t parts, std::uint32_t capacity = default_capacity) {
         auto& member =
-            members.emplace_back(connect(), Application{"index", parts, capacity}, false);
+            members.emplace_back(connect(), JoinRequest{"index", parts, capacity}, false);
         EXPECT_FALSE(run(member.join()));
         return member;
     }

@@ -1,0 +1,231 @@
+#include "agent/fleet/jobs/command_handler.hpp"
+
+#include "agent/base/net/decimal.hpp"
+#include "agent/base/net/short_duration.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::jobs {
+namespace {
+
+// Keys of the memo.
+constexpr const char* boot_key = "boot";
+constexpr const char* ended_key = "ended";     // with the command's error
+constexpr std::string_view service_key = "+";  // and its name: how many instances served
+
+constexpr std::size_t memo_bytes_max = 8U << 10U;  // further services are not waited for
+
+RunRequest request_for(const ClaimedTask& claimed) {
+    const auto& task = claimed.task;
+    return {.id = "job-" + std::to_string(claimed.number) + "-" + task.job.substr(0, 8),
+            .command = task.name,
+            .params = task.params,
+            .job = claimed.number};
+}
+
+}  // namespace
+
+// One task, in one process of the agent.
+class CommandHandler::Run {
+public:
+    Run(const CommandHandler& handler, std::shared_ptr<ClaimedTask> claimed)
+        : options_(handler.options_),
+          claimed_(std::move(claimed)),
+          task_(claimed_->task),
+          run_(handler.io_,
+               handler.launcher_,
+               request_for(*claimed_),
+               [this] { return claimed_->is_abandoned(); }),
+          pause_(handler.io_) {
+        const auto& all = options_.commands;
+        const auto found = std::find_if(
+            all.begin(), all.end(), [this](const auto& one) { return one.name == task_.name; });
+        if (found != all.end()) command_ = *found;
+    }
+
+    coord::Task<void> perform() {
+        const auto checked = co_await run_.call(RunVerb::check);
+        if (checked.state != RunState::missing) co_return end(TaskState::refused, checked.error);
+        remember(checked.boot);
+        if (!co_await claimed_->commit()) co_return;
+        if (task_.is_cancelled) co_return end(TaskState::cancelled, "before it began");
+        auto status = co_await run_.call(RunVerb::start);
+        if (status.state == RunState::refused) co_return end(TaskState::refused, status.error);
+        if (status.state != RunState::ended) status = co_await follow(status.error);
+        co_await conclude(std::move(status));
+    }
+
+    coord::Task<void> resume() {
+        if (!task_.memo.contains(boot_key))
+            co_return end(TaskState::failed, "its agent restarted before it began the command");
+        if (!task_.memo.contains(ended_key)) {
+            task_.state = TaskState::running;
+            task_.why.clear();
+            const auto output = std::exchange(task_.output, {});  // The launcher has all of it.
+            const auto bytes = std::exchange(task_.output_bytes, 0);
+            auto status = co_await follow(std::string());
+            if (task_.output_bytes < bytes)
+                std::tie(task_.output, task_.output_bytes) = std::tie(output, bytes);
+            co_return co_await conclude(std::move(status));
+        }
+        const auto status = co_await run_.look();
+        has_rebooted_ = is_of_later_boot(status);
+        co_await recover();
+    }
+
+private:
+    using Clock = std::chrono::steady_clock;
+
+    void end(TaskState state, std::string why) {
+        task_.state = state;
+        task_.why = std::move(why);
+    }
+
+    // The boot is empty if systemd has not answered.
+    bool is_of_later_boot(const RunStatus& status) {
+        const auto& first = task_.memo[boot_key];
+        return !first.empty() && !status.boot.empty() && status.boot != first;
+    }
+
+    void remember(const std::string& boot) {
+        task_.memo[boot_key] = boot;
+        if (command_.reboots) task_.patience_ms = (command_.timeout + command_.recovery).count();
+        if (command_.recovery.count() == 0) return;
+        before_ = options_.find_serving(std::nullopt);
+        std::size_t bytes = 0;
+        for (const auto& [name, instances] : before_.instances) {
+            bytes += name.size() + 1;
+            if (bytes < memo_bytes_max)
+                task_.memo[std::string(service_key) + name] = std::to_string(instances);
+        }
+    }
+
+    coord::Task<void> pause(Clock::duration time) {
+        pause_.expires_after(time);
+        co_await pause_.async_wait(coord::use_tuple);
+    }
+
+    // Reports the output until the command has ended. `error`: that of its start, if any.
+    coord::Task<RunStatus> follow(std::string error) {
+        const auto heard = [this, &error](const RunStatus& news) {
+            add_output(task_.output, task_.output_bytes, news);
+            if (news.state != RunState::running || claimed_->is_abandoned()) return;
+            error.clear();
+            claimed_->report();
+        };
+        const auto is_cancelled = [this] { return task_.is_cancelled; };
+        auto status = co_await run_.follow(heard, is_cancelled);
+        if (status.state == RunState::missing && !error.empty()) status = {RunState::ended, error};
+        co_return status;
+    }
+
+    coord::Task<void> conclude(RunStatus status) {
+        if (claimed_->is_abandoned()) co_return;
+        has_rebooted_ = is_of_later_boot(status);
+        task_.exit_code = status.exit_code;
+        // The shutdown ends the command that has asked for it, and the root helper.
+        const bool goes_down = command_.reboots && !status.exit_code && !task_.is_cancelled;
+        if (status.state != RunState::ended && !goes_down && !task_.is_cancelled) {
+            const std::string why = has_rebooted_ ? "the host rebooted while the command ran"
+                                                  : "the command is gone, and its result with it";
+            co_return end(TaskState::unknown, status.error.empty() ? why : status.error);
+        }
+        const bool is_cut_short = status.state != RunState::ended && !goes_down;
+        task_.memo[ended_key] = goes_down ? "" : is_cut_short ? "stopped" : status.error;
+        co_await recover();
+    }
+
+    // Returns the services that served before, and do not now.
+    [[nodiscard]] std::string find_missing(const Serving& now) const {
+        std::string missing;
+        for (const auto& [key, instances] : task_.memo) {
+            if (!key.starts_with(service_key)) continue;
+            const auto name = key.substr(service_key.size());
+            const auto found = now.instances.find(name);
+            const auto serving = found == now.instances.end() ? 0 : found->second;
+            if (std::cmp_less(serving, net::parse_decimal(instances).value_or(0)))
+                missing += (missing.empty() ? "" : ", ") + name;
+        }
+        return missing;
+    }
+
+    // Returns what the host still waits for after `patience`; empty: nothing.
+    coord::Task<std::string> await_services(std::chrono::milliseconds patience, bool needs_boot) {
+        const auto begun = Clock::now();
+        auto stable_since = begun;
+        const bool has_services = !find_missing({}).empty();
+        for (;;) {
+            const auto now = has_services ? options_.find_serving(begun) : before_;
+            auto missing = needs_boot && !has_rebooted_ ? "the reboot" : find_missing(now);
+            if (!missing.empty()) stable_since = Clock::now();
+            const bool is_untouched = now.since_ms == before_.since_ms;
+            if (missing.empty() &&
+                (is_untouched || Clock::now() - stable_since >= options_.settling))
+                co_return missing;
+            const bool is_late = !missing.empty() && Clock::now() - begun >= patience;
+            if (is_late || claimed_->is_abandoned() || (task_.is_cancelled && !missing.empty()))
+                co_return missing;
+            task_.state = TaskState::recovering;
+            task_.why = missing.empty() ? "" : "waits for " + missing;
+            task_.patience_ms = patience.count();
+            claimed_->report();
+            co_await pause(next_look(Clock::now() - begun));
+        }
+    }
+
+    coord::Task<void> recover() {
+        const auto error = task_.memo[ended_key];
+        const auto patience = error.empty()
+                                  ? command_.recovery
+                                  : std::min(command_.recovery, options_.recovery_after_failure);
+        const auto missing = co_await await_services(patience, command_.reboots && error.empty());
+        if (claimed_->is_abandoned()) co_return;
+        task_.is_down = !missing.empty();
+        auto why = error;
+        if (task_.is_down && task_.is_cancelled)
+            why += (why.empty() ? "" : "; ") + std::string("did not wait for ") + missing;
+        else if (task_.is_down)
+            why += (why.empty() ? "" : "; ") + std::string("waited ") +
+                   net::short_duration(patience) + " in vain for " + missing;
+        const auto failure = task_.is_cancelled ? TaskState::cancelled : TaskState::failed;
+        end(why.empty() ? TaskState::done : failure, why);
+        if (co_await claimed_->commit()) co_await run_.call(RunVerb::release);
+    }
+
+    const CommandHandlerOptions& options_;
+    std::shared_ptr<ClaimedTask> claimed_;
+    HostTask& task_;
+    LaunchedRun run_;
+    config::CommandConfig command_;  // with its defaults if the host allows it no more
+    boost::asio::steady_timer pause_;
+    Serving before_;  // empty in a later process
+    bool has_rebooted_ = false;
+};
+
+CommandHandler::CommandHandler(boost::asio::io_context& io,
+                               Launcher& launcher,
+                               CommandHandlerOptions options)
+    : io_(io), launcher_(launcher), options_(std::move(options)) {}
+
+coord::Task<void> CommandHandler::perform(std::shared_ptr<ClaimedTask> claimed) {
+    Run run(*this, std::move(claimed));
+    co_await run.perform();
+}
+
+coord::Task<void> CommandHandler::resume(std::shared_ptr<ClaimedTask> claimed) {
+    Run run(*this, std::move(claimed));
+    co_await run.resume();
+}
+
+std::vector<Offer> CommandHandler::offers() const {
+    std::vector<Offer> offers;
+    for (const auto& command : options_.commands)
+        offers.push_back({command_kind, command.name, command.params, command.reboots});
+    return offers;
+}
+
+}  // namespace agent::jobs
