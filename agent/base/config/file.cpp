@@ -16,6 +16,7 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/url.hpp"
 #include "agent/base/net/written_host.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/proto/path.hpp"
 
 #include <algorithm>
@@ -354,7 +355,7 @@ Configured<WrittenValue> parse_consul_file(std::string_view text, const std::str
 
 std::string format(const ConfigError& error) {
     const auto line = error.line == 0 ? std::string() : ":" + std::to_string(error.line);
-    return error.file + line + ": " + error.message;
+    return coord::printable(error.file + line + ": " + error.message);
 }
 
 bool is_node_name(std::string_view text) {

@@ -17,7 +17,7 @@
 
 namespace agent::config {
 
-std::string format(const ConfigError& error);  // "roster.toml:3: …"
+std::string format(const ConfigError& error);  // "roster.toml:3: …", as one printable line
 
 // Tables are merged key by key, and later files win. Arrays of tables are joined.
 Configured<Config> parse_config(const std::vector<ConfigText>& files);

@@ -2,6 +2,7 @@
 
 #include "agent/base/config/services.hpp"
 #include "agent/base/config/spelling.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
@@ -92,10 +93,10 @@ coord::Task<std::string> DeclaredServices::apply() {
     auto faults = find_repair_faults();
     if (!faults.empty())
         coord::logger("agent").warn("a repair cannot run: {}", faults.substr(0, faults.find('\n')));
-    for (const auto& fault : unit_faults_) faults += fault + "\n";
+    for (const auto& fault : unit_faults_) faults += coord::printable(fault) + "\n";
     if (!verdict) co_return directory_.find_errors() + faults;
     coord::logger("agent").warn("declared in files, but not applied: {}", verdict->message);
-    co_return directory_.find_errors() + faults + verdict->message;
+    co_return directory_.find_errors() + faults + coord::printable(verdict->message);
 }
 
 // The files of services.d are read without the commands, which are in roster.toml.
@@ -105,7 +106,8 @@ std::string DeclaredServices::find_repair_faults() const {
         const auto fault = find_action_fault(rule.action, commands_);
         if (fault.empty()) continue;
         const auto file = directory_.find_file(rule.service);
-        faults += (file.empty() ? "check " + rule.check : file) + ": " + fault + "\n";
+        const auto place = file.empty() ? "check " + rule.check : file;
+        faults += coord::printable(place + ": " + fault) + "\n";
     }
     return faults;
 }

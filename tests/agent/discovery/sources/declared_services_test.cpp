@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <fstream>
 
 namespace agent::sources {
@@ -60,6 +61,17 @@ TEST_F(DeclaredServicesTest, a_repair_with_an_unknown_command_is_reported) {
     clean.name = "clean";
     declared.configure({}, {clean});
     EXPECT_EQ(coord::run_task(io, declared.apply()), "");
+}
+
+TEST_F(DeclaredServicesTest, a_newline_in_the_name_of_a_file_begins_no_line_of_the_errors) {
+    std::ofstream((directory / "a\nb.toml").string()) << "[[service";
+    std::ofstream((directory / "c\nd.toml").string())
+        << "[[service]]\nname = \"api\"\nport = 81\nrepair = \"clean\"\n";
+    ASSERT_TRUE(await({"api", "db-1", "web"}));
+
+    const auto faults = coord::run_task(io, declared.apply());
+
+    EXPECT_EQ(std::count(faults.begin(), faults.end(), '\n'), 2) << faults;
 }
 
 TEST_F(DeclaredServicesTest, what_is_no_longer_declared_is_deregistered) {
