@@ -41,25 +41,22 @@ CatalogKeeper::CatalogKeeper(boost::asio::io_context& io,
       pause_(pause_min) {}
 
 std::optional<SavedCatalog> CatalogKeeper::load() const {
-    std::error_code ignored;
-    auto aside = options_.file;
-    aside += ".refused";
     std::error_code missing;
     std::filesystem::rename(options_.file, reading_, missing);
-    if (missing) {
-        // The last start may have crashed while reading it.
-        std::filesystem::rename(reading_, aside, ignored);
-        return std::nullopt;
+    std::string why = "the last start ended while it read the file";
+    if (!missing) {
+        auto read = decode_catalog(read_octets(reading_));
+        if (read.value && read.value->ensemble == options_.ensemble) return std::move(read.value);
+        why = read.value ? "it belongs to another ensemble: " + read.value->ensemble : read.error;
     }
-    auto read = decode_catalog(read_octets(reading_));
-    if (read.value && read.value->ensemble != options_.ensemble)
-        read = {{}, "it belongs to another ensemble: " + read.value->ensemble};
-    if (read.value) return std::move(read.value);
-    std::filesystem::rename(reading_, aside, ignored);
+    const auto aside = options_.file.string() + ".refused";
+    std::error_code unmoved;
+    std::filesystem::rename(reading_, aside, unmoved);
+    if (missing && unmoved) return std::nullopt;  // No catalog was saved.
     coord::logger("agent").warn("saved catalog set aside file={} why=\"{}\" (there are no answers "
                                 "until the core is reached)",
-                                aside.string(),
-                                read.error);
+                                aside,
+                                why);
     return std::nullopt;
 }
 

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include <fstream>
+
 namespace agent::catalog {
 namespace {
 
@@ -65,6 +67,24 @@ TEST_F(CatalogKeeperTest, the_catalog_of_another_ensemble_is_set_aside) {
     EXPECT_FALSE(load("zk2:2181"));
     EXPECT_FALSE(load("zk1:2181"));
     EXPECT_TRUE(std::filesystem::exists(directory / "catalog.refused"));
+}
+
+TEST_F(CatalogKeeperTest, the_log_has_a_reason_for_each_catalog_that_is_set_aside) {
+    const auto logs_a_reason = [this] {
+        testing::internal::CaptureStderr();
+        EXPECT_FALSE(load("zk1:2181"));
+        const auto log = testing::internal::GetCapturedStderr();
+        return log.find("catalog.refused why=") != log.npos && log.find("why=\"\"") == log.npos;
+    };
+    EXPECT_FALSE(logs_a_reason()) << "there is no file";
+
+    // A start that crashes while it reads the catalog leaves the second.
+    for (const auto* name : {"catalog", "catalog.reading"}) {
+        std::ofstream((directory / name).string()) << "damaged";
+
+        EXPECT_TRUE(logs_a_reason()) << name;
+        EXPECT_TRUE(std::filesystem::remove(directory / "catalog.refused")) << name;
+    }
 }
 
 }  // namespace
