@@ -128,6 +128,8 @@ void Gate::give_rules(Principal& who) const {
     who.granted.reset();
     const bool is_anonymous = who.caller.is_nobody || !who.caller.address.empty();
     if (!is_anonymous || !tokens_->anonymous || !has_tokens()) return;
+    // An invalid policy may deny whatever the configuration grants.
+    if (tokens_->is_anonymous_invalid) who.rules = std::make_shared<const agent::rights::Rules>();
     auto more = *who.rules;
     more.merge(*tokens_->anonymous);
     who.granted =

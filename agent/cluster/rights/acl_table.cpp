@@ -74,6 +74,7 @@ public:
                                    ParsedRules{Rules::everything(), {}});
     }
 
+    // Returns null if a policy is invalid: it may deny what the others allow.
     [[nodiscard]] std::shared_ptr<const Rules> rules_of(const json::object& token) const {
         auto rules = std::make_shared<Rules>();
         std::set<std::string> policies;
@@ -85,8 +86,7 @@ public:
         for (const auto& id : policies) {
             const auto policy = policies_.find(id);
             if (policy == policies_.end()) continue;
-            // The invalid policy may deny what the others allow.
-            if (!policy->second.error.empty()) return std::make_shared<Rules>();
+            if (!policy->second.error.empty()) return nullptr;
             rules->merge(policy->second.rules);
         }
         return rules;
@@ -170,9 +170,13 @@ void AclTable::compile() {
     const TokenCompiler compiler(*this);
     by_secret_hash.clear();
     anonymous.reset();
+    is_anonymous_invalid = false;
     for (const auto& [accessor, token] : tokens) {
         auto rules = compiler.rules_of(token);
+        const bool is_invalid = !rules;
+        if (is_invalid) rules = std::make_shared<const Rules>();
         if (accessor == anonymous_token) {
+            is_anonymous_invalid = is_invalid;
             anonymous = std::move(rules);
             continue;
         }

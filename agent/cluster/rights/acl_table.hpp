@@ -40,6 +40,7 @@ struct AclTable {
     Items roles;
     std::map<std::string, AclToken, std::less<>> by_secret_hash;
     std::shared_ptr<const Rules> anonymous;  // null: no such token
+    bool is_anonymous_invalid = false;       // one of its policies is invalid
     std::string datacenter;                  // this agent's
     bool is_current = false;                 // it comes from the core, not only from a file
 

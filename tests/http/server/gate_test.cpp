@@ -136,6 +136,24 @@ TEST(Gate, the_anonymous_token_shows_hosts_only_to_those_who_may_read_them) {
     EXPECT_TRUE(who.is_hidden("db", "host1"));
 }
 
+TEST(Gate, an_invalid_anonymous_policy_suspends_what_other_hosts_are_granted) {
+    Gate gate(permissions(AccessControl::on), {});
+    const coord::EstablishedTls member(-1, nullptr, {.common_name = "host5"}, "10.0.0.5");
+    agent::rights::AclTable table;
+    table.tokens[std::string(agent::rights::anonymous_token)] =
+        boost::json::parse(R"({"Policies": [{"ID": "p1"}]})").as_object();
+    const auto access_with = [&](const char* rules) {
+        table.policies["p1"]["Rules"] = rules;
+        table.compile();
+        gate.replace(std::make_shared<const agent::rights::AclTable>(table));
+        return gate.meet(member)->rules->find(Resource::service, "db");
+    };
+
+    EXPECT_EQ(access_with(R"(service "db" { policy = "deny" })"), Access::deny);
+    EXPECT_EQ(access_with(R"(service "db" { policy = "deny" } /* open)"), Access::deny);
+    EXPECT_GE(access_with(R"(service "web" { policy = "deny" })"), Access::read);
+}
+
 TEST(Gate, the_owner_of_a_registration_is_a_user_and_his_unit) {
     auto who = deploy(permissions(AccessControl::on));
     EXPECT_EQ(who.owner(), (agent::registry::Owner{"1000", "ci.service"}));
