@@ -12,7 +12,7 @@ namespace {
 // An empty pattern matches everything, an invalid one nothing.
 bool is_match(const std::string& pattern, const std::string& text) {
     if (pattern.empty()) return true;
-    const auto compiled = Pattern::compile(pattern);
+    const auto compiled = Pattern::compile(pattern, Pattern::Case::insensitive);
     return compiled.value && compiled.value->is_in(text);
 }
 
@@ -32,7 +32,8 @@ std::optional<std::string> find_fault(const UserEvent& event) {
     for (const auto& [what, pattern] : {std::pair("node", event.node_filter),
                                         std::pair("service", event.service_filter),
                                         std::pair("tag", event.tag_filter)}) {
-        if (const auto compiled = Pattern::compile(pattern); !compiled.value)
+        if (const auto compiled = Pattern::compile(pattern, Pattern::Case::insensitive);
+            !compiled.value)
             return fmt::format("Invalid {} filter: {}", what, compiled.error);
     }
     return std::nullopt;

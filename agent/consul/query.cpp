@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 
 namespace agent::consul {
 namespace {
@@ -134,8 +135,12 @@ std::string query_path(std::string_view id) {
 
 std::optional<std::string> find_fault(const PreparedQuery& query, const PreparedQueries& others) {
     if (const auto fault = find_fault_alone(query)) return "Invalid prepared query: " + *fault;
+    // Earlier releases stored names that differ only in case. Such a query may keep its name.
+    const auto before = others.find(query.id);
+    if (query.name.empty() || (before != others.end() && before->second->name == query.name))
+        return std::nullopt;
     for (const auto& [id, other] : others) {
-        if (id == query.id || other->name != query.name || query.name.empty()) continue;
+        if (id == query.id || !catalog::is_same_name(other->name, query.name)) continue;
         return "name '" + query.name + "' aliases an existing query name";
     }
     return std::nullopt;
@@ -144,15 +149,21 @@ std::optional<std::string> find_fault(const PreparedQuery& query, const Prepared
 std::optional<PreparedQuery> resolve(const PreparedQueries& queries, const std::string& name) {
     if (name.size() > query_name_bytes_max) return std::nullopt;
     if (const auto by_id = queries.find(name); by_id != queries.end()) return *by_id->second;
+    // A query ranks above a template. Then the longer name wins, and then the same spelling.
+    const auto rank = [&name](const PreparedQuery& query) {
+        return std::tuple(
+            query.pattern.type.empty(), query.name.size(), name.starts_with(query.name));
+    };
     const PreparedQuery* best = nullptr;
     for (const auto& [id, query] : queries) {
         const bool is_template = !query->pattern.type.empty();
-        if (!is_template && query->name == name && !name.empty()) return *query;
-        if (is_template && name.starts_with(query->name) &&
-            (best == nullptr || query->name.size() > best->name.size()))
-            best = query.get();
+        const auto compared = is_template ? name.substr(0, query->name.size()) : name;
+        if (!catalog::is_same_name(query->name, compared) || (!is_template && name.empty()))
+            continue;
+        if (best == nullptr || rank(*query) > rank(*best)) best = query.get();
     }
-    return best == nullptr ? std::nullopt : filled(*best, name);
+    if (best == nullptr) return std::nullopt;
+    return best->pattern.type.empty() ? *best : filled(*best, name);
 }
 
 bool asks_for(const ServiceQuery& query, const catalog::InstanceView& instance) {

@@ -13,11 +13,12 @@ constexpr int program_size_max = 500;
 
 re2::StringPiece piece(std::string_view text) { return {text.data(), text.size()}; }
 
-re2::RE2::Options options() {
+re2::RE2::Options options(Pattern::Case letters) {
     re2::RE2::Options options;
     options.set_max_mem(memory_bytes_max);
     options.set_log_errors(false);
     options.set_never_capture(true);
+    options.set_case_sensitive(letters == Pattern::Case::sensitive);
     return options;
 }
 
@@ -25,11 +26,11 @@ re2::RE2::Options options() {
 
 Pattern::Pattern(std::shared_ptr<const re2::RE2> compiled) : compiled_(std::move(compiled)) {}
 
-CompiledPattern Pattern::compile(std::string_view text) {
+CompiledPattern Pattern::compile(std::string_view text, Case letters) {
     if (text.size() > bytes_max) {
         return {{}, "it is longer than " + std::to_string(bytes_max) + " bytes"};
     }
-    auto compiled = std::make_shared<const re2::RE2>(piece(text), options());
+    auto compiled = std::make_shared<const re2::RE2>(piece(text), options(letters));
     if (!compiled->ok()) return {{}, compiled->error()};
     if (compiled->ProgramSize() > program_size_max) return {{}, "it repeats too much"};
     return {Pattern(std::move(compiled)), {}};

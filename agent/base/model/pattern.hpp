@@ -25,7 +25,9 @@ class Pattern {
 public:
     static constexpr std::size_t bytes_max = 256;
 
-    static CompiledPattern compile(std::string_view text);
+    enum class Case { sensitive, insensitive };
+
+    static CompiledPattern compile(std::string_view text, Case letters = Case::sensitive);
 
     [[nodiscard]] bool is_in(std::string_view text) const;
 

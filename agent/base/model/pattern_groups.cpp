@@ -9,9 +9,10 @@ namespace agent {
 
 std::vector<std::string> match_groups(const std::string& pattern, std::string_view text) {
     if (!Pattern::compile(pattern).value) return {};
-    re2::RE2::Options quiet;
-    quiet.set_log_errors(false);
-    const re2::RE2 compiled(pattern, quiet);
+    re2::RE2::Options options;
+    options.set_log_errors(false);
+    options.set_case_sensitive(false);
+    const re2::RE2 compiled(pattern, options);
     std::vector<re2::StringPiece> found(
         static_cast<std::size_t>(compiled.NumberOfCapturingGroups()) + 1);
     const re2::StringPiece whole(text.data(), text.size());

@@ -1,5 +1,5 @@
 #pragma once
-// Returns the text that each group of a regular expression has matched.
+// Returns the text that each group of a regular expression has matched, case-insensitively.
 //
 // Fed by:  templates of prepared queries.
 // Thread:  any; a pure function.

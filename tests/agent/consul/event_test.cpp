@@ -39,6 +39,12 @@ TEST(UserEvent, is_for_those_whom_its_filters_match) {
     EXPECT_FALSE(is_for_us(event_for("(", "", ""))) << "not a pattern";
 }
 
+TEST(UserEvent, has_filters_that_ignore_case) {
+    EXPECT_TRUE(
+        concerns(event_for("^HOST1$", "^web$", "^master$"), "host1", {{"Web", {"Master"}}}));
+    EXPECT_FALSE(concerns(event_for("^HOST\\D$", "", ""), "host1", {})) << "\\D is not \\d";
+}
+
 TEST(UserEvent, is_refused_with_the_texts_of_consul) {
     EXPECT_EQ(find_fault(event_for("host", "web", "v1")), std::nullopt);
     EXPECT_EQ(find_fault(event_for("", "", "v1")),

@@ -28,6 +28,28 @@ TEST(PreparedQuery, is_found_by_id_and_by_name) {
     EXPECT_FALSE(resolve(queries, ""));
 }
 
+TEST(PreparedQuery, has_a_name_that_ignores_case) {
+    PreparedQueries queries;
+    add(queries, query_of("1", "web", "nginx"));
+    auto geo = query_of("2", "geo-", "${match(1)}");
+    geo.pattern = {"name_prefix_match", "^geo-([a-z]+)$", false};
+    add(queries, geo);
+
+    EXPECT_EQ(resolve(queries, "WEB").value().id, "1");
+    EXPECT_EQ(resolve(queries, "Geo-Db").value().service.service, "Db");
+    EXPECT_TRUE(find_fault(query_of("3", "Web", "apache"), queries));
+}
+
+TEST(PreparedQuery, that_was_stored_beside_another_spelling_stays_usable) {
+    PreparedQueries queries;
+    add(queries, query_of("1", "web", "nginx"));
+    add(queries, query_of("2", "Web", "apache"));
+
+    EXPECT_EQ(resolve(queries, "web").value().id, "1");
+    EXPECT_EQ(resolve(queries, "Web").value().id, "2");
+    EXPECT_FALSE(find_fault(query_of("2", "Web", "caddy"), queries));
+}
+
 TEST(PreparedQuery, with_the_longest_prefix_answers_for_a_template) {
     PreparedQueries queries;
     auto all = query_of("1", "", "${name.full}");
