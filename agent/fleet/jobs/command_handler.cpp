@@ -14,8 +14,9 @@ namespace {
 
 // Keys of the memo.
 constexpr const char* boot_key = "boot";
-constexpr const char* ended_key = "ended";     // with the command's error
-constexpr std::string_view service_key = "+";  // and its name: how many instances served
+constexpr const char* soft_reboots_key = "softReboots";  // 0.3.0 does not write it
+constexpr const char* ended_key = "ended";               // with the command's error
+constexpr std::string_view service_key = "+";            // and its name: how many instances served
 
 constexpr std::size_t memo_bytes_max = 8U << 10U;  // further services are not waited for
 
@@ -50,7 +51,7 @@ public:
     coord::Task<void> perform() {
         const auto checked = co_await run_.call(RunVerb::check);
         if (checked.state != RunState::missing) co_return end(TaskState::refused, checked.error);
-        remember(checked.boot);
+        remember(checked);
         if (!co_await claimed_->commit()) co_return;
         if (task_.is_cancelled) co_return end(TaskState::cancelled, "before it began");
         auto status = co_await run_.call(RunVerb::start);
@@ -88,11 +89,17 @@ private:
     // The boot is empty if systemd has not answered.
     bool is_of_later_boot(const RunStatus& status) {
         const auto& first = task_.memo[boot_key];
-        return !first.empty() && !status.boot.empty() && status.boot != first;
+        if (first.empty() || status.boot.empty()) return false;
+        if (status.boot != first) return true;
+        const auto soft = task_.memo.find(soft_reboots_key);
+        return soft != task_.memo.end() && status.soft_reboots &&
+               soft->second != std::to_string(*status.soft_reboots);
     }
 
-    void remember(const std::string& boot) {
-        task_.memo[boot_key] = boot;
+    void remember(const RunStatus& status) {
+        task_.memo[boot_key] = status.boot;
+        if (status.soft_reboots)
+            task_.memo[soft_reboots_key] = std::to_string(*status.soft_reboots);
         if (command_.reboots) task_.patience_ms = (command_.timeout + command_.recovery).count();
         if (command_.recovery.count() == 0) return;
         before_ = options_.find_serving(std::nullopt);

@@ -70,7 +70,8 @@ struct RunStatus {
     std::string output = {};        // the end of what is new
     std::int64_t output_bytes = 0;  // that are new
     std::string cursor = {};
-    std::string boot = {};  // differs after each boot of the host
+    std::string boot = {};                           // differs after each boot of the host
+    std::optional<std::uint32_t> soft_reboots = {};  // since that boot; 0.3.0 does not send it
 
     bool operator==(const RunStatus&) const = default;
 };
@@ -94,6 +95,7 @@ constexpr auto fields_of(const RunStatus*) {
         Field{&RunStatus::output_bytes, {.znode = "outputBytes"}},
         Field{&RunStatus::cursor, {.znode = "cursor"}},
         Field{&RunStatus::boot, {.znode = "boot"}},
+        Field{&RunStatus::soft_reboots, {.znode = "softReboots"}},
     };
 }
 

@@ -134,8 +134,9 @@ struct CommandDuty {
                          "the root helper got a malformed request: " + request.error};
         if (request.value) status = co_await perform(std::move(*request.value));
         // A soft reboot keeps the kernel and the first process.
-        const auto soft = co_await sinks::on_disk(pool, [] { return host::count_soft_reboots(); });
-        if (soft) status.boot = boot_id() + (*soft == 0 ? "" : "/" + std::to_string(*soft));
+        status.soft_reboots =
+            co_await sinks::on_disk(pool, [] { return host::count_soft_reboots(); });
+        if (status.soft_reboots) status.boot = boot_id();
         co_return boost::json::serialize(fields_json(status, &Keys::znode, Defaults::written));
     }
 

@@ -118,6 +118,25 @@ TEST_F(CommandHandlerTest, a_reboot_is_done_only_in_another_boot) {
     EXPECT_EQ(count(RunVerb::start), 1);
 }
 
+TEST_F(CommandHandlerTest, a_soft_reboot_counts_only_if_the_task_has_the_earlier_number) {
+    commands[0].reboots = true;
+    claimed->on_report = [this] { claimed->is_stopped = true; };
+    perform();
+    const auto of_earlier_release = claimed->committed;
+    launcher.soft_reboots = 1;
+    claimed->is_stopped = false;
+    claimed->task.memo.clear();
+    perform();
+    const auto counted = claimed->committed;
+    launcher.looks = {{RunState::missing}};
+    commands[0].recovery = milliseconds(20);
+
+    EXPECT_EQ(resume(of_earlier_release), TaskState::failed);
+    EXPECT_EQ(resume(counted), TaskState::failed);
+    launcher.soft_reboots = 2;
+    EXPECT_EQ(resume(counted), TaskState::done);
+}
+
 TEST_F(CommandHandlerTest, a_command_that_vanished_with_the_agent_is_unknown) {
     launcher.looks = {{RunState::running}, {RunState::missing}};
     claimed->on_report = [this] { claimed->is_stopped = true; };

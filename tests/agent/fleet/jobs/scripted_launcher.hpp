@@ -18,11 +18,13 @@ struct ScriptedLauncher : Launcher {
             if (looks.size() > 1) looks.pop_front();
         }
         status.boot = boot;
+        status.soft_reboots = soft_reboots;
         co_return status;
     }
 
     std::deque<RunStatus> looks{{RunState::ended, "", 0}};  // the last one stays
     std::string boot = "first";
+    std::optional<std::uint32_t> soft_reboots;
     std::vector<RunVerb> verbs;
 };
 
