@@ -3,6 +3,7 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/server_link.hpp"
+#include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/dispatcher.hpp"
 #include "agent/fleet/jobs/host_choice.hpp"
 #include "agent/fleet/jobs/job_cache.hpp"
@@ -115,6 +116,23 @@ struct JobEngine::State {
                std::any_of(found->second.offers.begin(), found->second.offers.end(), is_it);
     }
 
+    // Asks what the chosen hosts offer. In a real run, each host decides for itself.
+    [[nodiscard]] std::optional<std::string> predict_refusal(const Job& job) const {
+        if (job.kind != command_kind) return std::nullopt;
+        const auto& all = cache->index().offers();
+        for (const auto& host : job.hosts) {
+            const auto found = all.find(host);
+            if (found == all.end()) continue;
+            for (const auto& offer : found->second.offers) {
+                if (offer.kind != job.kind || offer.name != job.name) continue;
+                const auto allowed = allow_command({{.name = offer.name, .params = offer.params}},
+                                                   {.command = job.name, .params = job.params});
+                if (!allowed.value) return host + " would refuse it: " + allowed.error;
+            }
+        }
+        return std::nullopt;
+    }
+
     [[nodiscard]] JobAnswer choose(const JobRequest& request) const {
         catalog::SavedCatalog all;
         catalog.save(all);
@@ -132,6 +150,8 @@ struct JobEngine::State {
         job.reason = valid_utf8(job.reason, why_bytes_max);
         if (encode(job).size() > job_bytes_max)
             return refuse(Refusal::invalid, "the order is too large: choose fewer hosts");
+        if (auto why = request.targets.is_dry_run ? predict_refusal(job) : std::nullopt)
+            return refuse(Refusal::invalid, std::move(*why));
         return {.job = std::move(job)};
     }
 

@@ -87,6 +87,25 @@ TEST_F(JobEngineTest, a_dry_run_writes_nothing) {
     EXPECT_EQ(read(job_path(1)), "(none)");
 }
 
+TEST_F(JobEngineTest, a_dry_run_refuses_the_parameters_that_a_host_would_refuse) {
+    auto& server = start_server();
+    TaskReceiver receiver(client, {"a", [] { return true; }, [] { return ""; }});
+    receiver.offer("command", {{.name = "restart", .params = {{"unit", "[a-z]+"}}}});
+    receiver.start();
+    ASSERT_TRUE(await([&] { return read(offers_path("a")) != "(none)"; }));
+    const auto refusal_of = [&](Params params) {
+        auto dry = restart;
+        dry.targets.is_dry_run = true;
+        dry.job.params = std::move(params);
+        return run(server.submit(dry)).refusal;
+    };
+
+    EXPECT_EQ(refusal_of({{"unit", "web"}}), Refusal::none);
+    EXPECT_EQ(refusal_of({{"unit", "web 1"}}), Refusal::invalid);
+    EXPECT_EQ(refusal_of({{"unit", "web"}, {"other", "x"}}), Refusal::invalid);
+    EXPECT_EQ(refusal_of({}), Refusal::invalid);
+}
+
 TEST_F(JobEngineTest, jobs_are_off_where_others_could_write_them) {
     EXPECT_EQ(start_server().why_off(), "");
     EXPECT_NE(start_server(false).why_off(), "");
