@@ -135,8 +135,8 @@ std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& 
                          " bytes");
     if (request.has("until")) {
         const auto now_ms = api.options.clock_ms();
-        const auto until_ms =
-            agent::net::parse_moment(request.query("until"), now_ms, agent::net::Tense::future);
+        const auto until_ms = agent::net::parse_query_moment(
+            request.query("until"), now_ms, agent::net::Tense::future);
         if (!until_ms || *until_ms <= now_ms ||
             *until_ms - now_ms > agent::net::duration_max.count())
             return plain(400,

@@ -29,7 +29,8 @@ bool read_time(const Api& api,
     // since=600 would be taken for seconds ago.
     auto read = key == "since" ? std::nullopt : agent::net::parse_decimal(text);
     if (!read)
-        read = agent::net::parse_moment(text, api.options.clock_ms(), agent::net::Tense::past);
+        read =
+            agent::net::parse_query_moment(text, api.options.clock_ms(), agent::net::Tense::past);
     if (read) time_ms = *read;
     return read.has_value();
 }

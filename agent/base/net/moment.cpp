@@ -184,4 +184,12 @@ std::optional<std::int64_t> parse_moment(std::string_view text, std::int64_t now
     return parse_date(text);
 }
 
+std::optional<std::int64_t>
+parse_query_moment(std::string_view text, std::int64_t now_ms, Tense tense) {
+    const auto time_ms = parse_moment(text, now_ms, tense);
+    const auto space = text.rfind(' ');
+    if (time_ms || space == std::string_view::npos) return time_ms;
+    return parse_moment(std::string(text).replace(space, 1, "+"), now_ms, tense);
+}
+
 }  // namespace agent::net

@@ -18,6 +18,9 @@ enum class Tense { past, future };
 std::optional<std::int64_t> parse_moment(std::string_view text, std::int64_t now_ms, Tense tense);
 // The same, but only for times with a year: "2026-12-24", "2026-12-24T14:05:12.5+01:00".
 std::optional<std::int64_t> parse_date(std::string_view text);
+// As parse_moment(), for a value of a query string, where an unescaped plus has become a space.
+std::optional<std::int64_t>
+parse_query_moment(std::string_view text, std::int64_t now_ms, Tense tense);
 
 // For messages.
 inline constexpr std::string_view moment_examples =

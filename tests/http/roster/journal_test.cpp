@@ -92,7 +92,10 @@ TEST(JournalApi, refuses_what_is_no_number_and_no_time) {
 
     for (const auto* wrong : {"limit=many", "limit=-1", "from=lately", "to=x", "since=600"})
         EXPECT_EQ(face.get("/v1/roster/journal?" + std::string(wrong)).status, 400) << wrong;
-    for (const auto* right : {"since=1d", "since=2026-01-30T10:15:00Z", "from=yesterday&to=5min"})
+    for (const auto* right : {"since=1d",
+                              "since=2026-01-30T10:15:00Z",
+                              "to=2026-01-30T10:15:00+02:00",
+                              "from=yesterday&to=5min"})
         EXPECT_EQ(face.get(std::string("/v1/roster/journal?") + right).status, 200) << right;
     EXPECT_EQ(face.get("/v1/roster/journal?since=10m&limit=1").status, 200);
     EXPECT_NE(face.get("/v1/roster/journal").find("x-roster-since"), "");

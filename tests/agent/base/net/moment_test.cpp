@@ -69,6 +69,17 @@ TEST_F(Moments, are_read_as_programs_print_them) {
     EXPECT_EQ(past("Dec 25 14:00:00"), now - 364 * day);
 }
 
+TEST_F(Moments, in_a_query_string_may_have_a_space_for_their_plus) {
+    for (const auto* text : {"2025-12-24T15:00:00 02:00",
+                             "2025-12-24T15:00:00.000 0200",
+                             "2025-12-24 15:00:00  0200",
+                             "2025-12-24 14:00"})
+        EXPECT_EQ(parse_query_moment(text, now, Tense::past), now) << text;
+    EXPECT_EQ(parse_query_moment(" 1h", now, Tense::past), now + hour);
+    EXPECT_FALSE(parse_query_moment("14:05 ", now, Tense::past));
+    EXPECT_FALSE(past("2025-12-24T15:00:00 02:00"));
+}
+
 TEST_F(Moments, the_name_of_the_zone_decides_in_the_hour_that_is_repeated) {
     EXPECT_EQ(parse_date("2025-10-26 02:30 CEST"), parse_date("2025-10-26T00:30:00Z"));
     EXPECT_EQ(parse_date("2025-10-26 02:30 CET"), parse_date("2025-10-26T01:30:00Z"));
