@@ -105,6 +105,7 @@ constexpr Need operate{Resource::operations, Access::write};
 
 // What Roster's own routes take.
 constexpr Inputs a_body{.has_body = true};
+constexpr Inputs an_entry{.has_body = true, .is_body_opaque = true};
 constexpr Inputs waiting{.values = "index wait max_stale", .flags = "consistent cached"};
 constexpr Inputs a_server{.values = "id address"};
 constexpr Inputs a_relay{.values = "server"};
@@ -313,7 +314,7 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/questions", .put = {read_hosts, put_question, a_body}},
     {.pattern = "/v1/roster/queue/",
      .get = {read_sessions, get_queue},
-     .put = {use_sessions, put_queue, a_body},
+     .put = {use_sessions, put_queue, an_entry},
      .remove = {use_sessions, take_from_queue}},
 
     {.pattern = "/v1/roster/servers/finish-upgrade", .put = {operate, put_finish_upgrade}},

@@ -1,9 +1,12 @@
 #include "http/server/inputs.hpp"
 
+#include "agent/base/config/json_text.hpp"
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/model/service.hpp"
 #include "http/server/cross_origin.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -53,6 +56,21 @@ bool is_empty_body(std::string_view body) {
     return body == "{}" || body == "null";
 }
 
+// Fields are the same in any case. The names that users give to parameters and files are not.
+[[nodiscard]] std::optional<std::string> find_repeated_key(const agent::config::WrittenValue& value,
+                                                           bool has_user_names) {
+    const auto* members = value.get_if<agent::config::WrittenValue::Members>();
+    if (members == nullptr) return std::nullopt;
+    std::set<std::string> seen;
+    for (const auto& member : *members) {
+        const auto key = has_user_names ? member.key : agent::fold_case(member.key);
+        if (!seen.insert(key).second) return member.key;
+        const bool is_map = !has_user_names && has_name("params files", key);
+        if (auto repeated = find_repeated_key(member.value, is_map)) return repeated;
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 std::string apply_inputs(const Inputs& inputs, Request& request) {
@@ -62,6 +80,12 @@ std::string apply_inputs(const Inputs& inputs, Request& request) {
         if (known.empty()) return "This route takes no body";
         return "This route takes no body. Its parameters belong in the URL: " +
                agent::config::enumerate(known);
+    }
+    if (inputs.has_body && !inputs.is_body_opaque) {
+        const auto body = agent::config::parse_json(request.body, "");
+        const auto* value = std::get_if<agent::config::WrittenValue>(&body);
+        if (const auto key = value == nullptr ? std::nullopt : find_repeated_key(*value, false))
+            return "The field \"" + shown(*key) + "\" is given more than once";
     }
     std::erase_if(request.target.query, [&](const auto& pair) {
         return has_name(inputs.flags, pair.first) && !parse_flag(pair.second).value_or(true);

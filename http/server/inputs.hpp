@@ -20,6 +20,7 @@ struct Inputs {
     std::string_view flags = {};  // true or false; without a value, true
     std::string_view lists = {};  // may be repeated
     bool has_body = false;
+    bool is_body_opaque = false;  // it is the user's data, even if it looks like JSON
 };
 
 // Returns why the request is refused; empty if it is not. Removes the flags that are false, so that

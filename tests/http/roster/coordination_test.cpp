@@ -17,6 +17,15 @@ TEST(CoordinationApi, hands_out_ids) {
     EXPECT_EQ(face.put("/v1/roster/ids/a%2Fb").status, 400);
 }
 
+TEST(CoordinationApi, takes_an_entry_that_looks_like_json_with_a_repeated_field) {
+    const AgentFace face;
+    const std::string entry = R"({"a": 1, "a": 2})";
+
+    EXPECT_EQ(face.put("/v1/roster/queue/mail", entry).status, 200);
+
+    EXPECT_EQ(face.remove("/v1/roster/queue/mail").body, entry);
+}
+
 TEST(CoordinationApi, passes_entries_on) {
     const AgentFace face;
 

@@ -38,5 +38,20 @@ TEST(Inputs, refuse_what_would_be_ignored) {
     EXPECT_TRUE(apply_to_put("", "until=1").starts_with("This route takes no body"));
 }
 
+TEST(Inputs, refuse_a_field_that_is_repeated_in_any_case) {
+    const auto is_refused = [](const char* body) {
+        Request request;
+        request.body = body;
+        return !apply_inputs({.has_body = true}, request).empty();
+    };
+
+    EXPECT_TRUE(is_refused(R"({"On": ["host1"], "On": ["all"]})"));
+    EXPECT_TRUE(is_refused(R"({"On": ["host1"], "on": ["all"]})"));
+    EXPECT_TRUE(is_refused(R"({"Params": {"a": "1", "a": "2"}})"));
+    EXPECT_TRUE(is_refused(R"({"Files": {"files": {"Content": "", "content": "YQ=="}}})"));
+    EXPECT_FALSE(is_refused(R"({"Params": {"a": "1", "A": "2"}})"));
+    EXPECT_FALSE(is_refused(R"({"Files": {"a": {"Content": ""}, "A": {"Content": ""}}})"));
+}
+
 }  // namespace
 }  // namespace http
