@@ -389,7 +389,7 @@ class Envoy(SinkTest):
     def test_changing_a_service_through_a_file_loses_no_request(self):
         self.expect_no_lost_request(self.follow_by_file())
 
-    def follow_by_file(self):
+    def follow_by_file(self, services="web"):
         endpoints = self.folder / "eds"
         endpoints.mkdir()
         (endpoints / "web.json").write_text('{"resources": []}')
@@ -398,7 +398,7 @@ class Envoy(SinkTest):
             [[sink]]
             name = "edge"
             kind = "template"
-            services = ["web"]
+            services = ["{services}"]
             template = "{ROOT}/packaging/templates/envoy.mustache"
             into = "{endpoints}/web.json"
             wait_min = "0s"
@@ -408,6 +408,22 @@ class Envoy(SinkTest):
 
     def run_envoy(self, bootstrap):
         return self.run_daemon(str(ENVOY), "-c", str(bootstrap), "--concurrency", "1", "--use-dynamic-base-id")
+
+    def test_another_spelling_joins_the_cluster_through_a_file(self):
+        self.expect_one_cluster(self.follow_by_file("w*"))
+
+    def test_another_spelling_joins_the_cluster_through_the_http_api(self):
+        self.expect_one_cluster(self.follow_by_asking())
+
+    def expect_one_cluster(self, bootstrap):
+        first, second = self.instances(2)
+        self.register(first)
+        self.run_envoy(bootstrap)
+        self.expect_answers(first)
+
+        self.register(second, service="Web")
+
+        self.expect_answers(first, second)
 
     def test_standby_and_draining_instances_work_through_a_file(self):
         self.expect_order(self.follow_by_file())
@@ -467,6 +483,44 @@ class Envoy(SinkTest):
                            "filter_chains": [{"filters": [{"name": "http", "typed_config": manager}]}]}],
             "clusters": [{"name": "web", "type": "EDS", "connect_timeout": "1s",
                           "eds_cluster_config": {"eds_config": {"resource_api_version": "V3", "path_config_source": files}}}]}}
+
+
+class HaproxyMap(SinkTest):
+    def test_another_spelling_leaves_the_name_with_its_backend(self):
+        first, second = self.instances(2)
+        names = self.folder / "roster.map"
+        self.start_agent(f"""
+            [[sink]]
+            name = "edge"
+            kind = "template"
+            services = ["w*"]
+            template = "{ROOT}/packaging/templates/haproxy-map.mustache"
+            into = "{names}"
+            wait_min = "0s"
+            wait_max = "0s"
+            """)
+        (self.folder / "haproxy.cfg").write_text(f"""
+            defaults
+                mode http
+                timeout connect 2s
+                timeout client 10s
+                timeout server 10s
+            frontend edge
+                bind 127.0.0.1:{self.port}
+                http-request set-header Host web.example
+                use_backend %[req.hdr(host),field(1,.),lower,map({names},none)]
+            backend web
+                server first 127.0.0.1:{first.port}
+            """.rstrip(" "))
+        self.register(first)
+        wait_until("the map has the service", lambda: names.exists() and "\nweb " in names.read_text())
+
+        self.register(second, service="Web")
+        self.register(second, service="www")
+        wait_until("the map has what was registered after it", lambda: "\nwww " in names.read_text())
+
+        self.run_daemon("haproxy", "-db", "-f", str(self.folder / "haproxy.cfg"))
+        self.expect_answers(first)
 
 
 class Haproxy(SinkTest):
