@@ -29,6 +29,16 @@ into = { "system" = "/etc/cron.d/app", "root" = "/var/spool/cron/crontabs/root" 
 as_root = true
 
 [[files]]
+set = "sudo"
+into = { "app" = "/etc/sudoers.d/app" }
+as_root = true
+
+[[files]]
+set = "ssh"
+into = { "app.conf" = "/etc/ssh/sshd_config.d/app.conf", "keys" = "/root/.ssh/authorized_keys" }
+as_root = true
+
+[[files]]
 set = "nginx"
 into = { "nginx/" = "/etc/nginx" }
 as_root = true
@@ -60,7 +70,8 @@ class OneHost(unittest.TestCase):
     def setUpClass(cls):
         cls.readers = needs.unpacked("file-readers")
         cls.host, = cls.enterClassContext(installed_hosts(1))
-        cls.host.run("mkdir", "-p", "/etc/logrotate.d", "/etc/app", "/etc/cron.d", "/var/spool/cron/crontabs")
+        cls.host.run("mkdir", "-p", "/etc/logrotate.d", "/etc/app", "/etc/cron.d", "/var/spool/cron/crontabs",
+                     "/etc/sudoers.d", "/etc/ssh/sshd_config.d", "/root/.ssh", "/run/sshd")
         cls.host.write("/etc/roster/roster.d/sets.toml", CONFIG)
         cls.host.run("sh", "-ec", "systemctl start roster-host.socket; systemctl reload roster")
         wait_until("it takes the sets", lambda: cls.host.roster("files", "status", "app", fails=None).returncode == 0)
@@ -98,6 +109,34 @@ class OneHost(unittest.TestCase):
         self.host.run("systemd-run", "--unit=cron", f"{self.readers}/usr/sbin/cron", "-f")
         wait_until("both have run", lambda: self.host.run("ls", "/run/of-system", "/run/of-user", check=False).returncode == 0)
 
+    def test_sudo_allows_what_the_new_file_allows_and_not_what_the_former_did(self):
+        tree = needs.unpacked("sudo")
+        self.host.write("/etc/sudo.conf", f"Path plugin_dir {tree}/usr/libexec/sudo/\n")
+        self.host.write("/etc/sudoers", "Defaults !fqdn, !pam_acct_mgmt\nroot ALL=(ALL) ALL\n@includedir /etc/sudoers.d\n")
+        self.host.write("/etc/pam.d/sudo", "account required pam_permit.so\n")
+        self.host.write("/etc/sudoers.d/app", "nobody ALL=/usr/bin/id\n")
+        programs = ["/usr/bin/id", "/usr/bin/true", "/usr/bin/date"]
+
+        def is_allowed(program):
+            return self.host.run("env", f"LD_LIBRARY_PATH={tree}/usr/libexec/sudo", f"{tree}/usr/bin/sudo",
+                                 "--list", "--other-user=nobody", program, check=False).returncode == 0
+
+        for program in programs[1:]:
+            self.push("sudo", {"app": f"nobody ALL={program}\n"})
+            self.assertEqual(list(filter(is_allowed, programs)), [program])
+
+    def test_sshd_takes_its_port_and_the_keys_of_a_user(self):
+        tree = needs.unpacked("sshd")
+        self.host.write("/etc/ssh/sshd_config", "Include /etc/ssh/sshd_config.d/*.conf\nListenAddress 127.0.0.1\nHostKey /run/host_key\n")
+        self.host.run("sh", "-ec", """id sshd || echo sshd:x:64000:65534::/run/sshd:/usr/sbin/nologin >>/etc/passwd
+            for key in host_key user_key; do ssh-keygen -q -t ed25519 -N '' -f /run/$key; done""")
+        self.push("ssh", {"app.conf": "Port 2222\n", "keys": self.host.run("cat", "/run/user_key.pub").stdout})
+
+        self.host.run("systemd-run", "--unit=pushed-sshd", f"--setenv=LD_LIBRARY_PATH={next(tree.glob('usr/lib/*-linux-*'))}",
+                      f"{tree}/usr/sbin/sshd", "-D")
+        wait_until("root logs in", lambda: self.host.run("ssh", "-n", "-p", "2222", "-i", "/run/user_key", "-o", "BatchMode=yes",
+                                                         "-o", "StrictHostKeyChecking=accept-new", "127.0.0.1", "true", check=False).returncode == 0)
+
     def test_the_folder_of_nginx_is_pushed_with_what_its_links_point_to(self):
         folder = subprocess.run(["tar", "-cC", "/etc", "nginx"], capture_output=True, check=True).stdout
         subprocess.run([*self.host.entered(), "tar", "-xC", "/etc"], input=folder, check=True)
@@ -126,5 +165,5 @@ class OneHost(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    machines.enter(*SYSTEMD, "nginx-light")
+    machines.enter(*SYSTEMD, "nginx-light", "openssh-client")
     cases.main()
