@@ -5,6 +5,7 @@
 // Thread:  any.
 // Fails:   a text that should be good fails the test with its errors.
 
+#include "agent/base/config/config.hpp"
 #include "agent/base/config/file.hpp"
 
 #include <gtest/gtest.h>

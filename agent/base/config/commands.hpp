@@ -5,7 +5,7 @@
 // Thread:  any; pure functions.
 // Fails:   see TableReader. A parameter that `run` does not use is an error, too.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/settings/commands.hpp"
 
 #include <string_view>
 #include <vector>

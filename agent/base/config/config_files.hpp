@@ -7,6 +7,7 @@
 // Fails:   read() fails like load_config(). If the copy cannot be written, the log says so.
 
 #include "agent/base/config/agent_arguments.hpp"
+#include "agent/base/config/config.hpp"
 
 #include <filesystem>
 #include <optional>

@@ -7,7 +7,9 @@
 // Fails:   a list of ConfigErrors, each with the file, the line and the expected value. Unknown
 //          keys are errors that suggest the nearest known key.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/config_fwd.hpp"
+#include "agent/base/config/settings/commands.hpp"
+#include "agent/base/config/settings/services.hpp"
 #include "agent/base/config/texts.hpp"
 
 #include <filesystem>

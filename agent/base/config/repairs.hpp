@@ -6,7 +6,7 @@
 // Thread:  any; pure functions.
 // Holds:   a rule without a service and a check is for a full disk of the host.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/settings/services.hpp"
 
 #include <optional>
 #include <string>

@@ -6,7 +6,7 @@
 // Thread:  any.
 // Fails:   a ConfigError for each file that cannot be read, and for more than 1,000 files or 16 MiB.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/config_error.hpp"
 
 #include <filesystem>
 #include <optional>

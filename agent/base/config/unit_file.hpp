@@ -7,7 +7,7 @@
 //          empty value clears.
 // Fails:   a unit with an error declares nothing; `fault` has the file and the line.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/settings/repair.hpp"
 #include "agent/base/model/service.hpp"
 
 #include <optional>

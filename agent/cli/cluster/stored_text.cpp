@@ -1,6 +1,7 @@
 #include "agent/cli/cluster/stored_text.hpp"
 
 #include "agent/base/config/agent_arguments.hpp"
+#include "agent/base/config/config.hpp"
 #include "agent/cli/table.hpp"
 
 #include <boost/json.hpp>

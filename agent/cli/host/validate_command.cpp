@@ -1,3 +1,4 @@
+#include "agent/base/config/config.hpp"
 #include "agent/base/config/repairs.hpp"
 #include "agent/cli/commands.hpp"
 

@@ -1,5 +1,6 @@
 #include "agent/cluster/authority/cluster_config.hpp"
 
+#include "agent/base/config/config.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/cluster/authority/own_address.hpp"
 #include "coord/base/log.hpp"

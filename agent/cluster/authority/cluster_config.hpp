@@ -6,7 +6,7 @@
 // Thread:  main's, before anything else runs.
 // Fails:   std::runtime_error if a server has lost the address that the others know.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/config_fwd.hpp"
 #include "agent/cluster/authority/credentials.hpp"
 #include "agent/cluster/authority/server_choice.hpp"
 

@@ -9,7 +9,7 @@
 //          authority, too, for the hosts that join.
 // Fails:   the constructor throws std::runtime_error if the credentials are damaged.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/config_fwd.hpp"
 #include "agent/cluster/authority/admissions.hpp"
 #include "agent/cluster/authority/certificate_keeper.hpp"
 #include "agent/cluster/authority/cluster_door.hpp"

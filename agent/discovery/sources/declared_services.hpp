@@ -7,6 +7,7 @@
 // Holds:   a service of the configuration takes precedence over a unit's with the same id.
 // Fails:   what the registrar refuses is logged, and stays as it was.
 
+#include "agent/base/config/settings/commands.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/services_dir.hpp"
 #include "agent/discovery/sources/systemd_units.hpp"

@@ -1,5 +1,6 @@
 #include "agent/discovery/sources/services_dir.hpp"
 
+#include "agent/base/config/file.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>

@@ -10,7 +10,7 @@
 //          id, the one whose name sorts first wins, and the log names the other. At most 10,000
 //          files are read.
 
-#include "agent/base/config/file.hpp"
+#include "agent/base/config/settings/services.hpp"
 
 #include <boost/asio/io_context.hpp>
 

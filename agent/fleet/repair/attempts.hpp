@@ -6,7 +6,7 @@
 // Holds:   no `window` has more than `attempts_max` attempts. The pause doubles with each. If
 //          another one is wanted after the last, there is none for `cool_down`.
 
-#include "agent/base/config/config.hpp"
+#include "agent/base/config/settings/repair.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,5 +1,7 @@
 #include "agent/base/config/agent_arguments.hpp"
 
+#include "agent/base/config/config.hpp"
+
 #include <gtest/gtest.h>
 
 namespace {

@@ -1,5 +1,6 @@
 #include "agent/base/config/repairs.hpp"
 
+#include "agent/base/config/config.hpp"
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/unit_file.hpp"
 

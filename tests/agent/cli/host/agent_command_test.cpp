@@ -1,3 +1,4 @@
+#include "agent/base/config/config.hpp"
 #include "agent/cli/command_line.hpp"
 #include "tests/support/fake_agent.hpp"
 

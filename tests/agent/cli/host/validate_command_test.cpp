@@ -1,3 +1,4 @@
+#include "agent/base/config/config.hpp"
 #include "tests/support/authority.hpp"
 #include "tests/support/fake_agent.hpp"
 

@@ -1,5 +1,6 @@
 #include "agent/cluster/authority/cluster_config.hpp"
 
+#include "agent/base/config/config.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,6 @@
 #include "agent/cluster/authority/host_membership.hpp"
 
+#include "agent/base/config/config.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/temporary_directory.hpp"
 
