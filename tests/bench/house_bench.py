@@ -45,7 +45,7 @@ class Tree:
 
     def show_folders(self) -> None:
         lines: collections.Counter[str] = collections.Counter()
-        arrows = collections.defaultdict(set)
+        arrows: dict[str, set[str]] = collections.defaultdict(set)
         for path, text in self.code.items():
             if path.startswith("agent/"):
                 folder = path.split("/")[1]
