@@ -13,7 +13,7 @@ import cases
 import private_host
 from private_host import agent, write_file
 
-LOOKUPS = int(os.environ.get("LOOKUPS", "2000"))  # docs/dns.md has the shares of 10,000
+LOOKUPS = int(os.environ.get("LOOKUPS", "2000"))
 INSTANCES = ["10.0.0.4", "10.0.0.40", "10.0.0.70", "10.0.0.200"]
 LOOK_UP = """
 import collections, json, socket, sys
