@@ -3,6 +3,7 @@
 #include "agent/base/config/coord.hpp"
 #include "agent/base/host/core_session.hpp"
 #include "agent/base/host/process.hpp"
+#include "agent/base/host/root_helper.hpp"
 #include "agent/base/model/process_label.hpp"
 #include "agent/base/net/server_link.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
@@ -10,7 +11,6 @@
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
-#include "agent/discovery/sinks/root_sink.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/child_launcher.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
@@ -381,7 +381,7 @@ jobs::JobEngineOptions Agent::job_engine_options() {
 // Only a service of systemd has a root helper.
 std::unique_ptr<jobs::Launcher> Agent::make_launcher() {
     if (sockets_ && !config_files_.is_dev())
-        return std::make_unique<jobs::UnitLauncher>(io_, sinks::root_helper_socket);
+        return std::make_unique<jobs::UnitLauncher>(io_, host::root_helper_socket);
     return std::make_unique<jobs::ChildLauncher>(io_, disk_, config_files_.path(), [this] {
         const auto listen = with_ports(config_.http.listen, http_.ports());
         return listen.empty() ? "" : listen.front();

@@ -17,6 +17,7 @@ template = "/etc/roster/upstreams.mustache"
 into = "/etc/nginx/conf.d/roster.conf"
 reload = "systemctl reload nginx"
 wait_max = "500ms"
+timeout = "10s"
 as_root = true
 """
 NGINX = """
@@ -93,6 +94,21 @@ class RootHelper(FollowingNginx):
         self.register(81)
         self.expect_answer("one")
         self.assertEqual(self.error(), "")
+
+    def test_systemctl_reload_needs_no_pid_file_to_report_a_rejected_file(self):
+        """Only the running nginx finds out that a port is in use."""
+        self.register(81)
+        self.expect_answer("one")
+        wait_until("the new processes are seen", lambda: self.sink()["Confirmed"], 30)
+
+        self.host.write("/etc/roster/upstreams.mustache", self.template + "server { listen 127.0.0.1:8500; }\n")
+
+        wait_until("the sink has an error", lambda: "no new workers" in self.error(), 60)
+        self.expect_answer("one")
+        self.host.write("/etc/roster/upstreams.mustache", self.template)
+        self.register(82)
+        wait_until("the error is gone", lambda: not self.error(), 60)
+        self.expect_answer("two")
 
     def test_the_helper_rejects_other_users_and_other_requests(self):
         self.assertIn("Permission denied", self.ask("nobody", {"sink": "edge"}))

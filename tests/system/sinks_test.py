@@ -212,7 +212,7 @@ class Nginx(SinkTest):
         wait_until("nginx runs", lambda: (self.folder / "pid").exists() and (self.folder / "pid").read_text())
         self.start_agent(self.sink_table())
 
-    def sink_table(self, pid_file=True, validate=True):
+    def sink_table(self, pid_file=True, validate=True, reload=None):
         test = f"echo 'events {{}} http {{ include {{candidate}}; }}' > {self.folder}/t; nginx -t -q -c {self.folder}/t -g 'pid {self.folder}/t.pid;'"
         return f"""
             [[sink]]
@@ -222,7 +222,7 @@ class Nginx(SinkTest):
             template = "{self.template}"
             into = "{self.folder}/upstreams.conf"
             {f'validate = "{test}"' if validate else ""}
-            reload = "kill -HUP $(cat {self.folder}/pid)"
+            reload = "{reload or f'kill -HUP $(cat {self.folder}/pid)'}"
             {f'pid_file = "{self.folder}/pid"' if pid_file else ""}
             wait_max = "500ms"
             timeout = "5s"
@@ -266,6 +266,26 @@ class Nginx(SinkTest):
         wait_until("the sink has an error", lambda: self.sink()["Error"], 30)
         self.assertLessEqual(self.answering(), {str(first.port), str(second.port)})
         shutil.copy(ROOT / "packaging/templates/nginx.mustache", self.template)
+        self.expect_state("live")
+
+    def test_nginx_s_reload_needs_no_pid_file_to_report_a_rejected_file(self):
+        """Only the running nginx finds out that a port is in use."""
+        self.agent.stop()
+        self.start_agent(self.sink_table(pid_file=False, validate=False, reload=f"nginx -c {self.folder}/nginx.conf -s reload"))
+        first, second = self.instances(2)
+        self.register(first)
+        self.expect_answers(first)
+        self.expect_state("live")
+        good = self.template.read_text()
+
+        self.template.write_text(good + f"server {{ listen 127.0.0.1:{second.port}; }}\n")
+
+        wait_until("the sink has an error", lambda: "no new workers" in self.sink()["Error"], 30)
+        wait_until("the last good file is back", lambda: "listen" not in (self.folder / "upstreams.conf").read_text(), 30)
+        self.assertEqual(self.answering(), {str(first.port)})
+        self.template.write_text(good)
+        self.register(second)
+        self.expect_answers(first, second)
         self.expect_state("live")
 
     def test_without_a_pid_file_the_state_is_only_written(self):

@@ -13,6 +13,7 @@
 #include <csignal>
 #include <cstring>
 #include <fcntl.h>
+#include <optional>
 #include <set>
 #include <spawn.h>
 #include <sys/mman.h>
@@ -138,6 +139,42 @@ private:
     ::posix_spawn_file_actions_t actions_{};
 };
 
+// Starts a shell in a process group of its own. Returns -1 if that fails.
+::pid_t spawn_shell(std::string script, int input) {
+    std::vector<std::string> words{"/bin/sh", "-c", std::move(script)};
+    const SpawnFiles files(input, -1);
+    const SpawnAttributes attributes(true);
+    const auto arguments = pointers(words);
+    ::pid_t shell = -1;
+    const int error = ::posix_spawn(
+        &shell, arguments.front(), files.get(), attributes.get(), arguments.data(), ::environ);
+    return error == 0 ? shell : -1;
+}
+
+// Kills a process group if this process dies while the object exists: a shell waits for the end of
+// a pipe that only we hold open. PR_SET_PDEATHSIG would not reach the children of the group's leader.
+class GroupWatchdog {
+public:
+    explicit GroupWatchdog(::pid_t group) {
+        std::array<int, 2> ends{-1, -1};
+        if (::pipe2(ends.data(), O_CLOEXEC) != 0) return;
+        const Descriptor read_end(ends[0]);
+        write_end_.emplace(ends[1]);
+        shell_ = spawn_shell("read line; kill -s KILL -- -" + std::to_string(group), ends[0]);
+    }
+    ~GroupWatchdog() {
+        if (shell_ < 0) return;
+        ::kill(shell_, SIGKILL);
+        ::waitpid(shell_, nullptr, 0);
+    }
+    GroupWatchdog(const GroupWatchdog&) = delete;
+    GroupWatchdog& operator=(const GroupWatchdog&) = delete;
+
+private:
+    std::optional<Descriptor> write_end_;
+    ::pid_t shell_ = -1;
+};
+
 }  // namespace
 
 struct ChildProcess::State {
@@ -182,6 +219,7 @@ struct ChildProcess::State {
         const int descriptor = ::pidfd_open(id, 0);
         if (descriptor < 0) return abandon(failed("a process descriptor"));
         process.assign(descriptor);
+        if (options.dies_with_us) watchdog.emplace(id);
         if (options.is_guarded) living_guards().insert(id);
         if (options.capture) {
             ::fcntl(read_end.get(), F_SETFL, O_NONBLOCK);
@@ -240,6 +278,7 @@ struct ChildProcess::State {
     }
 
     void reap() {
+        watchdog.reset();
         ::siginfo_t info{};
         ::waitid(P_PIDFD, static_cast<::id_t>(process.native_handle()), &info, WEXITED | WNOHANG);
         (info.si_code == CLD_EXITED ? end.exit_code : end.signal) = info.si_status;
@@ -266,18 +305,8 @@ struct ChildProcess::State {
     static coord::Task<void> discard_output(std::shared_ptr<State> self) {
         const Descriptor pipe(self->output.release());
         ::fcntl(pipe.get(), F_SETFL, 0);
-        std::vector<std::string> words{"/bin/sh", "-c", "exec 3<&0 >/dev/null 2>&1; cat <&3 &"};
-        const SpawnFiles files(pipe.get(), -1);
-        const SpawnAttributes attributes(true);
-        const auto arguments = pointers(words);
-        ::pid_t shell = -1;
-        if (::posix_spawn(&shell,
-                          arguments.front(),
-                          files.get(),
-                          attributes.get(),
-                          arguments.data(),
-                          ::environ) != 0)
-            co_return;
+        const auto shell = spawn_shell("exec 3<&0 >/dev/null 2>&1; cat <&3 &", pipe.get());
+        if (shell < 0) co_return;
         asio::steady_timer timer(self->io);
         while (::waitpid(shell, nullptr, WNOHANG) == 0) {
             timer.expires_after(std::chrono::milliseconds(2));
@@ -306,6 +335,7 @@ struct ChildProcess::State {
     asio::posix::stream_descriptor output;
     ::pid_t id = -1;              // until the child is reaped
     std::vector<::pid_t> others;  // our children before a guarded one
+    std::optional<GroupWatchdog> watchdog;
     std::array<char, 4096> chunk{};
     ChildEnd end;
 };

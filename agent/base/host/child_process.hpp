@@ -31,6 +31,7 @@ struct ChildOptions {
     bool capture = false;              // keep stdout and stderr; otherwise, it writes to ours
     std::size_t output_bytes_max = 0;  // the last ones are kept
     bool keeps_daemons = false;  // processes that outlive it can still write to the captured output
+    bool dies_with_us = false;   // if this process dies while it runs, its own group is killed
 };
 
 struct ChildEnd {

@@ -1,7 +1,7 @@
 #pragma once
 // Finds the child processes of a process, and signals all descendants of this one.
 //
-// Fed by:  the guard of a program, which ends everything that the program has started; Placing.
+// Fed by:  the guard of a program, which ends everything that the program has started; workers.
 // Thread:  any.
 
 #include <sys/types.h>

@@ -1,7 +1,7 @@
 #pragma once
 // Finds out whether other users could change or replace a file.
 //
-// Fed by:  RootHelper, before it trusts a file of the configuration.
+// Fed by:  the duties of the root helper, before they trust a file.
 // Thread:  any.
 
 #include <filesystem>

@@ -1,5 +1,6 @@
+#include "agent/base/host/root_helper.hpp"
 #include "agent/cli/commands.hpp"
-#include "agent/discovery/sinks/root_helper.hpp"
+#include "agent/discovery/sinks/root_duty.hpp"
 #include "agent/fleet/files/root_install.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
 #include "agent/fleet/repair/restart.hpp"
@@ -32,16 +33,17 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
         return exit_failed;
     }
     asio::io_context io;
-    sinks::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
+    host::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
     asio::thread_pool pool(4);  // for duties that wait for systemd or a disk
-    sinks::RootHelperOptions options{.config = arguments.config, .user = user->pw_uid};
+    host::RootHelperOptions options{.user = user->pw_uid};
+    options.default_duty = sinks::make_root_duty(io, arguments.config);
     options.duties[jobs::command_duty_name] =
         jobs::make_command_duty(io, pool, arguments.config, arguments.user);
     options.duties.emplace(repair::restart_duty, [&](std::string request) {
         return repair::restart_as_root(io, arguments.config, std::move(request));
     });
     options.duties[files::root_duty_name] = files::make_root_duty(io, arguments.config);
-    sinks::RootHelper helper(io, std::move(acceptor), std::move(options));
+    host::RootHelper helper(io, std::move(acceptor), std::move(options));
     helper.start();
     io.run();
     return exit_ok;

@@ -25,8 +25,8 @@ coord::Task<Outcome> ExecSink::apply(DesiredSet set) {
     const auto rendered = co_await render(set);
     command.input = *rendered.value;
     Outcome outcome{.is_confirmed = true};
-    outcome.error = co_await run_command(io_, std::move(command));
-    if (outcome.error.empty()) told_ = std::move(set);
+    outcome.result = co_await host::run_command(io_, std::move(command));
+    if (!outcome.result.failed()) told_ = std::move(set);
     co_return outcome;
 }
 

@@ -5,9 +5,9 @@
 // Thread:  agent; the JSON is written on a thread of `disk`.
 // Holds:   the program runs once for each new set, and again if it fails. It also runs once after
 //          the agent has started.
-// Fails:   see run_command().
+// Fails:   see host::run_command().
 
-#include "agent/discovery/sinks/command.hpp"
+#include "agent/base/host/command.hpp"
 #include "agent/discovery/sinks/sink.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -28,7 +28,7 @@ public:
 private:
     boost::asio::io_context& io_;
     boost::asio::thread_pool& disk_;
-    Command command_;
+    host::Command command_;
     std::optional<DesiredSet> told_;  // the last set that the program has accepted
 };
 

@@ -177,7 +177,7 @@ coord::Task<void> Follower::attempt() {
     const auto drained = drained_in(set);
     if (outcome.is_old_served && !drained.empty()) {
         outcome.is_unfinished = true;
-    } else if (outcome.error.empty() && !outcome.is_behind) {
+    } else if (!outcome.result.failed() && !outcome.is_behind) {
         auto released = common(drained, drained_in(desired_set()));
         std::erase_if(released, [&](const auto& name) { return outcome.busy.contains(name); });
         release(std::move(released));
@@ -193,7 +193,7 @@ void Follower::release(std::set<std::string> instances) {
 
 void Follower::settle(Outcome outcome, CatalogIndex index) {
     auto& log = coord::logger("agent.sinks");
-    const bool failed = !outcome.error.empty();
+    const bool failed = outcome.result.failed();
     const bool is_unfinished =
         outcome.is_unfinished || outcome.is_behind || !outcome.leaving.empty();
     pace_.ended(Clock::now(),
@@ -205,12 +205,12 @@ void Follower::settle(Outcome outcome, CatalogIndex index) {
         log.warn("another program has changed the target, writing it again sink={}", config_.name);
     }
     if (failed) failures_.add();
-    if (failed && outcome.error != status_.error)
+    if (failed && outcome.result.why() != status_.error)
         log.error("cannot update the target, keeping its last state sink={} why=\"{}\"",
                   config_.name,
-                  outcome.error);
+                  outcome.result.why());
     if (!failed && !status_.error.empty()) log.info("target updated again sink={}", config_.name);
-    status_.error = std::move(outcome.error);
+    status_.error = outcome.result.why();
     status_.leaving = std::move(outcome.leaving);
     status_.is_confirmed = outcome.is_confirmed;
     status_.note = std::move(outcome.note);

@@ -1,11 +1,11 @@
 #include "agent/discovery/sinks/haproxy_sink.hpp"
 
 #include "agent/base/config/texts.hpp"
-#include "agent/discovery/sinks/command.hpp"
+#include "agent/base/host/command.hpp"
+#include "agent/base/host/workers.hpp"
 #include "agent/discovery/sinks/haproxy_inherited.hpp"
 #include "agent/discovery/sinks/root_sink.hpp"
 #include "agent/discovery/sinks/sink_pace.hpp"
-#include "agent/discovery/sinks/workers.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -55,13 +55,13 @@ EarlierFiles read_earlier(const std::vector<std::string>& files, const std::file
 }  // namespace
 
 coord::Task<Parsed<std::string>>
-ask_haproxy(asio::io_context& io, LocalSocket to, std::vector<std::string> commands) {
+ask_haproxy(asio::io_context& io, host::LocalSocket to, std::vector<std::string> commands) {
     Parsed<std::string> all{std::string(), {}};
     for (auto next = commands.begin(); next != commands.end();) {
         std::string line = *next++;
         while (next != commands.end() && line.size() + next->size() < command_line_bytes_max)
             line += ";" + *next++;
-        const auto reply = co_await exchange_line(io, to, std::move(line));
+        const auto reply = co_await host::exchange_line(io, to, std::move(line));
         if (!reply.value)
             co_return Parsed<std::string>{
                 {}, "HAProxy does not answer at " + to.path + ": " + reply.error};
@@ -96,7 +96,7 @@ HaproxyFile::HaproxyFile(asio::io_context& io,
                          const config::SinkConfig& config)
     : disk_(disk),
       config_(config),
-      placing_(io, disk, {config.into, config.validate, {}, config.timeout}) {}
+      placing_(io, disk, {config.into, config.validate, {{}, config.timeout}}) {}
 
 coord::Task<Parsed<std::string>> HaproxyFile::render(DesiredSet set) {
     co_return co_await on_disk(disk_, [this, &set] {
@@ -150,20 +150,19 @@ coord::Task<Outcome> HaproxySink::apply(DesiredSet set) {
     if (lacks_lines)
         needs.emplace_back("HAProxy has not read the current " + config_.into.string());
 
-    const bool is_stale = is_full || file_->set != set || !file_->outcome.error.empty();
+    const bool is_stale = is_full || file_->set != set || file_->outcome.result.failed();
     if (is_stale && !file_->is_busy && !needs.empty()) {
         co_await File::write(file_, set);
     } else if (is_stale && !file_->is_busy && now >= file_->next_at) {
         coord::spawn(io_, "haproxy file", File::write(file_, set));
     }
-    Outcome outcome{.error = std::move(steered.error),
+    Outcome outcome{.result = steered.value ? file_->outcome.result : coord::failure(steered.error),
                     .leaving = lacks.leaving,
                     .busy = lacks.busy,
                     .is_old_served = processes_.any_left(process_.id)};
     outcome.overwrote = std::exchange(file_->outcome.overwrote, false);
     outcome.is_unfinished = file_->is_busy || file_->set != set || !old.empty();
-    if (outcome.error.empty()) outcome.error = file_->outcome.error;
-    if (outcome.error.empty()) co_await make_up_for(std::move(needs), set, outcome);
+    if (!outcome.result.failed()) co_await make_up_for(std::move(needs), set, outcome);
     outcome.is_confirmed = outcome.note.empty();
     if (outcome.is_confirmed && !unreadable_.empty())
         outcome.note = "the agent cannot read " + unreadable_ +
@@ -205,8 +204,8 @@ coord::Task<void> HaproxySink::meet(HaproxyProcess process) {
     process_ = std::move(process);
     if (!is_new) co_return;
     // If HAProxy runs in a container, another process may have this number here.
-    const bool is_here =
-        co_await on_disk(disk_, [this] { return program_of(process_.id).starts_with("haproxy"); });
+    const bool is_here = co_await on_disk(
+        disk_, [this] { return host::program_of(process_.id).starts_with("haproxy"); });
     if (is_here) processes_.add(process_.id);
     auto earlier =
         co_await on_disk(disk_, [this] { return read_earlier(process_.files, config_.into); });
@@ -224,9 +223,9 @@ coord::Task<bool> HaproxySink::remove(HaproxyPlace server) {
     co_return (co_await ask_haproxy(io_, socket_, command)).value.has_value();
 }
 
-coord::Task<std::string> HaproxySink::reload() {
+coord::Task<coord::Fallible> HaproxySink::reload() {
     if (config_.as_root) return reload_as_root(io_, config_);
-    return run_command(io_, Command{config_.reload, config_.timeout});
+    return host::run_command(io_, host::Command{config_.reload, config_.timeout});
 }
 
 coord::Task<void>
@@ -237,22 +236,26 @@ HaproxySink::make_up_for(std::vector<std::string> lacks, const DesiredSet& set, 
     }
     // If HAProxy lacks only the settings from the file, it still has all servers.
     const bool is_served = lacks.size() == 1 && !process_.has_lines && process_.id != 0;
-    auto& complaint = is_served ? outcome.note : outcome.error;
+    const auto complain = [&](const std::string& advice) {
+        if (is_served)
+            outcome.note = lacks.front() + advice;
+        else
+            outcome.result = coord::failure(lacks.front() + advice);
+    };
     if (config_.reload.empty()) {
-        complaint = lacks.front() + ": reload it, or set \"reload\"";
+        complain(": reload it, or set \"reload\"");
     } else if (lacks == reloaded_for_) {
-        complaint =
-            lacks.front() + ", even after a reload: does it read " + config_.into.string() + "?";
+        complain(", even after a reload: does it read " + config_.into.string() + "?");
     } else if (file_->is_busy || file_->set != set || now_() - reloaded_at_ < reload_interval) {
         outcome.is_behind = true;
     } else {
         reloaded_at_ = now_();
-        outcome.error = co_await reload();
-        if (!outcome.error.empty()) co_return;
+        outcome.result = co_await reload();
+        if (outcome.result.failed()) co_return;
         const bool is_taken_up = co_await has_new_process();
         if (!is_taken_up) {
-            outcome.error =
-                lacks.front() + ", and did not start a new process after a reload: see its log";
+            outcome.result = coord::failure(
+                lacks.front() + ", and did not start a new process after a reload: see its log");
             co_return;
         }
         reloaded_for_ = std::move(lacks);

@@ -11,9 +11,9 @@
 // Fails:   an error message. The file is kept up to date even while HAProxy is down.
 
 #include "agent/base/config/settings/sinks.hpp"
-#include "agent/discovery/sinks/former_processes.hpp"
+#include "agent/base/host/former_processes.hpp"
+#include "agent/base/host/local_socket.hpp"
 #include "agent/discovery/sinks/haproxy.hpp"
-#include "agent/discovery/sinks/local_socket.hpp"
 #include "agent/discovery/sinks/placing.hpp"
 #include "agent/discovery/sinks/retired_servers.hpp"
 #include "agent/discovery/sinks/sink.hpp"
@@ -31,7 +31,7 @@ namespace agent::sinks {
 
 // Sends commands to HAProxy's runtime socket; returns the replies.
 coord::Task<Parsed<std::string>>
-ask_haproxy(boost::asio::io_context& io, LocalSocket to, std::vector<std::string> commands);
+ask_haproxy(boost::asio::io_context& io, host::LocalSocket to, std::vector<std::string> commands);
 
 // The file alone, which HAProxy reads when it starts or reloads.
 class HaproxyFile : public Sink {
@@ -70,7 +70,7 @@ private:
     // Deletes a server, unless HAProxy has used it lately. Returns false if HAProxy does not
     // answer.
     coord::Task<bool> remove(HaproxyPlace server);
-    coord::Task<std::string> reload();
+    coord::Task<coord::Fallible> reload();
     // Reloads HAProxy for the changes that it lacks, if a reload may help now.
     coord::Task<void>
     make_up_for(std::vector<std::string> lacks, const DesiredSet& set, Outcome& outcome);
@@ -80,13 +80,13 @@ private:
     boost::asio::thread_pool& disk_;
     config::SinkConfig config_;
     std::function<Clock::time_point()> now_;
-    LocalSocket socket_;
+    host::LocalSocket socket_;
     std::shared_ptr<File> file_;
     RetiredServers retired_;
     std::set<std::shared_ptr<const DesiredService>> settled_;  // services that HAProxy has
     Clock::time_point compared_at_;          // when all services were last compared
     HaproxyProcess process_;                 // that answered last
-    FormerProcesses processes_;              // all that have answered
+    host::FormerProcesses processes_;        // all that have answered
     std::string keywords_;                   // of servers added at run time
     std::string unreadable_;                 // a file that may have more keywords
     std::vector<std::string> reloaded_for_;  // what HAProxy lacked

@@ -28,15 +28,15 @@ fs::path beside(const fs::path& path, const std::string& suffix) {
     return path.parent_path() / ("." + path.filename().string() + suffix);
 }
 
-std::string failed_to(const std::string& what, const fs::path& path) {
-    return "cannot " + what + " " + path.string() + ": " + std::strerror(errno);
+coord::Fallible failed_to(const std::string& what, const fs::path& path) {
+    return coord::failure("cannot " + what + " " + path.string() + ": " + std::strerror(errno));
 }
 
-std::string write_file(const fs::path& path, const std::string& content, ::mode_t mode) {
+coord::Fallible write_file(const fs::path& path, const std::string& content, ::mode_t mode) {
     try {
         coord::replace_file(path, content, mode);
     } catch (const std::runtime_error& unwritable) {
-        return unwritable.what();
+        return coord::failure(unwritable.what());
     }
     return {};
 }
@@ -60,40 +60,40 @@ bool PlacedFile::is_approved() const {
     return !fs::exists(last_good_, unknown);
 }
 
-std::string PlacedFile::stage(const std::string& content) {
+coord::Fallible PlacedFile::stage(const std::string& content) {
     struct ::stat old {};
     const bool is_there = ::stat(path_.c_str(), &old) == 0;
-    auto failure =
+    auto written =
         write_file(candidate_, content, is_there ? old.st_mode & 07777U : mode_of_new_files);
-    if (!failure.empty() || !is_there) return failure;
+    if (written.failed() || !is_there) return written;
     const bool is_ours = old.st_uid == ::geteuid() && old.st_gid == ::getegid();
     if (!is_ours && ::chown(candidate_.c_str(), old.st_uid, old.st_gid) != 0) {
-        failure = failed_to("keep the owner of", path_);
+        written = failed_to("keep the owner of", path_);
         drop();
     }
-    return failure;
+    return written;
 }
 
 void PlacedFile::drop() { ::unlink(candidate_.c_str()); }
 
-std::string PlacedFile::swap() {
+coord::Fallible PlacedFile::swap() {
     if (is_approved() && ::link(path_.c_str(), last_good_.c_str()) != 0) {
         if (errno != ENOENT) return failed_to("keep", path_);
         // A file that does not exist yet counts as empty.
-        if (auto failure = write_file(last_good_, "", mode_of_new_files); !failure.empty())
-            return failure;
+        if (auto written = write_file(last_good_, "", mode_of_new_files); written.failed())
+            return written;
     }
     if (::rename(candidate_.c_str(), path_.c_str()) != 0) return failed_to("replace", path_);
     return {};
 }
 
-std::string PlacedFile::approve() {
+coord::Fallible PlacedFile::approve() {
     if (::unlink(last_good_.c_str()) != 0 && errno != ENOENT)
         return failed_to("remove", last_good_);
     return {};
 }
 
-std::string PlacedFile::restore() {
+coord::Fallible PlacedFile::restore() {
     if (::rename(last_good_.c_str(), path_.c_str()) != 0) return failed_to("restore", path_);
     return {};
 }

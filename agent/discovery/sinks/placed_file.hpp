@@ -5,7 +5,9 @@
 // Thread:  any, one at a time: every call waits for the disk.
 // Holds:   a reader finds either the old or the new file, complete. Owner and mode stay the same.
 //          `.NAME.last-good` exists exactly while the new file is not approved, even after a crash.
-// Fails:   functions return an error message, and leave the file as it was.
+// Fails:   the file stays as it was.
+
+#include "coord/base/fallible.hpp"
 
 #include <filesystem>
 #include <string>
@@ -20,11 +22,11 @@ public:
     [[nodiscard]] bool is_approved() const;
     [[nodiscard]] const std::filesystem::path& candidate() const { return candidate_; }
 
-    std::string stage(const std::string& content);  // writes the candidate
-    void drop();                                    // removes it
-    std::string swap();                             // puts it in place
-    std::string approve();
-    std::string restore();  // the last good file
+    coord::Fallible stage(const std::string& content);  // writes the candidate
+    void drop();                                        // removes it
+    coord::Fallible swap();                             // puts it in place
+    coord::Fallible approve();
+    coord::Fallible restore();  // the last good file
 
 private:
     std::filesystem::path path_;

@@ -33,7 +33,7 @@ std::optional<RootRequest> parse_root_request(std::string_view line) {
 }
 
 std::string encode(const Outcome& outcome) {
-    return json::serialize(json::object{{"error", outcome.error},
+    return json::serialize(json::object{{"error", outcome.result.why()},
                                         {"overwrote", outcome.overwrote},
                                         {"is_old_served", outcome.is_old_served},
                                         {"is_confirmed", outcome.is_confirmed},
@@ -49,7 +49,8 @@ std::optional<Outcome> parse_outcome(std::string_view text) {
         return found != nullptr && found->is_bool() && found->get_bool();
     };
     const auto* note = object->if_contains("note");
-    return Outcome{.error = std::string(error->get_string()),
+    const std::string why(error->get_string());
+    return Outcome{.result = why.empty() ? coord::Fallible() : coord::failure(why),
                    .overwrote = is_true("overwrote"),
                    .is_old_served = is_true("is_old_served"),
                    .is_confirmed = is_true("is_confirmed"),

@@ -1,7 +1,7 @@
 #pragma once
 // The agent's request to the root helper, one line of JSON, and the helper's reply.
 //
-// Fed by:  RootSink; RootHelper, with bytes that a broken agent may have sent.
+// Fed by:  RootSink; the root helper's duty, with bytes that a broken agent may have sent.
 // Thread:  any; pure functions.
 // Holds:   a request has a name and data, but no path, no command and no file content.
 

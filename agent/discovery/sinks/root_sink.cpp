@@ -9,27 +9,18 @@ namespace {
 
 // The helper may validate, reload, wait for new workers, and reload the last good file, each for
 // config.timeout.
-LocalSocket helper_at(std::string path, const config::SinkConfig& config) {
+host::LocalSocket helper_at(std::string path, const config::SinkConfig& config) {
     return {std::move(path), 5 * config.timeout};
 }
 
-coord::Task<Outcome> ask(boost::asio::io_context& io, LocalSocket helper, std::string line) {
-    const auto reply = co_await ask_root_helper(io, std::move(helper), std::move(line));
-    if (!reply.value) co_return Outcome{reply.error};
+coord::Task<Outcome> ask(boost::asio::io_context& io, host::LocalSocket helper, std::string line) {
+    const auto reply = co_await host::ask_root_helper(io, std::move(helper), std::move(line));
+    if (!reply.value) co_return Outcome{coord::failure(reply.error)};
     auto outcome = parse_outcome(*reply.value);
-    co_return outcome ? std::move(*outcome) : Outcome{invalid_helper_reply};
+    co_return outcome ? std::move(*outcome) : Outcome{coord::failure(host::invalid_helper_reply)};
 }
 
 }  // namespace
-
-coord::Task<Parsed<std::string>>
-ask_root_helper(boost::asio::io_context& io, LocalSocket helper, std::string line) {
-    auto reply = co_await exchange_line(io, helper, std::move(line));
-    if (!reply.value)
-        reply.error = "the root helper does not answer at " + helper.path + ": " + reply.error +
-                      "; run 'systemctl enable --now roster-host.socket'";
-    co_return reply;
-}
 
 RootSink::RootSink(boost::asio::io_context& io,
                    const config::SinkConfig& config,
@@ -55,11 +46,11 @@ std::unique_ptr<Sink> with_rights(boost::asio::io_context& io,
     return std::make_unique<RootSink>(io, config, std::move(own));
 }
 
-coord::Task<std::string> reload_as_root(boost::asio::io_context& io,
-                                        const config::SinkConfig& config) {
+coord::Task<coord::Fallible> reload_as_root(boost::asio::io_context& io,
+                                            const config::SinkConfig& config) {
     auto line = encode(RootRequest{config.name, {}});
-    auto outcome = co_await ask(io, helper_at(root_helper_socket, config), std::move(line));
-    co_return std::move(outcome.error);
+    auto outcome = co_await ask(io, helper_at(host::root_helper_socket, config), std::move(line));
+    co_return std::move(outcome.result);
 }
 
 }  // namespace agent::sinks

@@ -4,12 +4,13 @@
 // Fed by:  Follower, with the desired set.
 // Read by: Follower.
 // Thread:  agent. Files are read and written on the threads of `disk`.
-// Fails:   an Outcome with an error message. The target keeps its last good state, and Follower
+// Fails:   an Outcome with the reason. The target keeps its last good state, and Follower
 //          retries.
 
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/thread_pool.hpp>
 
@@ -23,8 +24,8 @@
 namespace agent::sinks {
 
 struct Outcome {
-    std::string error = {};  // empty: the target has the set
-    bool overwrote = false;  // another program had changed it
+    coord::Fallible result = {};  // success: the target has the set
+    bool overwrote = false;       // another program had changed it
     // The number of sessions of removed and draining instances, by their names in the target.
     std::map<std::string, std::size_t> leaving = {};
     std::set<std::string> busy = {};  // by instance_name(): drained, and still with sessions

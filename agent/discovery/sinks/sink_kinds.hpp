@@ -3,7 +3,7 @@
 //
 // Fed by:  developers: a new kind is a source with its header, a row in sink_kinds.cpp, and one in
 //          config::sink_kinds.
-// Read by: Sinks, RootHelper.
+// Read by: Sinks, the root helper's duty.
 // Thread:  any; constants.
 
 #include "agent/base/config/settings/sinks.hpp"

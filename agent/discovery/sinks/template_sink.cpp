@@ -36,7 +36,7 @@ TemplateSink::TemplateSink(boost::asio::io_context& io,
       source_(config.source),
       placing_(io,
                disk,
-               {config.into, config.validate, config.reload, config.timeout, config.pid_file}) {}
+               {config.into, config.validate, {config.reload, config.timeout, config.pid_file}}) {}
 
 coord::Task<Parsed<std::string>> TemplateSink::render(DesiredSet set) {
     co_return co_await on_disk(disk_, [this, &set] { return fill_in_file(source_, set); });
@@ -44,7 +44,7 @@ coord::Task<Parsed<std::string>> TemplateSink::render(DesiredSet set) {
 
 coord::Task<Outcome> TemplateSink::apply(DesiredSet set) {
     auto rendered = co_await render(std::move(set));
-    if (!rendered.value) co_return Outcome{std::move(rendered.error)};
+    if (!rendered.value) co_return Outcome{coord::failure(std::move(rendered.error))};
     co_return co_await placing_.place(std::move(*rendered.value));
 }
 

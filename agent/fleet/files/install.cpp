@@ -1,8 +1,7 @@
 #include "agent/fleet/files/install.hpp"
 
-#include "agent/discovery/sinks/command.hpp"
-#include "agent/discovery/sinks/sink.hpp"
-#include "agent/fleet/files/reload.hpp"
+#include "agent/base/host/command.hpp"
+#include "agent/base/host/reload.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <utility>
@@ -10,7 +9,7 @@
 namespace agent::files {
 namespace {
 
-using sinks::on_disk;
+using coord::on_disk;
 
 constexpr std::string_view folder_mark = "{dir}";
 
@@ -72,9 +71,10 @@ private:
         const auto staged =
             co_await on_disk(disk_, [&] { return staging_.stage(request.label, *files.value); });
         if (!staged.value) co_return staged.error;
-        sinks::Command check{with_folder(config_.check, *staged.value), config_.timeout};
-        auto failure = co_await sinks::run_command(io_, std::move(check));
-        if (failure.empty()) failure = co_await look();
+        host::Command check{with_folder(config_.check, *staged.value), config_.timeout};
+        const auto checked = co_await host::run_command(io_, std::move(check));
+        auto failure = checked.why();
+        if (!checked.failed()) failure = co_await look();
         if (failure.empty() && reply_.installed->edits != edits)
             failure = "while the check ran, " + describe_edits(reply_.installed->edits);
         co_await on_disk(disk_, [&] {
@@ -98,7 +98,7 @@ private:
             reply_.note = switched.value.value_or("");
             failure = switched.error;
         }
-        if (failure.empty()) failure = co_await reload(io_, config_);
+        if (failure.empty()) failure = (co_await reload()).why();
         if (failure.empty()) co_return failure;
         const auto again = co_await restore();
         co_return "went back, because " + failure + (again.empty() ? "" : "; then " + again);
@@ -107,9 +107,15 @@ private:
     // If the reload fails, the version stays unapproved, so the keeper reloads again later.
     coord::Task<std::string> restore() {
         auto failure = co_await on_disk(disk_, [this] { return staging_.restore(); });
-        if (failure.empty()) failure = co_await reload(io_, config_);
+        if (failure.empty()) failure = (co_await reload()).why();
         if (failure.empty()) failure = co_await approve();
         co_return failure;
+    }
+
+    coord::Task<coord::Fallible> reload() {
+        const host::Reload how{config_.reload, config_.timeout};
+        auto before = co_await on_disk(disk_, [&] { return host::find_workers(how); });
+        co_return co_await host::reload(io_, disk_, how, std::move(before));
     }
 
     coord::Task<std::string> approve() {

@@ -1,6 +1,6 @@
 #include "agent/fleet/files/keeper.hpp"
 
-#include "agent/discovery/sinks/root_sink.hpp"
+#include "agent/base/host/root_helper.hpp"
 #include "agent/fleet/files/async_mutex.hpp"
 #include "agent/fleet/files/install.hpp"
 #include "agent/fleet/files/rollout.hpp"
@@ -233,7 +233,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         request.set = set.config.set;
         auto& io = client.io();
         auto call = set.config.as_root
-                        ? install_as_root(io, sinks::root_helper_socket, set.config, request)
+                        ? install_as_root(io, host::root_helper_socket, set.config, request)
                         : install(io, *disk, set.config, request);
         auto reply = co_await std::move(call);
         if (reply.installed) {

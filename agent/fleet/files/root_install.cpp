@@ -1,11 +1,11 @@
 #include "agent/fleet/files/root_install.hpp"
 
+#include "agent/base/config/config.hpp"
+#include "agent/base/host/trusted_config.hpp"
 #include "agent/base/host/writers.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/plain_name.hpp"
-#include "agent/discovery/sinks/root_sink.hpp"
-#include "agent/discovery/sinks/sink.hpp"
 #include "agent/fleet/files/async_mutex.hpp"
 #include "coord/base/log.hpp"
 
@@ -21,7 +21,7 @@ constexpr std::chrono::seconds disk_patience{30};
 
 Parsed<config::FilesConfig> find_root_set(const std::filesystem::path& config,
                                           const std::string& name) {
-    auto trusted = sinks::read_trusted_config(config);
+    auto trusted = host::read_trusted_config(config);
     if (!trusted.value) return {{}, std::move(trusted.error)};
     auto& sets = trusted.value->files;
     const auto found = std::find_if(
@@ -56,7 +56,7 @@ private:
         if (!request || !is_plain_name(request->set))
             co_return InstallReply{"the root helper got a malformed request"};
         auto found =
-            co_await sinks::on_disk(disk_, [&] { return find_root_set(config_, request->set); });
+            co_await coord::on_disk(disk_, [&] { return find_root_set(config_, request->set); });
         if (!found.value) co_return InstallReply{std::move(found.error)};
         if (request->verb == InstallVerb::stage || request->verb == InstallVerb::activate)
             coord::logger("agent.root")
@@ -83,18 +83,18 @@ coord::Task<InstallReply> install_as_root(boost::asio::io_context& io,
                                           config::FilesConfig config,
                                           InstallRequest request) {
     // The helper may reload twice, after as many commands for an earlier request.
-    const sinks::LocalSocket helper{std::move(socket), 4 * config.timeout + disk_patience};
+    const host::LocalSocket helper{std::move(socket), 4 * config.timeout + disk_patience};
     auto line = std::string(root_duty_name) + " " +
                 boost::json::serialize(fields_json(request, &Keys::znode, Defaults::written));
-    const auto answer = co_await sinks::ask_root_helper(io, helper, std::move(line));
+    const auto answer = co_await host::ask_root_helper(io, helper, std::move(line));
     if (!answer.value) co_return InstallReply{answer.error};
     auto reply = decode_fields<InstallReply>(*answer.value).value;
     if (!reply || (!reply->installed && reply->error.empty()))
-        co_return InstallReply{sinks::invalid_helper_reply};
+        co_return InstallReply{host::invalid_helper_reply};
     co_return std::move(*reply);
 }
 
-sinks::RootDuty make_root_duty(boost::asio::io_context& io, std::filesystem::path config) {
+host::RootDuty make_root_duty(boost::asio::io_context& io, std::filesystem::path config) {
     return [installer = std::make_shared<RootInstaller>(io, std::move(config))](std::string line) {
         return installer->answer(std::move(line));
     };

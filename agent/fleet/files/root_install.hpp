@@ -7,7 +7,7 @@
 //          writes only into folders that no other user can change.
 // Fails:   InstallReply::error.
 
-#include "agent/discovery/sinks/root_helper.hpp"
+#include "agent/base/host/root_helper.hpp"
 #include "agent/fleet/files/install.hpp"
 
 #include <filesystem>
@@ -23,6 +23,6 @@ coord::Task<InstallReply> install_as_root(boost::asio::io_context& io,
                                           InstallRequest request);
 
 // `config`: the agent's configuration file. `io` must outlive the result.
-sinks::RootDuty make_root_duty(boost::asio::io_context& io, std::filesystem::path config);
+host::RootDuty make_root_duty(boost::asio::io_context& io, std::filesystem::path config);
 
 }  // namespace agent::files

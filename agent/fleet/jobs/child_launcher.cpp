@@ -1,10 +1,10 @@
 #include "agent/fleet/jobs/child_launcher.hpp"
 
+#include "agent/base/config/config.hpp"
 #include "agent/base/host/child_process.hpp"
+#include "agent/base/host/trusted_config.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/short_duration.hpp"
-#include "agent/discovery/sinks/root_helper.hpp"
-#include "agent/discovery/sinks/sink.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -80,7 +80,7 @@ coord::Task<RunStatus> ChildLauncher::call(RunRequest request) {
     const auto found = runs_.find(request.id);
     if (request.verb == RunVerb::check || request.verb == RunVerb::start) {
         auto trusted =
-            co_await sinks::on_disk(disk_, [this] { return sinks::read_trusted_config(config_); });
+            co_await coord::on_disk(disk_, [this] { return host::read_trusted_config(config_); });
         status = start(request, std::move(trusted));
     } else if (found != runs_.end()) {
         const auto run = found->second;

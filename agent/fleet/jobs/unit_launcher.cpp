@@ -1,17 +1,18 @@
 #include "agent/fleet/jobs/unit_launcher.hpp"
 
+#include "agent/base/config/config.hpp"
+#include "agent/base/host/command.hpp"
 #include "agent/base/host/transient_unit.hpp"
+#include "agent/base/host/trusted_config.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
-#include "agent/discovery/sinks/command.hpp"
-#include "agent/discovery/sinks/root_sink.hpp"
-#include "agent/discovery/sinks/sink.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
 #include <array>
 #include <pwd.h>
+#include <tuple>
 #include <utility>
 
 namespace agent::jobs {
@@ -44,7 +45,7 @@ bool is_user(const std::string& name) {
 RunStatus start_unit(const RunRequest& request,
                      const std::filesystem::path& config,
                      const std::string& agent_user) {
-    auto trusted = sinks::read_trusted_config(config);
+    auto trusted = host::read_trusted_config(config);
     if (!trusted.value) return {RunState::refused, std::move(trusted.error)};
     auto allowed = allow_command(trusted.value->commands, request);
     if (!allowed.value) return {RunState::refused, std::move(allowed.error)};
@@ -109,17 +110,18 @@ RunStatus look_at_unit(const RunRequest& request) {
 struct CommandDuty {
     [[nodiscard]] coord::Task<RunStatus> perform(RunRequest request) const {
         const bool starts = request.verb == RunVerb::check || request.verb == RunVerb::start;
-        auto status = co_await sinks::on_disk(pool, [&] {
+        auto status = co_await coord::on_disk(pool, [&] {
             return starts ? start_unit(request, config, user) : look_at_unit(request);
         });
         if (request.verb != RunVerb::look || status.state == RunState::unreachable)
             co_return status;
         if (status.state != RunState::running) {
             // The last lines may still be on their way to the journal.
-            sinks::Command sync{{"journalctl", "--sync"}, std::chrono::seconds(10)};
-            co_await sinks::run_command(io, std::move(sync));
+            host::Command sync{{"journalctl", "--sync"}, std::chrono::seconds(10)};
+            // Without the sync, the last lines of the output may be missing.
+            std::ignore = co_await host::run_command(io, std::move(sync));
         }
-        auto output = co_await sinks::on_disk(pool, [&] {
+        auto output = co_await coord::on_disk(pool, [&] {
             return host::read_unit_output(unit_of(request), request.cursor, output_bytes_max);
         });
         status.output = output_as_text(output.text);
@@ -135,7 +137,7 @@ struct CommandDuty {
         if (request.value) status = co_await perform(std::move(*request.value));
         // A soft reboot keeps the kernel and the first process.
         status.soft_reboots =
-            co_await sinks::on_disk(pool, [] { return host::count_soft_reboots(); });
+            co_await coord::on_disk(pool, [] { return host::count_soft_reboots(); });
         if (status.soft_reboots) status.boot = boot_id();
         co_return boost::json::serialize(fields_json(status, &Keys::znode, Defaults::written));
     }
@@ -155,10 +157,10 @@ Parsed<RunRequest> decode_run_request(std::string_view json) {
     return read;
 }
 
-sinks::RootDuty make_command_duty(boost::asio::io_context& io,
-                                  boost::asio::thread_pool& pool,
-                                  std::filesystem::path config,
-                                  std::string user) {
+host::RootDuty make_command_duty(boost::asio::io_context& io,
+                                 boost::asio::thread_pool& pool,
+                                 std::filesystem::path config,
+                                 std::string user) {
     return CommandDuty{io, pool, std::move(config), std::move(user)};
 }
 
@@ -166,14 +168,14 @@ UnitLauncher::UnitLauncher(boost::asio::io_context& io, std::string socket)
     : io_(io), socket_(std::move(socket)) {}
 
 coord::Task<RunStatus> UnitLauncher::call(RunRequest request) {
-    const sinks::LocalSocket helper{socket_, helper_patience};
+    const host::LocalSocket helper{socket_, helper_patience};
     auto line = std::string(command_duty_name) + " " +
                 boost::json::serialize(fields_json(request, &Keys::znode));
-    const auto reply = co_await sinks::ask_root_helper(io_, helper, std::move(line));
+    const auto reply = co_await host::ask_root_helper(io_, helper, std::move(line));
     if (!reply.value) co_return RunStatus{RunState::unreachable, reply.error};
     auto status = decode_fields<RunStatus>(*reply.value);
     co_return std::move(status.value)
-        .value_or(RunStatus{RunState::unreachable, sinks::invalid_helper_reply});
+        .value_or(RunStatus{RunState::unreachable, host::invalid_helper_reply});
 }
 
 }  // namespace agent::jobs

@@ -6,7 +6,7 @@
 // Holds:   the root helper takes only a name and parameters from the agent, checks them again, and
 //          touches no units but `roster-<id>.service` with an id that begins with "job-" or "repair-".
 
-#include "agent/discovery/sinks/root_helper.hpp"
+#include "agent/base/host/root_helper.hpp"
 #include "agent/fleet/jobs/launcher.hpp"
 
 #include <boost/asio/thread_pool.hpp>
@@ -32,9 +32,9 @@ private:
 Parsed<RunRequest> decode_run_request(std::string_view json);
 
 // The root helper's side. `user` runs the commands that name none.
-sinks::RootDuty make_command_duty(boost::asio::io_context& io,
-                                  boost::asio::thread_pool& pool,
-                                  std::filesystem::path config,
-                                  std::string user);
+host::RootDuty make_command_duty(boost::asio::io_context& io,
+                                 boost::asio::thread_pool& pool,
+                                 std::filesystem::path config,
+                                 std::string user);
 
 }  // namespace agent::jobs

@@ -1,20 +1,22 @@
 #include "agent/fleet/repair/restart.hpp"
 
+#include "agent/base/config/config.hpp"
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/config/unit_file.hpp"
 #include "agent/base/config/unit_syntax.hpp"
 #include "agent/base/host/child_process.hpp"
+#include "agent/base/host/command.hpp"
+#include "agent/base/host/local_socket.hpp"
+#include "agent/base/host/root_helper.hpp"
+#include "agent/base/host/trusted_config.hpp"
 #include "agent/base/host/writers.hpp"
 #include "agent/base/net/within.hpp"
-#include "agent/discovery/sinks/command.hpp"
-#include "agent/discovery/sinks/local_socket.hpp"
-#include "agent/discovery/sinks/root_helper.hpp"
-#include "agent/discovery/sinks/root_sink.hpp"
 
 #include <algorithm>
 #include <map>
 #include <sstream>
+#include <tuple>
 #include <utility>
 
 namespace agent::repair {
@@ -85,27 +87,28 @@ coord::Task<Properties> show_unit(boost::asio::io_context& io, const std::string
     co_return found;
 }
 
-coord::Task<std::string>
+coord::Task<coord::Fallible>
 tell_systemd(boost::asio::io_context& io, const char* verb, const std::string& unit) {
-    return sinks::run_command(io,
-                              {{"systemctl", verb, "--no-block", "--", unit}, systemctl_patience});
+    return host::run_command(io,
+                             {{"systemctl", verb, "--no-block", "--", unit}, systemctl_patience});
 }
 
-coord::Task<std::string>
+coord::Task<coord::Fallible>
 restart_unit(boost::asio::io_context& io, const fs::path& config, const std::string& unit) {
-    if (!is_unit_name(unit)) co_return "that is not the name of a service unit";
+    if (!is_unit_name(unit)) co_return coord::failure("that is not the name of a service unit");
     auto shown = co_await show_unit(io, unit);
-    if (shown["Id"] != unit) co_return "systemd has no unit of this name";
+    if (shown["Id"] != unit) co_return coord::failure("systemd has no unit of this name");
     auto files = config::split_words(shown["DropInPaths"]);
-    if (!files || shown["FragmentPath"].empty()) co_return "cannot find the files of " + unit;
+    if (!files || shown["FragmentPath"].empty())
+        co_return coord::failure("cannot find the files of " + unit);
     files->insert(files->begin(), shown["FragmentPath"]);
     auto refusal = find_restart_refusal(config, unit, *files);
-    if (!refusal.empty()) co_return refusal;
+    if (!refusal.empty()) co_return coord::failure(refusal);
     const auto state = shown["ActiveState"];
     if (state == "active") co_return co_await tell_systemd(io, "try-restart", unit);
-    if (state != "failed") co_return unit + " is " + state;
+    if (state != "failed") co_return coord::failure(unit + " is " + state);
     // This resets systemd's own limit of starts, but would remove a transient unit.
-    if (shown["Transient"] != "yes") co_await tell_systemd(io, "reset-failed", unit);
+    if (shown["Transient"] != "yes") std::ignore = co_await tell_systemd(io, "reset-failed", unit);
     co_return co_await tell_systemd(io, "start", unit);
 }
 
@@ -122,7 +125,7 @@ bool is_unit_name(std::string_view text) {
 std::string find_restart_refusal(const fs::path& config,
                                  const std::string& unit,
                                  const std::vector<std::string>& unit_files) {
-    const auto trusted = sinks::read_trusted_config(config);
+    const auto trusted = host::read_trusted_config(config);
     if (!trusted.value) return trusted.error;
     const auto& settings = *trusted.value;
     if (settings.repair.observe) return config.string() + " has repair.observe = true";
@@ -137,15 +140,16 @@ std::string find_restart_refusal(const fs::path& config,
 coord::Task<std::string>
 restart_as_root(boost::asio::io_context& io, fs::path config, std::string request) {
     if (request.ends_with('\n')) request.pop_back();
-    auto error = co_await restart_unit(io, config, request);
+    const auto restarted = co_await restart_unit(io, config, request);
+    auto error = restarted.why();
     std::replace(error.begin(), error.end(), '\n', ' ');
-    co_return (error.empty() ? std::string(restart_accepted) : error) + "\n";
+    co_return (restarted.failed() ? error : std::string(restart_accepted)) + "\n";
 }
 
 coord::Task<std::string> ask_for_restart(boost::asio::io_context& io, std::string unit) {
-    const sinks::LocalSocket helper{sinks::root_helper_socket, helper_patience};
+    const host::LocalSocket helper{host::root_helper_socket, helper_patience};
     const auto line = std::string(restart_duty) + " " + unit;
-    auto reply = co_await sinks::exchange_line(io, helper, line);
+    auto reply = co_await host::exchange_line(io, helper, line);
     if (!reply.value)
         co_return "cannot reach the root helper: " + reply.error +
             "; run 'systemctl enable --now roster-host.socket'";

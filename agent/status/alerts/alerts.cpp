@@ -1,7 +1,7 @@
 #include "agent/status/alerts/alerts.hpp"
 
+#include "agent/base/host/command.hpp"
 #include "agent/base/model/field_json.hpp"
-#include "agent/discovery/sinks/command.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/log.hpp"
 
@@ -46,15 +46,15 @@ struct Alerts::State : std::enable_shared_from_this<State> {
                                  std::string key,
                                  bulletins::Finding finding,
                                  std::function<void()> told) {
-        sinks::Command command;
+        host::Command command;
         command.args = self->config.command;
         command.timeout = self->config.timeout;
         command.input = encode_alert(finding);
-        const auto failure = co_await sinks::run_command(self->io, std::move(command));
+        const auto ran = co_await host::run_command(self->io, std::move(command));
         --self->running;
         self->not_before.erase(key);
         if (self->is_stopped) co_return;
-        if (failure.empty()) {
+        if (!ran.failed()) {
             self->sent.add();
             told();
             co_return;
@@ -62,7 +62,7 @@ struct Alerts::State : std::enable_shared_from_this<State> {
         self->failed.add();
         self->not_before[key] = Clock::now() + retry_after;
         coord::logger("agent.alerts")
-            .error("alert not delivered finding=\"{}\" why=\"{}\"", finding.id, failure);
+            .error("alert not delivered finding=\"{}\" why=\"{}\"", finding.id, ran.why());
     }
 
     boost::asio::io_context& io;

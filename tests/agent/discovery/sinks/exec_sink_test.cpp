@@ -26,7 +26,9 @@ TEST(ExecSink, the_program_gets_each_set_once_and_again_if_it_fails) {
     };
     const auto web = set_of("web");
     const auto fail = set_of("fail");
-    const auto apply = [&](const auto& set) { return coord::run_task(io, sink.apply(set)).error; };
+    const auto apply = [&](const auto& set) {
+        return coord::run_task(io, sink.apply(set)).result.why();
+    };
 
     EXPECT_EQ(apply(web), "");
     EXPECT_EQ(apply(web), "");

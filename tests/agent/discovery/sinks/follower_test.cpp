@@ -14,7 +14,7 @@ using agent::sinks::Outcome;
 
 struct Applied {
     std::vector<DesiredSet> sets;
-    std::string error;  // of further attempts
+    coord::Fallible result;  // of further attempts
     std::set<std::string> busy;
 };
 
@@ -27,7 +27,7 @@ public:
     }
     coord::Task<Outcome> apply(DesiredSet set) override {
         applied_.sets.push_back(std::move(set));
-        co_return Outcome{.error = applied_.error, .busy = applied_.busy};
+        co_return Outcome{.result = applied_.result, .busy = applied_.busy};
     }
 
 private:
@@ -169,13 +169,13 @@ TEST_F(FollowerTest, what_is_not_well_is_noted_though_the_target_has_the_newest_
 }
 
 TEST_F(FollowerTest, a_failure_is_told_until_a_further_attempt_succeeds) {
-    applied_.error = "no";
+    applied_.result = coord::failure("no");
     publish(1, "web", 1);
     ASSERT_TRUE(until([&] { return follower_->status().error == "no"; }));
     EXPECT_EQ(follower_->status().live, CatalogIndex{0});
     EXPECT_GT(follower_->status().next_try_ms, 7);
 
-    applied_.error = "";
+    applied_.result = {};
     follower_->retry();
 
     ASSERT_TRUE(until([&] { return follower_->status().live == CatalogIndex{1}; }));
@@ -197,7 +197,7 @@ TEST_F(FollowerTest, an_instance_that_drains_is_released_once_it_has_no_sessions
 }
 
 TEST_F(FollowerTest, a_failed_attempt_releases_nothing) {
-    applied_.error = "no";
+    applied_.result = coord::failure("no");
     publish(1, "web", 1, true);
 
     ASSERT_TRUE(until([&] { return follower_->status().error == "no"; }));

@@ -67,7 +67,7 @@ protected:
 TEST_F(HaproxySinkTest, the_file_is_written_also_while_haproxy_is_away) {
     const auto outcome = apply();
 
-    EXPECT_THAT(outcome.error, HasSubstr(socket_));
+    EXPECT_THAT(outcome.result.why(), HasSubstr(socket_));
     ASSERT_TRUE(
         coord::run_until(io_, [&] { return std::filesystem::exists(folder_ / "roster.cfg"); }));
     std::ifstream in(folder_ / "roster.cfg");
@@ -78,7 +78,7 @@ TEST_F(HaproxySinkTest, the_file_is_written_also_while_haproxy_is_away) {
 TEST_F(HaproxySinkTest, a_socket_that_hangs_is_given_up) {
     acceptor_.emplace(io_, stream_protocol::endpoint(socket_));
 
-    EXPECT_THAT(apply().error, HasSubstr(socket_));
+    EXPECT_THAT(apply().result.why(), HasSubstr(socket_));
 }
 
 TEST_F(HaproxySinkTest, a_refusal_is_quoted) {
@@ -86,10 +86,10 @@ TEST_F(HaproxySinkTest, a_refusal_is_quoted) {
 
     const auto outcome = apply();
 
-    EXPECT_THAT(outcome.error,
+    EXPECT_THAT(outcome.result.why(),
                 HasSubstr("`add server web/web-1.example 192.0.2.1:80 weight 1 pool-purge-delay 1s "
                           "pool-max-conn -1 check inter 1s`"));
-    EXPECT_THAT(outcome.error, HasSubstr("No way."));
+    EXPECT_THAT(outcome.result.why(), HasSubstr("No way."));
     EXPECT_TRUE(
         lines_.front().ends_with(";show backend;show servers state web;show servers conn web\n"));
 }
@@ -97,7 +97,7 @@ TEST_F(HaproxySinkTest, a_refusal_is_quoted) {
 TEST_F(HaproxySinkTest, a_missing_backend_needs_a_reload) {
     serve("# name\nother\n\n");
 
-    EXPECT_THAT(apply().error, HasSubstr("backend web"));
+    EXPECT_THAT(apply().result.why(), HasSubstr("backend web"));
 }
 
 // "old" went and is in maintenance.
@@ -113,12 +113,12 @@ web
 TEST_F(HaproxySinkTest, a_server_that_went_is_deleted_after_minutes_without_use) {
     serve(std::string(tables), "# pxname,svname,qcur,scur,lastsess,\nweb,old.host1,0,0,300,\n\n");
 
-    EXPECT_EQ(apply().error, "");
+    EXPECT_FALSE(apply().result.failed());
     now_ += agent::sinks::RetiredServers::quiet_time - std::chrono::seconds(1);
-    EXPECT_EQ(apply().error, "");
+    EXPECT_FALSE(apply().result.failed());
     EXPECT_EQ(told("del server web/old.host1"), 0);
     now_ += std::chrono::seconds(1);
-    EXPECT_EQ(apply().error, "");
+    EXPECT_FALSE(apply().result.failed());
 
     EXPECT_EQ(told("show stat 3 4 2"), 1);
     EXPECT_EQ(told("del server web/old.host1"), 1);
@@ -129,7 +129,7 @@ TEST_F(HaproxySinkTest, a_server_to_which_requests_still_try_to_get_stays) {
 
     apply();
     now_ += agent::sinks::RetiredServers::quiet_time;
-    EXPECT_EQ(apply().error, "");
+    EXPECT_FALSE(apply().result.failed());
 
     EXPECT_EQ(told("show stat 3 4 2"), 1);
     EXPECT_EQ(told("del server web/old.host1"), 0);

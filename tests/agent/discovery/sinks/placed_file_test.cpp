@@ -23,11 +23,11 @@ TEST(PlacedFile, the_mode_stays_and_nothing_is_left_beside) {
     fs::permissions(folder / "a.conf", fs::perms(0640));
     agent::sinks::PlacedFile file(folder / "a.conf");
 
-    EXPECT_EQ(file.stage("new"), "");
+    EXPECT_FALSE(file.stage("new").failed());
     EXPECT_EQ(file.read(), "old");
-    EXPECT_EQ(file.swap(), "");
+    EXPECT_FALSE(file.swap().failed());
     EXPECT_FALSE(file.is_approved());
-    EXPECT_EQ(file.approve(), "");
+    EXPECT_FALSE(file.approve().failed());
 
     EXPECT_EQ(file.read(), "new");
     EXPECT_EQ(fs::status(folder / "a.conf").permissions(), fs::perms(0640));
@@ -39,14 +39,14 @@ TEST(PlacedFile, the_last_good_one_survives_several_that_are_not_approved) {
     std::ofstream(folder / "a.conf") << "good";
     agent::sinks::PlacedFile file(folder / "a.conf");
     for (const auto* text : {"bad", "worse"}) {
-        EXPECT_EQ(file.stage(text), "");
-        EXPECT_EQ(file.swap(), "");
+        EXPECT_FALSE(file.stage(text).failed());
+        EXPECT_FALSE(file.swap().failed());
     }
 
     agent::sinks::PlacedFile after_a_crash(folder / "a.conf");
 
     EXPECT_FALSE(after_a_crash.is_approved());
-    EXPECT_EQ(after_a_crash.restore(), "");
+    EXPECT_FALSE(after_a_crash.restore().failed());
     EXPECT_EQ(after_a_crash.read(), "good");
     EXPECT_TRUE(after_a_crash.is_approved());
 }
@@ -54,10 +54,10 @@ TEST(PlacedFile, the_last_good_one_survives_several_that_are_not_approved) {
 TEST(PlacedFile, one_that_was_not_there_becomes_empty_again) {
     const coord::TemporaryDirectory folder;
     agent::sinks::PlacedFile file(folder / "a.conf");
-    EXPECT_EQ(file.stage("new"), "");
-    EXPECT_EQ(file.swap(), "");
+    EXPECT_FALSE(file.stage("new").failed());
+    EXPECT_FALSE(file.swap().failed());
 
-    EXPECT_EQ(file.restore(), "");
+    EXPECT_FALSE(file.restore().failed());
 
     EXPECT_EQ(file.read(), "");
     EXPECT_TRUE(fs::exists(folder / "a.conf"));
@@ -69,8 +69,8 @@ TEST(PlacedFile, a_link_stays_a_link) {
     fs::create_symlink("target", folder / "link");
     agent::sinks::PlacedFile file(folder / "link");
 
-    EXPECT_EQ(file.stage("new"), "");
-    EXPECT_EQ(file.swap(), "");
+    EXPECT_FALSE(file.stage("new").failed());
+    EXPECT_FALSE(file.swap().failed());
 
     EXPECT_TRUE(fs::is_symlink(folder / "link"));
     EXPECT_EQ(agent::sinks::PlacedFile(folder / "target").read(), "new");
@@ -86,7 +86,7 @@ TEST(PlacedFile, a_disk_that_takes_no_more_leaves_the_old_one) {
     std::signal(SIGXFSZ, SIG_IGN);
     ::setrlimit(RLIMIT_FSIZE, &small);
 
-    const auto failure = file.stage(std::string(5000, 'x'));
+    const auto failure = file.stage(std::string(5000, 'x')).why();
     ::setrlimit(RLIMIT_FSIZE, &before);
 
     EXPECT_TRUE(failure.ends_with("File too large")) << failure;
@@ -97,7 +97,8 @@ TEST(PlacedFile, a_disk_that_takes_no_more_leaves_the_old_one) {
 TEST(PlacedFile, where_nothing_can_be_written_the_reason_is_told) {
     agent::sinks::PlacedFile file("/proc/nothing/a.conf");
 
-    EXPECT_TRUE(file.stage("new").starts_with("cannot write /proc/nothing/.a.conf.candidate"));
+    EXPECT_TRUE(
+        file.stage("new").why().starts_with("cannot write /proc/nothing/.a.conf.candidate"));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "agent/discovery/sinks/placing.hpp"
 
+#include "tests/support/fake_nginx_service.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -29,7 +30,7 @@ protected:
         const auto script = [&](const std::string& text) {
             return Lines{"/bin/sh", "-c", "cd " + folder_.path().string() + "; " + text};
         };
-        return {io_, disk_, {folder_ / "a.conf", script(validate), script(reload)}};
+        return {io_, disk_, {folder_ / "a.conf", script(validate), {script(reload)}}};
     }
     [[nodiscard]] std::string text_of(const std::string& name) const {
         std::ifstream in(folder_ / name);
@@ -44,10 +45,10 @@ protected:
 TEST_F(PlacingTest, the_reader_is_told_once_and_of_a_valid_file_only) {
     auto placing = this->placing("grep -q good {candidate}", "cat a.conf >> seen");
 
-    EXPECT_EQ(place(placing, "good 1\n").error, "");
-    EXPECT_EQ(place(placing, "good 1\n").error, "");
-    const auto refused = place(placing, "bad\n").error;
-    EXPECT_EQ(place(placing, "good 2\n").error, "");
+    EXPECT_FALSE(place(placing, "good 1\n").result.failed());
+    EXPECT_FALSE(place(placing, "good 1\n").result.failed());
+    const auto refused = place(placing, "bad\n").result.why();
+    EXPECT_FALSE(place(placing, "good 2\n").result.failed());
 
     EXPECT_THAT(refused, HasSubstr("grep -q good"));
     EXPECT_EQ(text_of("seen"), "good 1\ngood 2\n");
@@ -60,10 +61,10 @@ TEST_F(PlacingTest, after_a_failed_reload_the_last_good_file_is_back_and_read) {
 
     const auto failed = place(placing, "bad\n");
 
-    EXPECT_NE(failed.error, "");
+    EXPECT_TRUE(failed.result.failed());
     EXPECT_EQ(text_of("a.conf"), "good\n");
     EXPECT_EQ(text_of("seen"), "good\nbad\ngood\n");
-    EXPECT_EQ(place(placing, "good\n").error, "");
+    EXPECT_FALSE(place(placing, "good\n").result.failed());
     EXPECT_EQ(text_of("seen"), "good\nbad\ngood\n") << "there is nothing new to read";
 }
 
@@ -77,8 +78,7 @@ TEST_F(PlacingTest, tells_whether_processes_from_before_the_reload_still_run) {
                                   disk_,
                                   {.into = folder_ / "a.conf",
                                    .validate = {},
-                                   .reload = {"true"},
-                                   .pid_file = folder_ / "pid"});
+                                   .reload = {.command = {"true"}, .pid_file = folder_ / "pid"}});
 
     EXPECT_TRUE(place(placing, "a").is_old_served);
     EXPECT_TRUE(place(placing, "a").is_old_served);
@@ -88,13 +88,30 @@ TEST_F(PlacingTest, tells_whether_processes_from_before_the_reload_still_run) {
     ::waitpid(reader, nullptr, 0);
 }
 
+TEST_F(PlacingTest, a_file_that_a_service_rejects_is_rolled_back_without_a_pid_file) {
+    const tests::FakeNginxService nginx;
+    const auto place_with = [&](const std::string& processes, const std::string& content) {
+        agent::sinks::Placing placing(
+            io_, disk_, {folder_ / "a.conf", {}, nginx.reload_to(processes)});
+        return place(placing, content);
+    };
+
+    const auto accepted = place_with("5000001 5000003", "good");
+    const auto rejected = place_with("5000001 5000002", "bad");
+
+    EXPECT_FALSE(accepted.result.failed());
+    EXPECT_TRUE(accepted.is_confirmed);
+    EXPECT_TRUE(rejected.result.failed());
+    EXPECT_EQ(text_of("a.conf"), "good");
+}
+
 TEST_F(PlacingTest, a_reload_that_a_crash_prevented_is_made_up_for) {
     agent::sinks::PlacedFile file(folder_ / "a.conf");
-    ASSERT_EQ(file.stage("good\n"), "");
-    ASSERT_EQ(file.swap(), "");
+    ASSERT_FALSE(file.stage("good\n").failed());
+    ASSERT_FALSE(file.swap().failed());
     auto placing = this->placing("true", "cat a.conf >> seen");
 
-    EXPECT_EQ(place(placing, "good\n").error, "");
+    EXPECT_FALSE(place(placing, "good\n").result.failed());
 
     EXPECT_EQ(text_of("seen"), "good\n");
     EXPECT_TRUE(file.is_approved());

@@ -38,7 +38,7 @@ TEST(RootRequest, anything_else_is_refused) {
 }
 
 TEST(RootRequest, the_answer_is_an_outcome) {
-    const agent::sinks::Outcome outcome{.error = "no \"disk\"",
+    const agent::sinks::Outcome outcome{.result = coord::failure("no \"disk\""),
                                         .overwrote = true,
                                         .is_old_served = true,
                                         .is_confirmed = true,
@@ -47,7 +47,7 @@ TEST(RootRequest, the_answer_is_an_outcome) {
     const auto read = agent::sinks::parse_outcome(encode(outcome));
 
     ASSERT_TRUE(read);
-    EXPECT_EQ(read->error, "no \"disk\"");
+    EXPECT_EQ(read->result.why(), "no \"disk\"");
     EXPECT_TRUE(read->overwrote);
     EXPECT_TRUE(read->is_old_served);
     EXPECT_TRUE(read->is_confirmed);

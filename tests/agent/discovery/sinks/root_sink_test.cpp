@@ -24,12 +24,12 @@ TEST(RootSink, it_renders_by_itself_and_writes_nothing_without_the_helper) {
     agent::sinks::RootSink sink(io, config, own(), folder / "socket");
 
     EXPECT_NE(coord::run_task(io, sink.render(set)).value->find("192.0.2.1"), std::string::npos);
-    EXPECT_THAT(coord::run_task(io, sink.apply(set)).error,
+    EXPECT_THAT(coord::run_task(io, sink.apply(set)).result.why(),
                 HasSubstr((folder / "socket").string()));
     EXPECT_FALSE(std::filesystem::exists(folder / "out"));
 
     const auto plain = agent::sinks::with_rights(io, config, own());
-    EXPECT_EQ(coord::run_task(io, plain->apply(set)).error, "");
+    EXPECT_FALSE(coord::run_task(io, plain->apply(set)).result.failed());
     config.as_root = true;
     EXPECT_NE(
         dynamic_cast<agent::sinks::RootSink*>(agent::sinks::with_rights(io, config, own()).get()),

@@ -48,9 +48,9 @@ TEST_F(TemplateSinkTest, a_change_of_the_template_counts_at_the_next_attempt) {
     const auto source = folder_ / "in";
     std::ofstream(source) << "{{#services}}{{name}} {{/services}}";
     agent::sinks::TemplateSink sink(io_, disk_, config(source));
-    EXPECT_EQ(coord::run_task(io_, sink.apply(sized_set({1, 0}))).error, "");
+    EXPECT_FALSE(coord::run_task(io_, sink.apply(sized_set({1, 0}))).result.failed());
     std::ofstream(source) << "now {{#services}}{{name}}{{/services}}";
-    EXPECT_EQ(coord::run_task(io_, sink.apply(sized_set({1}))).error, "");
+    EXPECT_FALSE(coord::run_task(io_, sink.apply(sized_set({1}))).result.failed());
 
     std::ifstream in(folder_ / "out");
     EXPECT_EQ(std::string(std::istreambuf_iterator<char>(in), {}), "now web0");

@@ -31,11 +31,10 @@ protected:
     }
 
     boost::asio::io_context io;
-    sinks::RootHelper helper{
+    host::RootHelper helper{
         io,
         {io, {(root / "socket").string()}},
-        {.config = root / "roster.toml",
-         .user = ::geteuid(),
+        {.user = ::geteuid(),
          .duties = {{root_duty_name, make_root_duty(io, root / "roster.toml")}}}};
 };
 

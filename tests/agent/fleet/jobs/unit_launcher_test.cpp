@@ -29,11 +29,10 @@ protected:
     std::filesystem::path config = folder / "roster.toml";
     boost::asio::io_context io;
     boost::asio::thread_pool pool{1};
-    sinks::RootHelper helper{
+    host::RootHelper helper{
         io,
         {io, (folder / "socket").string()},
-        {.config = config,
-         .user = ::geteuid(),
+        {.user = ::geteuid(),
          .duties = {{command_duty_name, make_command_duty(io, pool, config, "root")}}}};
     UnitLauncher launcher{io, folder / "socket"};
 };

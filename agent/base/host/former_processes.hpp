@@ -11,7 +11,7 @@
 #include <memory>
 #include <sys/types.h>
 
-namespace agent::sinks {
+namespace agent::host {
 
 class FormerProcesses {
 public:
@@ -22,4 +22,4 @@ private:
     std::map<::pid_t, std::shared_ptr<const int>> left_;  // their pidfds
 };
 
-}  // namespace agent::sinks
+}  // namespace agent::host

@@ -1,4 +1,4 @@
-#include "agent/discovery/sinks/command.hpp"
+#include "agent/base/host/command.hpp"
 
 #include "agent/base/host/child_process.hpp"
 #include "agent/base/net/duration.hpp"
@@ -8,7 +8,7 @@
 #include <memory>
 #include <string_view>
 
-namespace agent::sinks {
+namespace agent::host {
 namespace {
 
 constexpr std::size_t command_output_bytes_max = 1000;
@@ -24,8 +24,7 @@ std::string in_one_line(std::string_view output) {
     return line;
 }
 
-std::string describe_end(const host::ChildEnd& end) {
-    if (end.signal == 0 && end.exit_code == 0) return {};
+std::string describe_bad_end(const ChildEnd& end) {
     const auto how = end.signal != 0 ? " was ended by signal " + std::to_string(end.signal)
                                      : " failed with exit code " + std::to_string(end.exit_code);
     const auto output = in_one_line(end.output);
@@ -34,18 +33,19 @@ std::string describe_end(const host::ChildEnd& end) {
 
 }  // namespace
 
-coord::Task<std::string> run_command(boost::asio::io_context& io, Command command) {
-    if (command.args.empty()) co_return std::string();
+coord::Task<coord::Fallible> run_command(boost::asio::io_context& io, Command command) {
+    if (command.args.empty()) co_return coord::Fallible();
     const auto program = command.args.back().find(' ') != std::string::npos ? command.args.back()
                                                                             : command.args.front();
-    host::ChildOptions options{.args = std::move(command.args),
-                               .input = std::move(command.input),
-                               .own_group = true,
-                               .capture = true,
-                               .output_bytes_max = command_output_bytes_max,
-                               .keeps_daemons = true};
-    const auto child = std::make_shared<host::ChildProcess>(io, std::move(options));
-    if (auto refused = child->start(); !refused.empty()) co_return refused;
+    ChildOptions options{.args = std::move(command.args),
+                         .input = std::move(command.input),
+                         .own_group = true,
+                         .capture = true,
+                         .output_bytes_max = command_output_bytes_max,
+                         .keeps_daemons = true,
+                         .dies_with_us = true};
+    const auto child = std::make_shared<ChildProcess>(io, std::move(options));
+    if (auto refused = child->start(); !refused.empty()) co_return coord::failure(refused);
 
     const auto timed_out = std::make_shared<bool>(false);
     boost::asio::steady_timer deadline(io, command.timeout);
@@ -57,9 +57,10 @@ coord::Task<std::string> run_command(boost::asio::io_context& io, Command comman
     const auto end = co_await child->wait();
     deadline.cancel();
     if (*timed_out)
-        co_return "`" + program + "` was killed after " + net::format_duration(command.timeout);
-    const auto failure = describe_end(end);
-    co_return failure.empty() ? failure : "`" + program + "`" + failure;
+        co_return coord::failure("`" + program + "` was killed after " +
+                                 net::format_duration(command.timeout));
+    if (end.signal == 0 && end.exit_code == 0) co_return coord::Fallible();
+    co_return coord::failure("`" + program + "`" + describe_bad_end(end));
 }
 
-}  // namespace agent::sinks
+}  // namespace agent::host

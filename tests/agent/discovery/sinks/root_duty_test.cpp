@@ -1,4 +1,4 @@
-#include "agent/discovery/sinks/root_helper.hpp"
+#include "agent/discovery/sinks/root_duty.hpp"
 
 #include "agent/discovery/sinks/root_sink.hpp"
 #include "tests/support/run_until.hpp"
@@ -20,12 +20,13 @@ using testing::HasSubstr;
 using boost::asio::local::stream_protocol;
 
 // The helper, and the agent's side of it, as the user who runs the test.
-class RootHelperTest : public testing::Test {
+class SinkRootDuty : public testing::Test {
 protected:
     void SetUp() override {
         std::ofstream(folder_ / "template")
             << "{{#services}}{{#instances}}{{id}} {{/instances}}{{/services}}";
         configure("as_root = true");
+        helper_.start();
     }
     void configure(const std::string& more) {
         std::ofstream(config_)
@@ -35,17 +36,11 @@ protected:
             << (folder_ / "reloads").string() << "\"\n"
             << more << "\n";
     }
-    void start(agent::sinks::RootHelperOptions options) {
-        helper_.emplace(
-            io_, stream_protocol::acceptor(io_, (folder_ / "socket").string()), options);
-        helper_->start();
-    }
     std::string apply(std::size_t count, const std::string& service = "web") {
-        if (!helper_) start({.config = config_, .user = ::geteuid()});
         agent::sinks::RootSink sink(io_, support::make_sink("edge"), nullptr, folder_ / "socket");
         agent::sinks::DesiredSet set{std::make_shared<const agent::sinks::DesiredService>(
             agent::sinks::resize({.name = service, .instances = {}}, count))};
-        return coord::run_task(io_, sink.apply(std::move(set))).error;
+        return coord::run_task(io_, sink.apply(std::move(set))).result.why();
     }
     static std::string read(const std::filesystem::path& path) {
         std::ifstream in(path);
@@ -56,10 +51,13 @@ protected:
     std::filesystem::path config_ = folder_ / "roster.toml";
     std::filesystem::path out_ = folder_ / "out";
     boost::asio::io_context io_;
-    std::optional<agent::sinks::RootHelper> helper_;
+    agent::host::RootHelper helper_{
+        io_,
+        stream_protocol::acceptor(io_, (folder_ / "socket").string()),
+        {.user = ::geteuid(), .default_duty = agent::sinks::make_root_duty(io_, config_)}};
 };
 
-TEST_F(RootHelperTest, a_change_is_written_and_reloaded_once) {
+TEST_F(SinkRootDuty, a_change_is_written_and_reloaded_once) {
     EXPECT_EQ(apply(2), "");
     EXPECT_EQ(apply(2), "");
 
@@ -67,19 +65,19 @@ TEST_F(RootHelperTest, a_change_is_written_and_reloaded_once) {
     EXPECT_EQ(read(folder_ / "reloads"), "\n");
 }
 
-TEST_F(RootHelperTest, only_sinks_that_say_so_are_done_as_root) {
+TEST_F(SinkRootDuty, only_sinks_that_say_so_are_done_as_root) {
     configure("");
 
     EXPECT_THAT(apply(1), HasSubstr("as_root"));
     EXPECT_FALSE(std::filesystem::exists(out_));
 }
 
-TEST_F(RootHelperTest, a_service_that_the_sink_does_not_follow_is_refused) {
+TEST_F(SinkRootDuty, a_service_that_the_sink_does_not_follow_is_refused) {
     EXPECT_NE(apply(1, "admin"), "");
     EXPECT_FALSE(std::filesystem::exists(out_));
 }
 
-TEST_F(RootHelperTest, files_that_others_can_change_are_not_trusted) {
+TEST_F(SinkRootDuty, files_that_others_can_change_are_not_trusted) {
     std::ofstream(folder_ / "template") << "{{> other}}";
     std::ofstream(folder_ / "other.mustache") << "{{#services}}{{name}}{{/services}}";
     for (const auto& file : {config_, folder_ / "template", folder_ / "other.mustache"}) {
@@ -96,18 +94,10 @@ TEST_F(RootHelperTest, files_that_others_can_change_are_not_trusted) {
     EXPECT_FALSE(std::filesystem::exists(out_));
 }
 
-TEST_F(RootHelperTest, a_broken_configuration_is_told) {
+TEST_F(SinkRootDuty, a_broken_configuration_is_told) {
     configure("as_root = 1");
 
     EXPECT_TRUE(apply(1).starts_with(config_.string() + ":8: ")) << apply(1);
-}
-
-TEST_F(RootHelperTest, it_ends_when_it_is_idle) {
-    start({.config = config_, .idle = std::chrono::seconds(0)});
-
-    io_.run_for(coord::test_patience);
-
-    EXPECT_TRUE(io_.stopped());
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "agent/discovery/sinks/local_socket.hpp"
+#include "agent/base/host/local_socket.hpp"
 
 #include "tests/support/run_until.hpp"
 #include "tests/support/temporary_directory.hpp"
@@ -14,10 +14,10 @@ namespace asio = boost::asio;
 
 TEST(LocalSocket, a_line_is_answered_until_the_connection_closes) {
     const coord::TemporaryDirectory folder;
-    const agent::sinks::LocalSocket to{folder / "socket", std::chrono::milliseconds(100)};
+    const agent::host::LocalSocket to{folder / "socket", std::chrono::milliseconds(100)};
     asio::io_context io;
     const auto exchange = [&] {
-        return coord::run_task(io, agent::sinks::exchange_line(io, to, "hello"));
+        return coord::run_task(io, agent::host::exchange_line(io, to, "hello"));
     };
     EXPECT_NE(exchange().error, "");
 

@@ -1,4 +1,4 @@
-#include "agent/discovery/sinks/workers.hpp"
+#include "agent/base/host/workers.hpp"
 
 #include "agent/base/host/descendants.hpp"
 
@@ -13,7 +13,7 @@
 #include <string_view>
 #include <unistd.h>
 
-namespace agent::sinks {
+namespace agent::host {
 namespace {
 
 namespace fs = std::filesystem;
@@ -66,6 +66,14 @@ std::optional<milliseconds> age_of(::pid_t process) {
     return milliseconds(1000 * now.tv_sec + now.tv_nsec / 1'000'000 - started);
 }
 
+// NSpid has one number for each PID namespace, from that of /proc down to that of the process.
+bool is_in_container(const fs::path& process) {
+    std::ifstream in(process / "status");
+    for (std::string line; std::getline(in, line);)
+        if (line.starts_with("NSpid:")) return std::count(line.begin(), line.end(), '\t') > 1;
+    return false;
+}
+
 }  // namespace
 
 bool Workers::has(::pid_t process) const {
@@ -73,25 +81,66 @@ bool Workers::has(::pid_t process) const {
         all.begin(), all.end(), [&](const auto& worker) { return worker.process == process; });
 }
 
-Workers find_workers(const fs::path& pid_file) {
-    ::pid_t program = 0;
-    std::ifstream(pid_file) >> program;
-    Workers found;
-    found.is_running = program > 0 && (::kill(program, 0) == 0 || errno != ESRCH);
+Workers find_workers_by_pid_file(const fs::path& pid_file) {
+    ::pid_t master = 0;
+    std::ifstream(pid_file) >> master;
+    return find_workers_of_master(master);
+}
+
+Workers find_workers_of_master(::pid_t master) {
+    Workers found{.master = master};
+    found.is_running = master > 0 && (::kill(master, 0) == 0 || errno != ESRCH);
     if (!found.is_running) return found;
-    found.program = name_of(program);
+    found.program = name_of(master);
     if (!found.program.empty()) {
-        for (const auto process : host::children_of(program))
+        for (const auto process : children_of(master))
             found.all.push_back({process, age_of(process)});
         return found;
     }
-    const auto service = find_service_of(program);
+    const auto service = find_service_of(master);
     found.is_hidden = service.empty();
     found.program = service.stem();
     if (found.is_hidden) return found;
     for (const auto process : read_processes(service / "cgroup.procs"))
-        if (process != program) found.all.push_back({process});
+        if (process != master) found.all.push_back({process});
     return found;
+}
+
+Workers find_workers_of_service(const std::string& program, const fs::path& control_groups) {
+    Workers found{.program = program};
+    for (const auto& top : {control_groups, control_groups / "unified"}) {
+        const auto group = top / "system.slice" / (program + ".service");
+        for (const auto process : read_processes(group / "cgroup.procs")) {
+            found.is_running = true;
+            const auto name = name_of(process);
+            if (name.empty() || replaces_workers(name))
+                found.all.push_back({process, age_of(process)});
+        }
+    }
+    if (found.all.size() == 1) found.all.clear();  // A single process is no worker.
+    return found;
+}
+
+std::optional<::pid_t> find_nginx_master(const std::string& program, const std::string& config) {
+    std::vector<::pid_t> all;
+    std::vector<::pid_t> with_config;
+    std::error_code ended;
+    for (auto entry = fs::directory_iterator("/proc", ended);
+         !ended && entry != fs::directory_iterator();
+         entry.increment(ended)) {
+        ::pid_t process = 0;
+        std::istringstream(entry->path().filename().string()) >> process;
+        if (process == 0 || name_of(process) != program) continue;
+        std::string title;  // "nginx: master process /usr/sbin/nginx -c /etc/web.conf"
+        std::getline(std::ifstream(entry->path() / "cmdline"), title, '\0');
+        if (!title.starts_with(program + ": master process") || is_in_container(entry->path()))
+            continue;
+        all.push_back(process);
+        if (!config.empty() && (title + " ").find(" -c " + config + " ") != std::string::npos)
+            with_config.push_back(process);
+    }
+    const auto& masters = with_config.empty() ? all : with_config;
+    return masters.size() == 1 ? std::optional(masters.front()) : std::nullopt;
 }
 
 std::string program_of(::pid_t process) {
@@ -105,4 +154,4 @@ bool replaces_workers(const std::string& program) {
     return std::find(known.begin(), known.end(), program) != known.end();
 }
 
-}  // namespace agent::sinks
+}  // namespace agent::host

@@ -1,10 +1,10 @@
-#include "agent/discovery/sinks/former_processes.hpp"
+#include "agent/base/host/former_processes.hpp"
 
 #include <poll.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-namespace agent::sinks {
+namespace agent::host {
 namespace {
 
 bool has_ended(int process) {
@@ -30,4 +30,4 @@ bool FormerProcesses::any_left(::pid_t but) {
     return left_.size() > left_.count(but);
 }
 
-}  // namespace agent::sinks
+}  // namespace agent::host

@@ -1,4 +1,4 @@
-#include "agent/discovery/sinks/former_processes.hpp"
+#include "agent/base/host/former_processes.hpp"
 
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@ TEST(FormerProcesses, are_left_until_the_last_has_ended) {
         ::pause();
         ::_exit(0);
     }
-    agent::sinks::FormerProcesses former;
+    agent::host::FormerProcesses former;
     EXPECT_FALSE(former.any_left());
 
     former.add(child);

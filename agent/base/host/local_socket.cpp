@@ -1,4 +1,4 @@
-#include "agent/discovery/sinks/local_socket.hpp"
+#include "agent/base/host/local_socket.hpp"
 
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/read.hpp>
@@ -9,7 +9,7 @@
 #include <tuple>
 #include <utility>
 
-namespace agent::sinks {
+namespace agent::host {
 namespace {
 
 namespace asio = boost::asio;
@@ -42,4 +42,4 @@ exchange_line(asio::io_context& io, LocalSocket to, std::string line) {
     co_return Parsed<std::string>{{}, error ? error.message() : "its reply exceeds 64 MiB"};
 }
 
-}  // namespace agent::sinks
+}  // namespace agent::host

@@ -2,7 +2,7 @@
 // Sends one line to a program on this host, and reads the reply until the program closes the
 // connection.
 //
-// Fed by:  HaproxySink, RootSink.
+// Fed by:  HaproxySink, ask_root_helper().
 // Thread:  agent.
 // Fails:   an error message: connection refused, no reply in time, or a reply above 64 MiB.
 
@@ -14,7 +14,7 @@
 #include <chrono>
 #include <string>
 
-namespace agent::sinks {
+namespace agent::host {
 
 struct LocalSocket {
     std::string path;
@@ -24,4 +24,4 @@ struct LocalSocket {
 coord::Task<Parsed<std::string>>
 exchange_line(boost::asio::io_context& io, LocalSocket to, std::string line);
 
-}  // namespace agent::sinks
+}  // namespace agent::host

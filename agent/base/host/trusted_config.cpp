@@ -1,0 +1,26 @@
+#include "agent/base/host/trusted_config.hpp"
+
+#include "agent/base/config/file.hpp"
+#include "agent/base/host/writers.hpp"
+
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace agent::host {
+
+Parsed<config::Config> read_trusted_config(const std::filesystem::path& config) {
+    const auto texts = config::read_texts(config);
+    if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&texts))
+        return {{}, config::format(errors->front())};
+    const auto& files = std::get<std::vector<config::ConfigText>>(texts);
+    for (const auto& text : files) {
+        if (auto fault = find_other_writers(text.file); !fault.empty()) return {{}, fault};
+    }
+    auto parsed = config::parse_config(files);
+    if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&parsed))
+        return {{}, config::format(errors->front())};
+    return {std::move(std::get<config::Config>(parsed)), {}};
+}
+
+}  // namespace agent::host

@@ -1,0 +1,48 @@
+#include "agent/base/host/reload_command.hpp"
+
+#include <gtest/gtest.h>
+
+namespace {
+
+using agent::host::find_reloaded_program;
+using agent::host::ReloadedProgram;
+
+std::optional<ReloadedProgram> reloaded_by(const std::string& line) {
+    return find_reloaded_program({"/bin/sh", "-c", line});
+}
+
+TEST(ReloadedProgram, systemctl_names_a_service) {
+    const ReloadedProgram nginx{.name = "nginx", .is_service = true};
+    EXPECT_EQ(find_reloaded_program({"/usr/bin/systemctl", "reload", "nginx"}), nginx);
+    EXPECT_EQ(reloaded_by("nginx -t && systemctl reload-or-restart nginx.service"), nginx);
+    EXPECT_EQ(reloaded_by("a || b; sudo -n systemctl reload nginx;\n"), nginx);
+}
+
+TEST(ReloadedProgram, nginx_names_itself_and_its_configuration) {
+    EXPECT_EQ(reloaded_by("exec nginx -s reload"), ReloadedProgram{"nginx"});
+    EXPECT_EQ(find_reloaded_program({"/usr/sbin/angie", "-c", "/a.conf", "-s", "reload"}),
+              (ReloadedProgram{.name = "angie", .config = "/a.conf"}));
+}
+
+TEST(ReloadedProgram, none_if_the_reload_may_start_no_worker_on_this_host) {
+    for (const auto* line : {"",
+                             "sudo",
+                             "systemctl reload postgresql",
+                             "systemctl start nginx",
+                             "systemctl --user reload nginx",
+                             "nginx -s reopen",
+                             "nginx -s",
+                             "nginx -s reload || true",
+                             "nginx -s reload &",
+                             "cmp a b || nginx -s reload",
+                             "cmp a b && exit 0; nginx -s reload",
+                             "docker exec web nginx -s reload",
+                             "ssh edge systemctl reload nginx",
+                             "ssh edge 'nginx -t && nginx -s reload'",
+                             "kill -HUP $(cat /run/nginx.pid)"})
+        EXPECT_FALSE(reloaded_by(line)) << line;
+    EXPECT_FALSE(find_reloaded_program({"ssh", "edge", "nginx -t; nginx -s reload"}));
+    EXPECT_FALSE(find_reloaded_program({}));
+}
+
+}  // namespace
