@@ -13,7 +13,8 @@ std::string line_of(const Command& command) {
 CommandEnd run_to_end(const Command& command) {
     boost::asio::io_context io;
     host::ChildProcess child(io, {.args = command, .capture = true, .output_bytes_max = 65536});
-    if (auto error = child.start(); !error.empty()) return {line_of(command) + ": " + error, {}};
+    if (const auto started = child.start(); started.failed())
+        return {line_of(command) + ": " + started.why(), {}};
     host::ChildEnd end;
     coord::spawn(io, "command", [&]() -> coord::Task<void> { end = co_await child.wait(); });
     io.run();

@@ -186,8 +186,9 @@ struct ChildProcess::State {
         living_guards().erase(id);
     }
 
-    std::string start() {
-        if (options.args.empty() || options.args.front().empty()) return "no program given";
+    coord::Fallible start() {
+        if (options.args.empty() || options.args.front().empty())
+            return coord::failure("no program given");
         const Descriptor input(input_file(options.input, options.inherit_input));
         if (input.get() < 0) return failed("its input");
         std::array<int, 2> ends{-1, -1};
@@ -214,7 +215,7 @@ struct ChildProcess::State {
                                  settings.data());
         if (error != 0) {
             id = -1;
-            return "cannot run " + words.front() + ": " + std::strerror(error);
+            return coord::failure("cannot run " + words.front() + ": " + std::strerror(error));
         }
         const int descriptor = ::pidfd_open(id, 0);
         if (descriptor < 0) return abandon(failed("a process descriptor"));
@@ -229,14 +230,14 @@ struct ChildProcess::State {
     }
 
     // Kills a child that cannot be watched.
-    std::string abandon(std::string why) {
+    coord::Fallible abandon(coord::Fallible why) {
         kill();
         ::waitpid(std::exchange(id, -1), nullptr, 0);
         return why;
     }
 
-    static std::string failed(const std::string& what) {
-        return "cannot create " + what + ": " + std::strerror(errno);
+    static coord::Fallible failed(const std::string& what) {
+        return coord::failure("cannot create " + what + ": " + std::strerror(errno));
     }
 
     void send(int signal) const {
@@ -345,7 +346,7 @@ ChildProcess::ChildProcess(asio::io_context& io, ChildOptions options)
 
 ChildProcess::~ChildProcess() { state_->kill(); }
 
-std::string ChildProcess::start() { return state_->start(); }
+coord::Fallible ChildProcess::start() { return state_->start(); }
 
 coord::Task<ChildEnd> ChildProcess::wait() { return State::wait(state_); }
 

@@ -7,9 +7,10 @@
 // Holds:   the child inherits only the descriptors 0, 1 and 2, and has no signal blocked. It
 //          ignores only signals that we were started to ignore. Destroying this object kills a
 //          child that still runs, together with its own process group, if it has one.
-// Fails:   start() returns an error message. How a program ended is a ChildEnd.
+// Fails:   start(), if the program cannot run. How a program ended is a ChildEnd.
 
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/io_context.hpp>
 
@@ -48,8 +49,7 @@ public:
     ChildProcess(const ChildProcess&) = delete;
     ChildProcess& operator=(const ChildProcess&) = delete;
 
-    // Returns an error message; empty if the program runs. Call it once.
-    std::string start();
+    coord::Fallible start();  // call it once
     // Call it once, after start(). Completes when the child itself has ended, even if processes
     // that it started still run.
     coord::Task<ChildEnd> wait();

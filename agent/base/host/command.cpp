@@ -45,7 +45,7 @@ coord::Task<coord::Fallible> run_command(boost::asio::io_context& io, Command co
                          .keeps_daemons = true,
                          .dies_with_us = true};
     const auto child = std::make_shared<ChildProcess>(io, std::move(options));
-    if (auto refused = child->start(); !refused.empty()) co_return coord::failure(refused);
+    if (auto started = child->start(); started.failed()) co_return started;
 
     const auto timed_out = std::make_shared<bool>(false);
     boost::asio::steady_timer deadline(io, command.timeout);

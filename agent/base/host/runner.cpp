@@ -38,13 +38,13 @@ Runner::Runner(asio::io_context& io, RunnerOptions options)
 
 Runner::~Runner() { ::pthread_sigmask(SIG_SETMASK, &blocked_before_, nullptr); }
 
-std::string Runner::start() {
+coord::Fallible Runner::start() {
     const auto passed = passed_signals();
     ::pthread_sigmask(SIG_BLOCK, &passed, nullptr);
     signals_.assign(::signalfd(-1, &passed, SFD_CLOEXEC | SFD_NONBLOCK));
-    auto why = program_.start();
-    if (why.empty()) coord::spawn(io_, "signals", pass_signals());
-    return why;
+    auto started = program_.start();
+    if (!started.failed()) coord::spawn(io_, "signals", pass_signals());
+    return started;
 }
 
 coord::Task<void> Runner::pass_signals() {

@@ -6,7 +6,7 @@
 // Thread:  main's, the only one that takes signals: start() blocks those that it passes on.
 // Holds:   the program gets each signal once; a terminal sends Ctrl-C to both of us. Signals that
 //          we were started to ignore, for example by nohup(1), are not passed on.
-// Fails:   start() returns an error message.
+// Fails:   start(), if the program cannot run.
 
 #include "agent/base/host/child_process.hpp"
 #include "coord/base/async.hpp"
@@ -35,9 +35,8 @@ public:
     Runner(const Runner&) = delete;
     Runner& operator=(const Runner&) = delete;
 
-    // Returns an error message; empty if the program runs. Call it once. Afterwards, signals no
-    // longer end us.
-    std::string start();
+    // Call it once. Afterwards, signals no longer end us.
+    coord::Fallible start();
     // Call it once, after start(). Returns the exit code as shells do: 128 + N if signal N ended
     // the program.
     coord::Task<int> wait();

@@ -15,7 +15,8 @@ Parsed<config::Config> read_trusted_config(const std::filesystem::path& config) 
         return {{}, config::format(errors->front())};
     const auto& files = std::get<std::vector<config::ConfigText>>(texts);
     for (const auto& text : files) {
-        if (auto fault = find_other_writers(text.file); !fault.empty()) return {{}, fault};
+        if (const auto checked = check_writers(text.file); checked.failed())
+            return {{}, checked.why()};
     }
     auto parsed = config::parse_config(files);
     if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&parsed))

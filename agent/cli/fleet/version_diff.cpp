@@ -37,7 +37,7 @@ Parsed<std::string> diff_file(const DiffSide& from, const DiffSide& to) {
          .input = to.file.content,
          .capture = true,
          .output_bytes_max = 8 * files::version_bytes_max});
-    if (result.error.empty()) result.error = diff.start();
+    if (result.error.empty()) result.error = diff.start().why();
     if (result.error.empty()) {
         host::ChildEnd end;
         coord::spawn(io, "diff", [&]() -> coord::Task<void> { end = co_await diff.wait(); });

@@ -200,8 +200,8 @@ private:
             runner.environment.push_back(std::move(variable));
         if (registration_) runner.before_end = [this] { return registration_->end(); };
         const auto round = std::make_shared<Round>(io_, std::move(runner));
-        const auto why = round->runner.start();
-        if (!why.empty()) co_return complain({exit_cannot_run, why});
+        const auto started = round->runner.start();
+        if (started.failed()) co_return complain({exit_cannot_run, started.why()});
         signals_.cancel();
         signals_.clear();  // The program gets them from here on.
         if (registration_) registration_->started();

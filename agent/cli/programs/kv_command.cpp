@@ -169,7 +169,7 @@ bool run_editor(const std::filesystem::path& file) {
         {.args =
              {"/bin/sh", "-c", "exec ${VISUAL:-${EDITOR:-editor}} \"$1\"", "editor", file.native()},
          .inherit_input = true});
-    if (!editor.start().empty()) return false;
+    if (editor.start().failed()) return false;
     host::ChildEnd end;
     coord::spawn(io, "editor", [&]() -> coord::Task<void> { end = co_await editor.wait(); });
     io.run();

@@ -75,10 +75,10 @@ coord::Task<std::optional<int>> PartPrograms::run_once(shares::Part part, Runnin
     co_await await_turn(running);
     if (running.is_stopping || !reports_.may_start()) co_return std::nullopt;
     const auto begun = std::chrono::steady_clock::now();
-    const auto why = running.process.emplace(io_, child_of(part, running.fence)).start();
-    if (!why.empty()) {
+    const auto started = running.process.emplace(io_, child_of(part, running.fence)).start();
+    if (started.failed()) {
         running.process.reset();
-        reports_.say(why);
+        reports_.say(started.why());
         reports_.give_up(exit_cannot_run);
         co_return std::nullopt;
     }

@@ -90,8 +90,8 @@ private:
                         host::RunnerOptions{.program = options_.program,
                                             .environment = given_,
                                             .before_end = [this] { return leave(); }});
-        const auto why = runner_->start();
-        if (!why.empty()) co_return complain(console_, "run", {exit_cannot_run, why});
+        const auto started = runner_->start();
+        if (started.failed()) co_return complain(console_, "run", {exit_cannot_run, started.why()});
         for (const auto& entry : entries_) entry->started();
         is_running_ = true;
         const auto code = co_await runner_->wait();

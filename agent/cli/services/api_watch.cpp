@@ -156,9 +156,9 @@ private:
                                      .input = std::move(latest_->input)};
             latest_.reset();
             host::ChildProcess process(printer_.io(), std::move(child));
-            const auto why = process.start();
-            if (!why.empty())
-                co_return printer_.end(complain(console_, "watch", {exit_failed, why}));
+            const auto started = process.start();
+            if (started.failed())
+                co_return printer_.end(complain(console_, "watch", {exit_failed, started.why()}));
             const auto ended = co_await process.wait();
             if (ended.exit_code != 0 || ended.signal != 0) {
                 console_.err << "roster watch: " << printable(options_.program.front())

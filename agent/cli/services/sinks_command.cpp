@@ -102,8 +102,8 @@ int print_diff(const Console& console, const std::string& file, std::string text
          .capture = true,
          .output_bytes_max = std::size_t{64} << 20U});
     host::ChildEnd end;
-    if (const auto failure = diff.start(); !failure.empty())
-        return complain(console, "sinks", {exit_failed, failure});
+    if (const auto started = diff.start(); started.failed())
+        return complain(console, "sinks", {exit_failed, started.why()});
     coord::spawn(io, "diff", [&]() -> coord::Task<void> { end = co_await diff.wait(); });
     io.run();
     (end.exit_code > 1 ? console.err : console.out) << end.output;

@@ -52,8 +52,9 @@ coord::Task<ProbeResult> ScriptCheck::run() {
                                .output_bytes_max = definition_.output_bytes_max};
     const auto child = std::make_shared<host::ChildProcess>(io_, std::move(options));
     ProbeResult result;
-    result.status.output = child->start();
-    if (!result.status.output.empty()) co_return result;
+    const auto started = child->start();
+    result.status.output = started.why();
+    if (started.failed()) co_return result;
 
     child_ = child;
     const auto timeout =

@@ -49,11 +49,12 @@ Parsed<config::SinkConfig> find_root_sink(const std::filesystem::path& config,
     std::error_code unknown;
     const auto into = std::filesystem::weakly_canonical(found->into, unknown);
     if (!found->source.empty()) {
-        auto source = read_template(found->source, host::find_other_writers);
+        auto source = read_template(found->source, host::check_writers);
         if (!source.value) return {{}, std::move(source.error)};
     }
     for (const auto& file : {found->into.parent_path() / "new", into.parent_path() / "new"}) {
-        if (auto fault = host::find_other_writers(file); !fault.empty()) return {{}, fault};
+        if (const auto checked = host::check_writers(file); checked.failed())
+            return {{}, checked.why()};
     }
     return {std::move(*found), {}};
 }

@@ -28,7 +28,7 @@ public:
         if (++count_ > included_files_max)
             return fail("the template includes more than " + std::to_string(included_files_max) +
                         " files");
-        if (auto fault = distrust_(file); !fault.empty()) return fail(std::move(fault));
+        if (const auto checked = distrust_(file); checked.failed()) return fail(checked.why());
         auto found = config::read_text(file);
         if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&found))
             return fail(file.string() + ": " + errors->front().message);

@@ -8,6 +8,7 @@
 //          large.
 
 #include "agent/base/model/service.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <cstddef>
 #include <filesystem>
@@ -18,12 +19,12 @@
 
 namespace agent::sinks {
 
-// Returns why a file must not be read; empty if it may be.
-using Distrust = std::function<std::string(const std::filesystem::path&)>;
+// Fails for a file that must not be read.
+using Distrust = std::function<coord::Fallible(const std::filesystem::path&)>;
 
 Parsed<std::string> read_template(
     const std::filesystem::path& file,
-    const Distrust& distrust = [](const auto&) { return std::string(); });
+    const Distrust& distrust = [](const auto&) { return coord::Fallible(); });
 
 // A tag of Mustache, such as `{{#name}}`. After a tag that sets other delimiters, none is found.
 struct TemplateTag {

@@ -33,8 +33,8 @@ Parsed<config::FilesConfig> find_root_set(const std::filesystem::path& config,
     for (const auto& [entry, target] : found->into)
         folders.push_back(std::filesystem::path(target).parent_path());
     for (const auto& folder : folders) {
-        if (auto fault = host::find_other_writers(folder / "new"); !fault.empty())
-            return {{}, std::move(fault)};
+        if (const auto checked = host::check_writers(folder / "new"); checked.failed())
+            return {{}, checked.why()};
     }
     return {std::move(*found), {}};
 }

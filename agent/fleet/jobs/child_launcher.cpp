@@ -106,7 +106,8 @@ RunStatus ChildLauncher::start(const RunRequest& request, Parsed<config::Config>
                            .capture = true,
                            .output_bytes_max = output_bytes_max,
                            .keeps_daemons = true});
-    if (auto error = run->child.start(); !error.empty()) return {RunState::ended, std::move(error)};
+    if (const auto started = run->child.start(); started.failed())
+        return {RunState::ended, started.why()};
     runs_.emplace(request.id, run);
     run->stop_after(command.value->timeout);
     coord::spawn(io_, "command", Run::wait(run));

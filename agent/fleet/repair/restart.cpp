@@ -32,9 +32,9 @@ constexpr std::string_view restart_accepted = "ok";
 
 // Keeps the first reason for which a file does not count.
 bool is_trusted(const fs::path& file, std::string& doubt) {
-    auto fault = host::find_other_writers(file);
-    if (fault.empty()) return true;
-    if (doubt.empty()) doubt = std::move(fault);
+    const auto checked = host::check_writers(file);
+    if (!checked.failed()) return true;
+    if (doubt.empty()) doubt = checked.why();
     return false;
 }
 
@@ -77,7 +77,7 @@ coord::Task<Properties> show_unit(boost::asio::io_context& io, const std::string
                                   .capture = true,
                                   .output_bytes_max = properties_bytes_max});
     Properties found;
-    if (!systemctl.start().empty()) co_return found;
+    if (systemctl.start().failed()) co_return found;
     const auto end = co_await net::within(io, systemctl_patience, "show unit", systemctl.wait());
     if (!end || end->exit_code != 0 || end->output_bytes > properties_bytes_max) co_return found;
     std::istringstream lines(end->output);

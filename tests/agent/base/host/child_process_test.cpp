@@ -31,7 +31,7 @@ struct Run {
 Run run(const agent::host::ChildOptions& options) {
     boost::asio::io_context io;
     agent::host::ChildProcess child(io, options);
-    EXPECT_EQ(child.start(), "");
+    EXPECT_FALSE(child.start().failed());
     Run result;
     coord::spawn(io, "test", [&]() -> coord::Task<void> {
         result.end = co_await child.wait();
@@ -92,7 +92,7 @@ TEST(ChildProcess, what_it_leaves_behind_is_not_waited_for) {
 TEST(ChildProcess, killing_it_kills_its_group) {
     boost::asio::io_context io;
     agent::host::ChildProcess child(io, shell("sleep 30 & sleep 30"));
-    ASSERT_EQ(child.start(), "");
+    ASSERT_FALSE(child.start().failed());
     std::optional<agent::host::ChildEnd> end;
     coord::spawn(io, "test", [&]() -> coord::Task<void> { end = co_await child.wait(); });
 
@@ -107,7 +107,7 @@ TEST(ChildProcess, a_program_that_does_not_exist_is_a_sentence) {
     boost::asio::io_context io;
     agent::host::ChildProcess child(io, {.args = {"/no/such/program"}});
 
-    EXPECT_THAT(child.start(), HasSubstr("/no/such/program"));
+    EXPECT_THAT(child.start().why(), HasSubstr("/no/such/program"));
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ TEST(Descendants, a_signal_reaches_the_children_of_a_child) {
     agent::host::ChildProcess shell(
         io,
         {.args = {"/bin/sh", "-c", "sleep 100 & (sleep 100; true) & wait; wait"}, .capture = true});
-    ASSERT_EQ(shell.start(), "");
+    ASSERT_FALSE(shell.start().failed());
     ASSERT_TRUE(coord::run_until(io, [] { return agent::host::signal_descendants(0) >= 4; }));
 
     agent::host::signal_descendants(SIGKILL);

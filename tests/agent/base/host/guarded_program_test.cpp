@@ -43,7 +43,7 @@ protected:
 
 TEST_F(GuardedProgram, its_exit_code_is_returned_once_all_that_it_started_has_ended) {
     auto program = run("sleep 600 & echo $! >$LEFT; exit 7");
-    ASSERT_EQ(program.start(), "");
+    ASSERT_FALSE(program.start().failed());
 
     EXPECT_EQ(coord::run_task(io, program.wait()).exit_code, 7);
 
@@ -53,7 +53,7 @@ TEST_F(GuardedProgram, its_exit_code_is_returned_once_all_that_it_started_has_en
 
 TEST_F(GuardedProgram, a_signal_reaches_the_program) {
     auto program = run("trap 'exit 3' USR1; echo 1 >$LEFT; while :; do sleep 0.01; done");
-    ASSERT_EQ(program.start(), "");
+    ASSERT_FALSE(program.start().failed());
     ASSERT_TRUE(coord::run_until(io, [&] { return left() != 0; }));
 
     program.send(SIGUSR1);
@@ -63,7 +63,7 @@ TEST_F(GuardedProgram, a_signal_reaches_the_program) {
 
 TEST_F(GuardedProgram, killing_it_kills_all) {
     auto program = run("trap '' TERM; (setsid sleep 600 & echo $! >$LEFT; wait) & wait");
-    ASSERT_EQ(program.start(), "");
+    ASSERT_FALSE(program.start().failed());
     ASSERT_TRUE(coord::run_until(io, [&] { return left() != 0; }));
 
     program.kill();
@@ -74,10 +74,10 @@ TEST_F(GuardedProgram, killing_it_kills_all) {
 
 TEST_F(GuardedProgram, whoever_kills_the_guard_kills_all_and_nobody_else) {
     agent::host::ChildProcess other(io, {.args = {"sleep", "600"}});
-    ASSERT_EQ(other.start(), "");
+    ASSERT_FALSE(other.start().failed());
     const auto others = agent::host::children_of(::getpid());
     auto program = run("(setsid sleep 600 & echo $! >$LEFT; wait) & wait");
-    ASSERT_EQ(program.start(), "");
+    ASSERT_FALSE(program.start().failed());
     ASSERT_TRUE(coord::run_until(io, [&] { return left() != 0; }));
 
     for (const auto child : agent::host::children_of(::getpid()))
@@ -141,8 +141,8 @@ TEST_F(GuardedProgram, one_that_cannot_run_is_a_sentence) {
     agent::host::ChildProcess folder(io,
                                      {.args = {"/tmp"}, .inherit_input = true, .is_guarded = true});
 
-    EXPECT_THAT(missing.start(), HasSubstr("/no/such"));
-    EXPECT_THAT(folder.start(), HasSubstr("/tmp"));
+    EXPECT_THAT(missing.start().why(), HasSubstr("/no/such"));
+    EXPECT_THAT(folder.start().why(), HasSubstr("/tmp"));
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ RunnerEnd run_shell(const std::string& script) {
         co_return;
     };
     agent::host::Runner runner(io, options);
-    EXPECT_EQ(runner.start(), "");
+    EXPECT_FALSE(runner.start().failed());
     coord::spawn(io, "test", [&]() -> coord::Task<void> { result.code = co_await runner.wait(); });
     io.run_for(coord::test_patience);
     return result;
@@ -65,7 +65,7 @@ TEST(Runner, the_program_has_variables_of_its_own) {
                                {.program = {"/bin/sh", "-c", "exit $CODE"},
                                 .environment = {{"CODE", "6"}},
                                 .is_guarded = true});
-    ASSERT_EQ(runner.start(), "");
+    ASSERT_FALSE(runner.start().failed());
 
     EXPECT_EQ(coord::run_task(io, runner.wait()), 6);
 }
@@ -74,7 +74,7 @@ TEST(Runner, a_program_that_does_not_exist_is_a_sentence) {
     boost::asio::io_context io;
     agent::host::Runner runner(io, {.program = {"/no/such/program"}});
 
-    EXPECT_THAT(runner.start(), HasSubstr("/no/such/program"));
+    EXPECT_THAT(runner.start().why(), HasSubstr("/no/such/program"));
 }
 
 }  // namespace

@@ -52,7 +52,7 @@ TEST_F(TemplateTextTest, no_file_is_read_that_is_not_trusted) {
 
     const auto read =
         agent::sinks::read_template(write("main", "{{> other}}"), [&](const auto& file) {
-            return file == other ? "not " + other : std::string();
+            return file == other ? coord::failure("not " + other) : coord::Fallible();
         });
 
     EXPECT_EQ(read.error, "not " + other);
