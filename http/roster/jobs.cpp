@@ -135,7 +135,7 @@ std::string describe_command_job(const jobs::JobRequest& wanted) {
 
 coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& request) {
     auto* const engine = api.backend.job_engine;
-    if (engine == nullptr) co_return plain(501, "This agent takes no orders");
+    if (engine == nullptr) co_return plain(501, "This agent takes no jobs");
     if (engine->cache() != nullptr) co_return std::nullopt;
     request.is_noted = true;
     const auto author = co_await find_author(api, request);
@@ -152,7 +152,7 @@ coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& req
     auto response = co_await api.agent.run<Response>(std::move(work), 3 * passed.timeout);
     if (!response) co_return refuse_late();
     if (response->status == 403 && response->body.find("grant = ") != std::string::npos)
-        response->body += ". The servers decide about orders: add it there, or use a token";
+        response->body += ". The servers decide about jobs: add it there, or use a token";
     co_return std::move(*response);
 }
 
@@ -228,7 +228,7 @@ coord::Task<Response> put_command(Api& api, const Request& request) {
                         "The name of a command has letters, digits, hyphens and underscores only");
     auto read = read_command_job(request);
     if (read.value) read.error = find_unknown_key(request.body);
-    if (!read.error.empty()) co_return plain(400, "Invalid order: " + read.error);
+    if (!read.error.empty()) co_return plain(400, "Invalid job: " + read.error);
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     auto& wanted = *read.value;
     wanted.job.by = co_await find_author(api, request);

@@ -91,7 +91,7 @@ coord::Task<Response> put_job_progress(Api& api, const Request& request) {
     const auto job = agent::jobs::parse_number(request.parameter);
     if (!job || !request.principal->caller.address.empty())
         co_return plain(404,
-                        "Names that begin with job/ are for the commands of orders on this host");
+                        "Names that begin with job/ are for the commands of jobs on this host");
     co_return co_await keep_progress(
         api, request, std::string(agent::jobs::job_progress) + request.parameter, *job);
 }

@@ -1,5 +1,5 @@
 #pragma once
-// HostTasks the successive states of a job into lines for a terminal or a log.
+// Turns the successive states of a job into lines for a terminal or a log.
 //
 // Fed by:  follow_job().
 // Thread:  any; it has no clock.

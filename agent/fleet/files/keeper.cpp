@@ -298,7 +298,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         const auto label = label_in(task.params);
         if (found == sets.end() || !label) {
             task.state = jobs::TaskState::refused;
-            task.why = label ? "the host no longer takes this set" : "the order names no version";
+            task.why = label ? "the host no longer takes this set" : "the job names no version";
             co_return;
         }
         const auto set = found->second;

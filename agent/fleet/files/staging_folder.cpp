@@ -371,7 +371,7 @@ void StagingFolder::release_former_targets() {
     coord::replace_file(folder_ / linked_file, encode(Manifest{.into = into_}));
 }
 
-// HostTasks the real paths into links without changing what they show. Returns where edits are kept.
+// Turns the real paths into links without changing what they show. Returns where edits are kept.
 std::string StagingFolder::link_targets() {
     const auto version = folder_ / read_link(folder_ / current_link);
     const auto manifest = read_manifest(manifest_of(version)).value_or(Manifest());

@@ -94,7 +94,7 @@ struct Dispatcher::State {
         const auto round = std::make_shared<Round>(client.io(), plan.size());
         for (auto& ops : plan) {
             ops.insert(ops.begin(), coord::CheckOp{std::string(jobs_root), version});
-            coord::spawn(client.io(), "turn", commit(round, std::move(ops)));
+            coord::spawn(client.io(), "task", commit(round, std::move(ops)));
         }
         co_await round->over.wait();
         if (round->committed > 0) backoff.reset();

@@ -232,7 +232,7 @@ Parsed<Job> address(Job job, const Targets& targets, const Fleet& fleet) {
     if (job.hosts.empty())
         return {{}, say_no_host(job, fleet) + say_none_matches(job, *selector.value)};
     if (job.hosts.size() > hosts_max)
-        return {{}, "an order can have at most " + std::to_string(hosts_max) + " hosts"};
+        return {{}, "a job can have at most " + std::to_string(hosts_max) + " hosts"};
     job.batch = batch.value ? count_batch(*batch.value, job.hosts.size()) : 0;
     if (job.batch != 1) find_groups(job, fleet);
     job.stops_on_failure = targets.stops_on_failure;

@@ -21,7 +21,7 @@ namespace agent::jobs {
 namespace {
 
 constexpr std::size_t running_jobs_max = 32;
-constexpr int placing_attempts_max = 10;
+constexpr int submit_attempts_max = 10;
 
 JobAnswer refuse(Refusal refusal, std::string why) { return {refusal, std::move(why)}; }
 
@@ -79,16 +79,15 @@ struct JobEngine::State {
 
     [[nodiscard]] std::string why_off() const {
         if (!cache && !link)
-            return "orders are off, because every client of this ensemble could write one: they "
-                   "need "
-                   "Roster's own core, and hosts that have joined it with 'roster join'";
+            return "jobs are off, because every client of this ensemble could write one: they "
+                   "need Roster's own core, and hosts that have joined it with 'roster join'";
         if (!options.is_guarded())
-            return "orders are off, because anyone could write one: set access_control = \"on\" "
+            return "jobs are off, because anyone could write one: set access_control = \"on\" "
                    "on " +
                    options.node;
         for (const auto& [name, server] : servers) {
             if (!knows_jobs(server->record.version))
-                return "orders are off until all servers are upgraded: " + name +
+                return "jobs are off until all servers are upgraded: " + name +
                        " would let any host write one";
         }
         return {};
@@ -149,7 +148,7 @@ struct JobEngine::State {
         job.by = valid_utf8(job.by, why_bytes_max);
         job.reason = valid_utf8(job.reason, why_bytes_max);
         if (encode(job).size() > job_bytes_max)
-            return refuse(Refusal::invalid, "the order is too large: choose fewer hosts");
+            return refuse(Refusal::invalid, "the job is too large: choose fewer hosts");
         if (auto why = request.targets.is_dry_run ? predict_refusal(job) : std::nullopt)
             return refuse(Refusal::invalid, std::move(*why));
         return {.job = std::move(job)};
@@ -167,7 +166,7 @@ struct JobEngine::State {
         if (!co_await catch_up()) co_return refuse_without_core();
         auto answer = choose(request);
         if (answer.refusal != Refusal::none || request.targets.is_dry_run) co_return answer;
-        for (int attempt = 0; attempt < placing_attempts_max; ++attempt) {
+        for (int attempt = 0; attempt < submit_attempts_max; ++attempt) {
             // The agent that creates the next number has seen all jobs before it.
             const auto& jobs = cache->index().jobs();
             if (auto why = find_obstacle(cache->index(), request); !why.empty())
@@ -185,14 +184,14 @@ struct JobEngine::State {
             if (!is_current)
                 co_return refuse(
                     Refusal::unavailable,
-                    "the core has not answered, so the order may or may not run: look at "
+                    "the core has not answered, so the job may or may not run: look at "
                     "'roster jobs' before you repeat it");
             if (entry == nullptr && error != coord::Errc::connection_loss)
                 co_return refuse(coord::is_conflict(error) ? Refusal::conflict
                                                            : Refusal::unavailable,
-                                 "the core has refused the order: " + error.message());
+                                 "the core has refused the job: " + error.message());
         }
-        co_return refuse(Refusal::conflict, "too many orders are placed at once: try again");
+        co_return refuse(Refusal::conflict, "too many jobs are submitted at once: try again");
     }
 
     coord::Task<JobAnswer> cancel(Number number, std::string by, coord::Note note) {

@@ -66,7 +66,7 @@ std::string JobIndex::put(const coord::CachedZnode& znode) {
 std::string JobIndex::put_job(Number number, const coord::CachedZnode& znode) {
     auto read = decode_job(znode.data);
     if (!read.value)
-        read.value = Job{.state = JobState::failed, .why = "malformed order: " + read.error};
+        read.value = Job{.state = JobState::failed, .why = "malformed job: " + read.error};
     auto& entry = entries_[number];
     entry.job = store(std::move(*read.value), znode.stat);
     entry.stamp = stamp_;

@@ -142,7 +142,7 @@ private:
             if (!is_there) return ended(TaskState::lost, "its agent is gone");
             if (silence_of(host, stored, silent) < claim_patience) return std::nullopt;
             return ended(TaskState::lost,
-                         "it did not take the order within " + net::short_duration(claim_patience));
+                         "it did not take the job within " + net::short_duration(claim_patience));
         }
         if (!job_.cancelled_by.empty() && !task.is_cancelled) {
             auto changed = task;
@@ -202,7 +202,7 @@ private:
             task.why = "its agent is gone";
         } else if (presence == Presence::earlier_release) {
             task.state = TaskState::refused;
-            task.why = "its agent is too old for orders";
+            task.why = "its agent is too old for jobs";
         } else if (!situation_.index.is_offered(host, job_)) {
             task.state = TaskState::refused;
             task.why = "its configuration has no [[" + job_.kind + "]] \"" + job_.name + "\"";

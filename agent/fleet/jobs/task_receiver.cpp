@@ -71,8 +71,9 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         auto read = decode_task(znode.data);
         if (!number || !read.value) return;
         auto& task = *read.value;
-        const auto claimed = duties.find(*number);
-        if (claimed != duties.end() && task.is_cancelled) claimed->second->task.is_cancelled = true;
+        const auto claimed = running.find(*number);
+        if (claimed != running.end() && task.is_cancelled)
+            claimed->second->task.is_cancelled = true;
         // The reports of a task come back here, and must not be resumed when it has ended.
         const bool is_own = is_unfinished(task) && taken.contains({*number, task.step});
         if (task.state == TaskState::ordered || (is_unfinished(task) && !is_own))
@@ -85,7 +86,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         const auto number = parse_number(coord::node_name(path)).value_or(0);
         due.erase(number);
         std::erase_if(taken, [number](const auto& step) { return step.first == number; });
-        if (const auto claimed = duties.find(number); claimed != duties.end())
+        if (const auto claimed = running.find(number); claimed != running.end())
             claimed->second->abandon();
     }
 
@@ -93,12 +94,12 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         if (!is_started || due.empty() || !options.is_ready()) return;
         std::erase_if(due, [this](const auto& entry) {
             const auto& [number, given] = entry;
-            if (duties.contains(number)) return false;  // The step before has not returned yet.
+            if (running.contains(number)) return false;  // The step before has not returned yet.
             const auto claimed =
                 std::make_shared<TaskReporter>(client, options.node, number, given.task);
-            duties.emplace(number, claimed);
+            running.emplace(number, claimed);
             taken.emplace(number, given.task.step);
-            coord::spawn(client.io(), "turn", take(shared_from_this(), claimed, given.stat));
+            coord::spawn(client.io(), "task", take(shared_from_this(), claimed, given.stat));
             return true;
         });
     }
@@ -109,7 +110,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         bool is_ours = !is_new;
         if (is_new) is_ours = co_await claimed->claim(stat);
         if (is_ours) co_await self->carry_out(claimed, is_new);
-        self->duties.erase(claimed->number);
+        self->running.erase(claimed->number);
         self->look();
     }
 
@@ -141,7 +142,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
     [[nodiscard]] std::string why_refused(const TaskReporter& claimed) const {
         const auto& task = claimed.task;
         if (auto why = options.why_off(); !why.empty()) return why;
-        if (claimed.is_stale()) return "the order is older than " + net::short_duration(rest_max);
+        if (claimed.is_stale()) return "the job is older than " + net::short_duration(rest_max);
         if (offers.has(task.kind, task.name)) return {};
         return "its configuration has no [[" + task.kind + "]] \"" + task.name + "\"";
     }
@@ -151,7 +152,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
     std::map<std::string, TaskHandler*> handlers;  // by kind
     Offers offers;
     std::map<Number, Given> due;
-    std::map<Number, std::shared_ptr<TaskReporter>> duties;
+    std::map<Number, std::shared_ptr<TaskReporter>> running;
     std::set<std::pair<Number, std::string>> taken;  // by this process: jobs and their steps
     boost::asio::steady_timer retry;
     bool is_started = false;
@@ -192,7 +193,7 @@ void TaskReceiver::stop() {
     state_->is_started = false;
     state_->cache.stop();
     state_->retry.cancel();
-    for (const auto& [number, claimed] : state_->duties) claimed->abandon();
+    for (const auto& [number, claimed] : state_->running) claimed->abandon();
 }
 
 // The core may have been restored from a backup that lacks the offers.
@@ -201,7 +202,7 @@ void TaskReceiver::on_session_state(coord::SessionState state) {
 }
 
 void TaskReceiver::look() { state_->look(); }
-bool TaskReceiver::is_performing(Number number) const { return state_->duties.contains(number); }
+bool TaskReceiver::is_performing(Number number) const { return state_->running.contains(number); }
 std::vector<coord::Metric> TaskReceiver::metrics() const { return state_->metrics.read(); }
 
 }  // namespace agent::jobs

@@ -37,7 +37,7 @@ private:
     std::chrono::steady_clock::time_point counted_ = std::chrono::steady_clock::now();
 };
 
-// The author always ends with the host that wrote the note. Those of orders name their own host.
+// The author always ends with the host that wrote the note. Those of jobs name their own host.
 void add_writer(Entry& entry, const std::string& host) {
     if (entry.by.empty()) entry.by = "Roster";  // such as the outcome of a push
     if (entry.by.ends_with(" on " + host)) return;

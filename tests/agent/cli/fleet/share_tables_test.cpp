@@ -32,7 +32,7 @@ TEST(ShareTables, say_who_has_which_parts_and_how_far_they_are) {
 TEST(ShareTables, are_shown_where_jobs_are_off) {
     const tests::FakeAgent fake([](const std::string& line, const auto&) {
         return line == "GET /v1/roster/shares" ? tests::FakeReply{200, R"([{"Name":"index"}])"}
-                                               : tests::FakeReply{501, "orders are off"};
+                                               : tests::FakeReply{501, "jobs are off"};
     });
 
     const auto ran = tests::run_command({"jobs", "--http-addr", fake.address()});

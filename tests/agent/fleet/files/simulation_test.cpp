@@ -266,7 +266,7 @@ private:
     std::mt19937_64 random_;
     std::map<std::string, int>& tally_;
     jobs::ModelTree tree_;
-    History history_;             // JobEngine have the numbers of their versions.
+    History history_;             // Jobs have the numbers of their versions.
     std::deque<Master> masters_;  // the last is the newest
     std::map<std::string, Host> hosts_;
     std::chrono::steady_clock::time_point now_;
