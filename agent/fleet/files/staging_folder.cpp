@@ -131,13 +131,43 @@ void check_target(const std::string& name, const fs::path& target, const Files& 
         throw std::runtime_error(target.string() + " is a mount point, and cannot be replaced");
 }
 
+// A descriptor of the folder `below` in `top`. Neither `top` nor a part of `below` may be a link.
+// Modes and owners are set through it, so root never changes what a link points to.
+class OpenedFolder {
+public:
+    explicit OpenedFolder(const fs::path& top, const fs::path& below = {}) {
+        constexpr int flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+        descriptor_ = ::open(top.c_str(), flags);
+        for (const auto& part : below) {
+            if (descriptor_ < 0) break;
+            ::close(std::exchange(descriptor_, ::openat(descriptor_, part.c_str(), flags)));
+        }
+        if (descriptor_ < 0) fail_to("open", top / below);
+    }
+    ~OpenedFolder() { ::close(descriptor_); }
+    OpenedFolder(const OpenedFolder&) = delete;
+    OpenedFolder& operator=(const OpenedFolder&) = delete;
+
+    [[nodiscard]] int descriptor() const { return descriptor_; }
+
+private:
+    int descriptor_;
+};
+
+void open_to_all(const fs::path& folder) {
+    if (::fchmod(OpenedFolder(folder).descriptor(), open_mode) != 0) fail_to("write", folder);
+}
+
 // Gives `staged` the owner and mode that `real` has now. If that is new, `staged` gets `mode` and
 // the owner of the set's nearest folder. A file that was pushed as executable becomes so.
-void inherit(const fs::path& staged, fs::path real, const fs::path& top, ::mode_t mode) {
+// Syncs the result.
+void inherit(int staged, fs::path real, const fs::path& top, ::mode_t mode) {
+    struct ::stat own {};
+    if (::fstat(staged, &own) != 0) fail_to("write", real);
     struct ::stat old {};
     bool is_found = ::stat(real.c_str(), &old) == 0;
     const bool was_folder = S_ISDIR(old.st_mode);
-    if (is_found && was_folder == fs::is_directory(staged)) {
+    if (is_found && was_folder == S_ISDIR(own.st_mode)) {
         const bool gains_x = !was_folder && (mode & ~old.st_mode & S_IXUSR) != 0;
         mode = (old.st_mode & 0777U) | (gains_x ? (old.st_mode & 0444U) >> 2U : 0U);
     }
@@ -147,15 +177,16 @@ void inherit(const fs::path& staged, fs::path real, const fs::path& top, ::mode_
         is_found = ::stat(real.c_str(), &old) == 0;
     }
     const bool is_ours = !is_found || (old.st_uid == ::geteuid() && old.st_gid == ::getegid());
-    if (::chmod(staged.c_str(), mode) != 0) fail_to("keep the mode of", named);
-    if (!is_ours && ::lchown(staged.c_str(), old.st_uid, old.st_gid) != 0)
+    if (::fchmod(staged, mode) != 0) fail_to("keep the mode of", named);
+    if (!is_ours && ::fchown(staged, old.st_uid, old.st_gid) != 0)
         fail_to("keep the owner of", named);
+    if (::fsync(staged) != 0) fail_to("write", named);
 }
 
 // Without root, a read-only folder must be opened first.
 void remove_tree(const fs::path& path) {
     if (::geteuid() != 0 && fs::is_directory(fs::symlink_status(path))) {
-        ::chmod(path.c_str(), S_IRWXU);
+        ::fchmodat(AT_FDCWD, path.c_str(), S_IRWXU, AT_SYMLINK_NOFOLLOW);
         for (const auto& entry : fs::directory_iterator(path)) remove_tree(entry.path());
     }
     fs::remove_all(path);
@@ -166,7 +197,7 @@ void make_open_folder(const fs::path& path) {
     if (is_there(path)) return;
     make_open_folder(path.parent_path());
     coord::make_directory(path);
-    if (::chmod(path.c_str(), open_mode) != 0) fail_to("write", path);
+    open_to_all(path);
 }
 
 bool has_written_files(const fs::path& version) {
@@ -307,16 +338,15 @@ void StagingFolder::write_files(const Path& staged, const Files& files) {
             coord::File written(staged / name, coord::File::Mode::create);
             written.write_at(0, file.content);
             const auto mode = file.is_executable ? open_mode : plain_mode;
-            inherit(written.path(), real_path(into_, name), target, mode);
-            if (::fsync(written.descriptor()) != 0) fail_to("write", written.path());
+            inherit(written.descriptor(), real_path(into_, name), target, mode);
         }
         for (const auto& name : folders) {
-            inherit(staged / name, real_path(into_, name), target, open_mode);
-            coord::sync_directory(staged / name);
+            const OpenedFolder folder(staged, name);
+            inherit(folder.descriptor(), real_path(into_, name), target, open_mode);
         }
         coord::sync_directory((staged / without_slash(entry)).parent_path());
     }
-    if (::chmod(staged.c_str(), open_mode) != 0) fail_to("write", staged);
+    open_to_all(staged);
     coord::sync_directory(staged);
 }
 

@@ -19,7 +19,7 @@
 // Thread:  any, one at a time: every call waits for the disk.
 // Holds:   the real paths show one version as a whole, after a crash at any moment too. Only the
 //          rename of `current` changes what they show. Files keep their owner and mode. Nothing
-//          that a person wrote is removed.
+//          that a person wrote is removed. No mode or owner is changed through a link.
 // Fails:   an error message with the file and the cause.
 
 #include "agent/fleet/files/version.hpp"

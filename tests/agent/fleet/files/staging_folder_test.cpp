@@ -81,6 +81,23 @@ TEST_F(FilesStagingFolder, files_keep_owner_and_mode_whatever_the_umask) {
     EXPECT_EQ(status(".roster-web").st_mode & status(".roster-web/current").st_mode & 0777U, 0755U);
 }
 
+TEST_F(FilesStagingFolder, no_mode_is_changed_through_a_link) {
+    const fs::path outside = root / "outside";
+    fs::create_directories(outside / "deep");
+    for (const auto& folder : {outside, outside / "deep"})
+        fs::permissions(folder, fs::perms::owner_all);
+    StagingFolder linking("web", into(), [&] {
+        std::error_code not_now;
+        fs::create_directory_symlink(outside, etc / ".roster-web/v1/site", not_now);
+    });
+
+    for (const auto* folder : {"site/", "site/deep/"})
+        EXPECT_FALSE(linking.stage({1, "a"}, {{"main.conf", {}}, {folder, {}}}).value) << folder;
+
+    EXPECT_EQ(fs::status(outside).permissions(), fs::perms::owner_all);
+    EXPECT_EQ(fs::status(outside / "deep").permissions(), fs::perms::owner_all);
+}
+
 TEST_F(FilesStagingFolder, only_the_files_that_the_host_takes_are_written) {
     auto files = files_with("new");
     files["other.conf"] = {"x"};
