@@ -174,8 +174,9 @@ agent::Parsed<PushBody> decode_push(const std::string& set, std::string_view bod
     }
     if (request.rollback && (!request.files.empty() || request.keeps))
         return {{}, "a rollback takes no files"};
-    if (auto fault = find_fault(files::combine(request.files)); !request.rollback && !fault.empty())
-        return {{}, std::move(fault)};
+    if (const auto valid = check_files(files::combine(request.files));
+        !request.rollback && valid.failed())
+        return {{}, valid.why()};
     return {std::move(push), {}};
 }
 

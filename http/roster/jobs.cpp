@@ -88,7 +88,7 @@ agent::Parsed<jobs::JobRequest> read_command_job(const Request& request) {
         agent::read_fields(in, wanted.targets);
         if (const auto* params = in.find("Params"))
             agent::read_value(in, "Params", *params, wanted.job.params);
-        if (in.error().empty()) in.error() = jobs::find_fault(wanted.job.params);
+        if (in.error().empty()) in.error() = jobs::check_params(wanted.job.params).why();
         return wanted;
     });
 }
@@ -142,7 +142,7 @@ coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& req
     auto passed = to_pass_on(api, request);
     passed.header.emplace_back(author_header, coord::percent_encode(author));
     std::function<coord::Task<Response>()> work = [engine, passed]() -> coord::Task<Response> {
-        if (!engine->is_member()) co_return plain(501, engine->why_off());
+        if (!engine->is_member()) co_return plain(501, engine->check_enabled().why());
         auto answer = co_await engine->pass_on(passed);
         if (auto* reply = std::get_if<agent::net::HttpReply>(&answer))
             co_return as_response(std::move(*reply));
@@ -244,7 +244,7 @@ coord::Task<Response> put_command(Api& api, const Request& request) {
         const auto& cache = *engine.cache();
         jobs::JobAnswer unknown{jobs::Refusal::missing,
                                 find_unknown_command(engine, noted.job.name)};
-        if (!unknown.why.empty() && cache.is_synced() && engine.why_off().empty())
+        if (!unknown.why.empty() && cache.is_synced() && !engine.check_enabled().failed())
             co_return unknown;
         co_return co_await engine.submit(std::move(noted));
     };

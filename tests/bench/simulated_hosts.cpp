@@ -35,7 +35,7 @@ public:
     SimulatedHost(boost::asio::io_context& io, const std::string& connect, const std::string& name)
         : client_(io,
                   {.connect = connect, .session_timeout = std::chrono::seconds(30), .resume = {}}),
-          receiver_(client_, {name, [] { return true; }, [] { return ""; }}) {
+          receiver_(client_, {name, [] { return true; }, [] { return coord::Fallible(); }}) {
         receiver_.add(jobs::command_kind, nothing_);
         receiver_.offer(jobs::command_kind, {{.name = "nothing"}});
         client_.start();

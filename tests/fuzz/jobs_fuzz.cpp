@@ -40,13 +40,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     const std::string text(fuzz::Input(bytes, size).rest());
     const jobs::Job job{.steps = {"stage", "run"}, .hosts = {"a", "b"}, .batch = 1};
     jobs::JobIndex index;
-    index.put({"/roster/orders/1", encode(job), {}});
+    std::ignore = index.put({"/roster/orders/1", encode(job), {}});
     for (const auto* path : {"/roster/orders/2",
                              "/roster/turns/a",
                              "/roster/turns/a/1",
                              "/roster/turns/a/2",
                              "/roster/progress/job%2F1@a"})
-        index.put({path, text, {}});
+        std::ignore = index.put({path, text, {}});
     jobs::Planner planner(1, 0);
     const auto away = [](const auto&) { return jobs::Presence::away; };
     for (const auto hours : {0, 100}) {

@@ -170,7 +170,7 @@ void show_job(std::string_view lines) {
                              "/roster/progress/job%2F1@a"}) {
         const auto line = lines.substr(0, lines.find('\n'));
         lines.remove_prefix(std::min(line.size() + 1, lines.size()));
-        index.put({path, std::string(line), {}});
+        std::ignore = index.put({path, std::string(line), {}});
     }
     static const http::Gate gate(
         std::make_shared<agent::rights::Permissions>(

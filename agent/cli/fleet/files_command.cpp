@@ -159,9 +159,9 @@ int push_set(const Console& console, const FilesOptions& options) {
         return refuse(exit_usage, "name the files and folders to push, or use --from-key");
     const auto local = read_local_files(options.base, options.paths);
     if (!local.value) return refuse(exit_failed, local.error);
-    if (auto fault = find_fault(files::combine(local.value->files));
-        !options.paths.empty() && !fault.empty())
-        return refuse(exit_failed, std::move(fault));
+    if (const auto valid = check_files(files::combine(local.value->files));
+        !options.paths.empty() && valid.failed())
+        return refuse(exit_failed, valid.why());
     for (const auto& link : local.value->links)
         console.err << "roster files push: " << printable(link) << "\n";
     boost::json::object all;

@@ -91,7 +91,7 @@ int run_job(const Console& console, const JobsOptions& options) {
             return misused("the parameter " + printable(param.substr(0, equals)) +
                            " is given twice");
     }
-    if (auto fault = jobs::find_fault(params); !fault.empty()) return misused(std::move(fault));
+    if (const auto valid = jobs::check_params(params); valid.failed()) return misused(valid.why());
     auto body = targets_json(options.flags.targets);
     body["Params"] = value_json(params, &Keys::consul);
     const auto answer =

@@ -3,6 +3,7 @@
 #include "agent/base/host/command.hpp"
 #include "agent/base/host/reload.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <utility>
 
@@ -38,21 +39,23 @@ public:
         : io_(io), disk_(disk), config_(config), staging_(std::move(staging)) {}
 
     coord::Task<InstallReply> perform(const InstallRequest& request) {
-        reply_.error = co_await look();
-        if (!reply_.error.empty() || request.verb == InstallVerb::look) co_return reply_;
-        if (request.verb == InstallVerb::stage) reply_.error = co_await stage(request);
-        if (request.verb == InstallVerb::activate) reply_.error = co_await activate(request.label);
-        if (request.verb == InstallVerb::approve) reply_.error = co_await approve();
-        if (request.verb == InstallVerb::restore) reply_.error = co_await restore();
-        co_await look();
+        auto result = co_await look();
+        if (!result.failed() && request.verb != InstallVerb::look) {
+            if (request.verb == InstallVerb::stage) result = co_await stage(request);
+            if (request.verb == InstallVerb::activate) result = co_await activate(request.label);
+            if (request.verb == InstallVerb::approve) result = co_await approve();
+            if (request.verb == InstallVerb::restore) result = co_await restore();
+            std::ignore = co_await look();
+        }
+        reply_.error = result.why();
         co_return reply_;
     }
 
 private:
-    coord::Task<std::string> look() {
+    coord::Task<coord::Fallible> look() {
         auto found = co_await on_disk(disk_, [this] { return staging_.look(); });
         reply_.installed = std::move(found.value);
-        co_return std::move(found.error);
+        co_return reply_.installed ? coord::Fallible() : coord::failure(std::move(found.error));
     }
 
     [[nodiscard]] bool has(const Label& label) const {
@@ -61,55 +64,57 @@ private:
                !installed.has_links;
     }
 
-    coord::Task<std::string> stage(const InstallRequest& request) {
-        if (has(request.label)) co_return std::string();
+    coord::Task<coord::Fallible> stage(const InstallRequest& request) {
+        if (has(request.label)) co_return coord::Fallible();
         const auto edits = reply_.installed->edits;
         if (!edits.empty() && !request.overwrites)
-            co_return describe_edits(edits) + ": push with --overwrite to set that aside";
+            co_return coord::failure(describe_edits(edits) +
+                                     ": push with --overwrite to set that aside");
         const auto files = co_await on_disk(disk_, [&] { return unpack(request); });
-        if (!files.value) co_return files.error;
+        if (!files.value) co_return coord::failure(files.error);
         const auto staged =
             co_await on_disk(disk_, [&] { return staging_.stage(request.label, *files.value); });
-        if (!staged.value) co_return staged.error;
+        if (!staged.value) co_return coord::failure(staged.error);
         host::Command check{with_folder(config_.check, *staged.value), config_.timeout};
-        const auto checked = co_await host::run_command(io_, std::move(check));
-        auto failure = checked.why();
-        if (!checked.failed()) failure = co_await look();
-        if (failure.empty() && reply_.installed->edits != edits)
-            failure = "while the check ran, " + describe_edits(reply_.installed->edits);
+        auto result = co_await host::run_command(io_, std::move(check));
+        if (!result.failed()) result = co_await look();
+        if (!result.failed() && reply_.installed->edits != edits)
+            result =
+                coord::failure("while the check ran, " + describe_edits(reply_.installed->edits));
         co_await on_disk(disk_, [&] {
-            if (failure.empty())
-                failure = staging_.seal(*staged.value, request.label, *files.value);
-            if (!failure.empty()) staging_.drop(*staged.value);
+            if (!result.failed())
+                result = staging_.seal(*staged.value, request.label, *files.value);
+            if (result.failed()) staging_.drop(*staged.value);
         });
-        co_return failure;
+        co_return result;
     }
 
-    coord::Task<std::string> activate(const Label& label) {
-        if (has(label) && reply_.installed->is_approved) co_return std::string();
-        std::string failure;
+    coord::Task<coord::Fallible> activate(const Label& label) {
+        if (has(label) && reply_.installed->is_approved) co_return coord::Fallible();
+        coord::Fallible result;
         if (!has(label)) {
             const auto sealed =
                 co_await on_disk(disk_, [&] { return staging_.find_sealed(label); });
             reply_.is_unstaged = sealed.empty();
-            if (sealed.empty()) co_return describe(label) + " is not staged";
+            if (sealed.empty()) co_return coord::failure(describe(label) + " is not staged");
             const auto switched =
                 co_await on_disk(disk_, [&] { return staging_.activate(sealed); });
             reply_.note = switched.value.value_or("");
-            failure = switched.error;
+            if (!switched.value) result = coord::failure(switched.error);
         }
-        if (failure.empty()) failure = (co_await reload()).why();
-        if (failure.empty()) co_return failure;
+        if (!result.failed()) result = co_await reload();
+        if (!result.failed()) co_return result;
         const auto again = co_await restore();
-        co_return "went back, because " + failure + (again.empty() ? "" : "; then " + again);
+        co_return coord::failure("went back, because " + result.why() +
+                                 (again.failed() ? "; then " + again.why() : ""));
     }
 
     // If the reload fails, the version stays unapproved, so the keeper reloads again later.
-    coord::Task<std::string> restore() {
-        auto failure = co_await on_disk(disk_, [this] { return staging_.restore(); });
-        if (failure.empty()) failure = (co_await reload()).why();
-        if (failure.empty()) failure = co_await approve();
-        co_return failure;
+    coord::Task<coord::Fallible> restore() {
+        auto result = co_await on_disk(disk_, [this] { return staging_.restore(); });
+        if (!result.failed()) result = co_await reload();
+        if (!result.failed()) result = co_await approve();
+        co_return result;
     }
 
     coord::Task<coord::Fallible> reload() {
@@ -118,7 +123,7 @@ private:
         co_return co_await host::reload(io_, disk_, how, std::move(before));
     }
 
-    coord::Task<std::string> approve() {
+    coord::Task<coord::Fallible> approve() {
         co_return co_await on_disk(disk_, [this] { return staging_.approve(); });
     }
 

@@ -51,6 +51,10 @@ struct KeptSet {
 };
 using SetPtr = std::shared_ptr<KeptSet>;
 
+coord::Fallible outcome_of(const InstallReply& reply) {
+    return reply.error.empty() ? coord::Fallible() : coord::failure(reply.error);
+}
+
 }  // namespace
 
 struct Keeper::State : std::enable_shared_from_this<State> {
@@ -175,25 +179,25 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         set.is_due = false;
         if (client.state() != coord::SessionState::connected)
             co_return true;  // A connect wakes it.
-        std::string error = engine.why_off();
-        if (!error.empty()) {
-            settle(set, Decision(), std::move(error));
+        if (const auto enabled = engine.check_enabled(); enabled.failed()) {
+            settle(set, Decision(), enabled.why());
             co_return false;
         }
         const auto decision = co_await read_decision(set);
         if (!decision) co_return false;
         const InstallRequest look{InstallVerb::look};
-        error = (co_await ask(set, look)).error;
+        auto result = outcome_of(co_await ask(set, look));
         const auto plan = plan_catch_up(*decision, options.node, set.installed, set.is_returning);
-        if (plan.take && error.empty()) {
+        if (plan.take && !result.failed()) {
             settle(set, *decision, set.report.error);
             if (!options.knows_servers()) co_return false;
-            error = co_await take(set, *plan.take);
+            result = co_await take(set, *plan.take);
         }
-        if (!error.empty() && error != set.report.error)
-            coord::logger("agent.files").error("behind set={} why=\"{}\"", set.config.set, error);
-        settle(set, *decision, error);
-        co_return error.empty();
+        if (result.failed() && result.why() != set.report.error)
+            coord::logger("agent.files")
+                .error("behind set={} why=\"{}\"", set.config.set, result.why());
+        settle(set, *decision, result.why());
+        co_return !result.failed();
     }
 
     // Tells the cluster what the host has now, and lets its services wait or pass.
@@ -244,16 +248,18 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         co_return reply;
     }
 
-    coord::Task<std::string> stage(KeptSet& set, Label label, bool overwrites) {
+    coord::Task<coord::Fallible> stage(KeptSet& set, Label label, bool overwrites) {
         const auto found = co_await client.get_data(version_path(set.config.set, label.number));
-        if (!found) co_return "cannot read " + describe(label) + ": " + found.error().message();
+        if (!found)
+            co_return coord::failure("cannot read " + describe(label) + ": " +
+                                     found.error().message());
         InstallRequest request{
             InstallVerb::stage, {}, label, coord::to_base64(found->data), overwrites};
-        co_return (co_await ask(set, std::move(request))).error;
+        co_return outcome_of(co_await ask(set, std::move(request)));
     }
 
     // Activates the version, and goes back if that breaks a service.
-    coord::Task<std::string> take(KeptSet& set, Label label) {
+    coord::Task<coord::Fallible> take(KeptSet& set, Label label) {
         ServiceTrial trial(client.io(), checks);
         if (!set.config.services.empty())
             co_await trial.begin(
@@ -261,32 +267,33 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         const InstallRequest activate{InstallVerb::activate, {}, label};
         auto reply = co_await ask(set, activate);
         if (reply.is_unstaged) {
-            auto refusal = co_await stage(set, label, true);
-            if (!refusal.empty()) co_return refusal;
+            auto staged = co_await stage(set, label, true);
+            if (staged.failed()) co_return staged;
             reply = co_await ask(set, activate);
         }
-        if (reply.error.empty() && reply.installed->is_approved) co_return std::string();
+        auto result = outcome_of(reply);
+        if (!result.failed() && reply.installed->is_approved) co_return coord::Fallible();
         set.report.note = reply.note;
-        if (reply.error.empty()) reply.error = co_await confirm(set, trial);
+        if (!result.failed()) result = co_await confirm(set, trial);
         co_await trial.refresh();
-        (reply.error.empty() ? activations : failures).add();
-        if (reply.error.empty())
+        (result.failed() ? failures : activations).add();
+        if (!result.failed())
             coord::logger("agent.files")
                 .info("activated set={} version={} note=\"{}\"",
                       set.config.set,
                       label.number,
                       reply.note);
-        co_return reply.error;
+        co_return result;
     }
 
-    coord::Task<std::string> confirm(KeptSet& set, ServiceTrial& trial) {
-        const auto failure = co_await trial.await_passing(set.config.timeout);
-        const InstallRequest next{failure.empty() ? InstallVerb::approve : InstallVerb::restore};
-        auto again = (co_await ask(set, next)).error;
-        if (failure.empty()) co_return again;
-        if (again.empty()) again = co_await trial.await_passing(set.config.timeout);
-        co_return "went back, because after the reload " + failure +
-            (again.empty() ? "" : "; then " + again);
+    coord::Task<coord::Fallible> confirm(KeptSet& set, ServiceTrial& trial) {
+        const auto passed = co_await trial.await_passing(set.config.timeout);
+        const InstallRequest next{passed.failed() ? InstallVerb::restore : InstallVerb::approve};
+        auto again = outcome_of(co_await ask(set, next));
+        if (!passed.failed()) co_return again;
+        if (!again.failed()) again = co_await trial.await_passing(set.config.timeout);
+        co_return coord::failure("went back, because after the reload " + passed.why() +
+                                 (again.failed() ? "; then " + again.why() : ""));
     }
 
     // ---- tasks
@@ -304,19 +311,21 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         const auto set = found->second;
         const auto lock = co_await set->mutex.lock();
         const bool is_vote = task.step == stage_step;
+        coord::Fallible result;
         if (is_vote)
-            task.why = co_await stage(*set, *label, task.params.contains(overwrite_param));
+            result = co_await stage(*set, *label, task.params.contains(overwrite_param));
         else
-            task.why = co_await activate(*set, *label, claimed);
+            result = co_await activate(*set, *label, claimed);
         const auto failed = is_vote ? jobs::TaskState::refused : jobs::TaskState::failed;
-        task.state = task.why.empty() ? jobs::TaskState::done : failed;
-        if (!task.why.empty())
-            coord::logger("agent.files")
-                .warn("{} failed set={} why=\"{}\"", task.step, task.name, task.why);
-        if (!task.why.empty()) set->wake();
+        task.state = result.failed() ? failed : jobs::TaskState::done;
+        task.why = result.why();
+        if (!result.failed()) co_return;
+        coord::logger("agent.files")
+            .warn("{} failed set={} why=\"{}\"", task.step, task.name, task.why);
+        set->wake();
     }
 
-    coord::Task<std::string> activate(KeptSet& set, Label label, jobs::ClaimedTask& claimed) {
+    coord::Task<coord::Fallible> activate(KeptSet& set, Label label, jobs::ClaimedTask& claimed) {
         auto decision = co_await read_decision(set);
         while (!decision && !claimed.is_abandoned()) {
             boost::asio::steady_timer pause(client.io(), first_retry);
@@ -324,14 +333,14 @@ struct Keeper::State : std::enable_shared_from_this<State> {
             decision = co_await read_decision(set);
         }
         if (!decision || !may_activate(*decision, options.node, label))
-            co_return describe(label) + " is no longer decided";
+            co_return coord::failure(describe(label) + " is no longer decided");
         set.report.note.clear();
-        auto failure = co_await take(set, label);
+        auto taken = co_await take(set, label);
         claimed.task.output = set.report.note;
         claimed.task.output_bytes = std::ssize(set.report.note);
-        if (failure.empty()) settle(set, *decision, {});
+        if (!taken.failed()) settle(set, *decision, {});
         co_await writer.reached(report_path(options.node), report_patience);
-        co_return failure;
+        co_return taken;
     }
 
     coord::Client& client;

@@ -28,7 +28,7 @@ struct KeeperOptions {
     std::string node;
     std::vector<config::FilesConfig> sets;
     std::filesystem::path data_dir;
-    std::function<bool()> knows_servers;  // so that JobEngine::why_off() is reliable
+    std::function<bool()> knows_servers;  // so that JobEngine::check_enabled() is reliable
 };
 
 class Keeper final : public jobs::TaskHandler {

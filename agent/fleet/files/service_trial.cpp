@@ -37,15 +37,15 @@ coord::Task<void> ServiceTrial::begin(std::vector<std::string> check_ids) {
     }
 }
 
-coord::Task<std::string> ServiceTrial::await_passing(std::chrono::milliseconds patience) {
+coord::Task<coord::Fallible> ServiceTrial::await_passing(std::chrono::milliseconds patience) {
     const auto deadline = std::chrono::steady_clock::now() + patience;
     while (!passed_.empty()) {
         pause_.expires_after(trial_pause);
         co_await pause_.async_wait(coord::use_tuple);
-        auto failure = co_await find_failure();
-        if (failure.empty() || std::chrono::steady_clock::now() >= deadline) co_return failure;
+        auto tried = co_await try_checks();
+        if (!tried.failed() || std::chrono::steady_clock::now() >= deadline) co_return tried;
     }
-    co_return std::string();
+    co_return coord::Fallible();
 }
 
 coord::Task<void> ServiceTrial::refresh() {
@@ -58,14 +58,14 @@ coord::Task<void> ServiceTrial::refresh() {
     }
 }
 
-coord::Task<std::string> ServiceTrial::find_failure() {
+coord::Task<coord::Fallible> ServiceTrial::try_checks() {
     for (const auto& id : passed_) {
         const auto status = co_await runner_.try_once(id);
         if (status.health == Health::critical)
-            co_return "check " + id +
-                " fails: " + status.output.substr(0, status.output.find('\n'));
+            co_return coord::failure(
+                "check " + id + " fails: " + status.output.substr(0, status.output.find('\n')));
     }
-    co_return std::string();
+    co_return coord::Fallible();
 }
 
 }  // namespace agent::files

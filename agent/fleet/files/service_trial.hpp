@@ -9,6 +9,7 @@
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/registry/local_service.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -31,14 +32,14 @@ public:
 
     // Call it before the reload.
     coord::Task<void> begin(std::vector<std::string> check_ids);
-    // Waits until the checks pass again. Returns the failure of one that does not, or nothing.
-    coord::Task<std::string> await_passing(std::chrono::milliseconds patience);
+    // Waits until the checks pass again. Fails if one does not.
+    coord::Task<coord::Fallible> await_passing(std::chrono::milliseconds patience);
     // Runs the checks so that their results count, and waits a moment until they pass. Otherwise
     // a failure under the former files would stay until the next interval.
     coord::Task<void> refresh();
 
 private:
-    coord::Task<std::string> find_failure();
+    coord::Task<coord::Fallible> try_checks();
 
     checks::CheckRunner& runner_;
     boost::asio::steady_timer pause_;

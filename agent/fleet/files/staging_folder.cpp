@@ -30,15 +30,16 @@ constexpr ::mode_t open_mode = 0755;
     throw std::system_error(errno, std::generic_category(), "cannot " + what + " " + path.string());
 }
 
-// The edge of this file: exceptions of the file system become error messages.
+// The edge of this file: exceptions of the file system become failures.
 template <class Work>
-std::string attempt(Work work) {
+coord::Fallible attempt(Work work) {
     try {
         work();
     } catch (const fs::filesystem_error& failed) {
-        return "cannot change " + failed.path1().string() + ": " + failed.code().message();
+        return coord::failure("cannot change " + failed.path1().string() + ": " +
+                              failed.code().message());
     } catch (const std::runtime_error& failed) {
-        return failed.what();
+        return coord::failure(failed.what());
     }
     return {};
 }
@@ -46,7 +47,7 @@ std::string attempt(Work work) {
 template <class Work>
 Parsed<std::invoke_result_t<Work>> attempt_for_value(Work work) {
     Parsed<std::invoke_result_t<Work>> result;
-    result.error = attempt([&] { result.value = work(); });
+    result.error = attempt([&] { result.value = work(); }).why();
     return result;
 }
 
@@ -275,7 +276,7 @@ std::vector<std::string> StagingFolder::find_edits() const {
 
 StagingFolder::Path StagingFolder::find_sealed(const Label& label) const {
     Path found;
-    attempt([&] {
+    std::ignore = attempt([&] {
         if (label.number == 0 && is_there(folder_ / originals)) found = folder_ / originals;
         for (const auto& entry : fs::directory_iterator(folder_)) {
             const auto& version = entry.path();
@@ -292,7 +293,7 @@ StagingFolder::Path StagingFolder::find_sealed(const Label& label) const {
 
 Parsed<StagingFolder::Path> StagingFolder::stage(const Label& label, const Files& files) {
     Path staged;
-    auto error = attempt([&] {
+    const auto written = attempt([&] {
         for (const auto& [name, target] : into_) check_target(name, target, files);
         before_change_();
         make_open_folder(folder_);
@@ -301,9 +302,9 @@ Parsed<StagingFolder::Path> StagingFolder::stage(const Label& label, const Files
                             [](const auto& path) { return !is_there(path); });
         write_files(staged, files);
     });
-    if (error.empty()) return {std::move(staged), {}};
+    if (!written.failed()) return {std::move(staged), {}};
     if (!staged.empty()) drop(staged);
-    return {{}, std::move(error)};
+    return {{}, written.why()};
 }
 
 void StagingFolder::prune() {
@@ -350,7 +351,7 @@ void StagingFolder::write_files(const Path& staged, const Files& files) {
     coord::sync_directory(staged);
 }
 
-std::string StagingFolder::seal(const Path& staged, const Label& label, const Files& files) {
+coord::Fallible StagingFolder::seal(const Path& staged, const Label& label, const Files& files) {
     return attempt([&] {
         const auto manifest = make_manifest(label, into_, files);
         if (const auto changed = compare(manifest, staged); !changed.empty())
@@ -522,7 +523,7 @@ void StagingFolder::switch_to(const Path& text) {
     for (const auto& [name, target] : into_) unlink_target(name, target);
 }
 
-std::string StagingFolder::restore() {
+coord::Fallible StagingFolder::restore() {
     return attempt([this] {
         const auto good = read_link(folder_ / previous_link);
         if (good.empty()) return;
@@ -531,7 +532,7 @@ std::string StagingFolder::restore() {
     });
 }
 
-std::string StagingFolder::approve() {
+coord::Fallible StagingFolder::approve() {
     return attempt([this] {
         before_change_();
         for (const auto& [name, target] : into_) remove_tree(spare_of(target));  // of a crash

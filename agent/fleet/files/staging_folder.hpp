@@ -23,6 +23,7 @@
 // Fails:   an error message with the file and the cause.
 
 #include "agent/fleet/files/version.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <filesystem>
 #include <functional>
@@ -73,7 +74,7 @@ public:
     // versions that are not in use.
     Parsed<Path> stage(const Label& label, const Files& files);
     // After the check: allows the staged folder to be activated, unless the check has changed it.
-    std::string seal(const Path& staged, const Label& label, const Files& files);
+    coord::Fallible seal(const Path& staged, const Label& label, const Files& files);
     void drop(const Path& staged);
     // Returns a sealed folder with this version that is not current; empty if there is none.
     [[nodiscard]] Path find_sealed(const Label& label) const;
@@ -81,9 +82,9 @@ public:
     // Switches to the folder. Returns a note about the edits that it has set aside.
     Parsed<std::string> activate(const Path& sealed);
     // Switches back to the last approved version.
-    std::string restore();
+    coord::Fallible restore();
     // Call it when the program has been reloaded, after activate() or restore().
-    std::string approve();
+    coord::Fallible approve();
 
 private:
     [[nodiscard]] Path link_text(const std::string& name, const Path& target) const;

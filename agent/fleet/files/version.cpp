@@ -25,20 +25,22 @@ std::string name_the_largest(const Files& files) {
 
 }  // namespace
 
-std::string find_fault(const Files& files) {
-    if (files.empty()) return "a version needs at least one file";
+coord::Fallible check_files(const Files& files) {
+    if (files.empty()) return coord::failure("a version needs at least one file");
     if (files.size() > files_max)
-        return "a version may have at most " + std::to_string(files_max) + " files";
+        return coord::failure("a version may have at most " + std::to_string(files_max) + " files");
     for (const auto& [name, file] : files) {
-        if (const auto checked = check_file_name(name); checked.failed()) return checked.why();
-        if (name.ends_with('/') && file != File()) return "the folder " + name + " has content";
+        if (auto checked = check_file_name(name); checked.failed()) return checked;
+        if (name.ends_with('/') && file != File())
+            return coord::failure("the folder " + name + " has content");
         const auto below = files.lower_bound(name + "/");
         if (below != files.end() && below->first.starts_with(name + "/"))
-            return name + " is both a file and a folder";
+            return coord::failure(name + " is both a file and a folder");
     }
     if (const auto size = size_of(files); size > version_bytes_max)
-        return "the files have " + in_kib(size) + ", and a version may have at most " +
-               in_kib(version_bytes_max) + "; " + name_the_largest(files);
+        return coord::failure("the files have " + in_kib(size) +
+                              ", and a version may have at most " + in_kib(version_bytes_max) +
+                              "; " + name_the_largest(files));
     return {};
 }
 
@@ -93,7 +95,7 @@ Parsed<Files> decode_files(std::string_view bytes) {
             std::string(rest.substr(end + 1, size)), rest.front() == 'x'};
         rest.remove_prefix(end + 1 + size);
     }
-    if (auto fault = find_fault(files); !fault.empty()) return {{}, std::move(fault)};
+    if (const auto valid = check_files(files); valid.failed()) return {{}, valid.why()};
     if (encode(files) != bytes) return {{}, damaged};
     return {std::move(files), {}};
 }

@@ -9,6 +9,7 @@
 
 #include "agent/base/model/fields.hpp"
 #include "agent/base/model/file_name.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,8 +46,8 @@ constexpr auto fields_of(const Label*) {
     };
 }
 
-// Returns an error message; empty if there is no fault.
-std::string find_fault(const Files& files);
+// Fails if the files cannot be a version.
+coord::Fallible check_files(const Files& files);
 
 // Whether `name` is `entry`, or lies below it if that ends with a slash.
 bool is_within(std::string_view name, std::string_view entry);

@@ -247,13 +247,14 @@ struct VersionStore::State : std::enable_shared_from_this<State> {
         if (request.keeps) gathered = co_await read_kept(request, records.decision, hosts);
         if (gathered.refusal != Refusal::none) co_return gathered;
         gathered.files = combine(request.files, std::move(gathered.files));
-        gathered.why = find_fault(gathered.files);
-        if (!gathered.why.empty()) gathered.refusal = Refusal::invalid;
+        if (const auto valid = check_files(gathered.files); valid.failed())
+            co_return StoredVersion{Refusal::invalid, valid.why()};
         co_return gathered;
     }
 
     coord::Task<JobAnswer> push(const PushRequest& request) {
-        if (auto why = engine.why_off(); !why.empty()) co_return JobAnswer{Refusal::off, why};
+        if (const auto enabled = engine.check_enabled(); enabled.failed())
+            co_return JobAnswer{Refusal::off, enabled.why()};
         const auto& set = request.set;
         const auto synced = co_await client.sync(std::string(files_root));
         if (!synced) co_return JobAnswer{Refusal::unavailable, no_core};

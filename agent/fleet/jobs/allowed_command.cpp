@@ -20,17 +20,17 @@ bool is_plain_text(std::string_view text) {
     return true;
 }
 
-std::string find_mismatch(const config::CommandConfig& command, const Params& params) {
+coord::Fallible match_params(const config::CommandConfig& command, const Params& params) {
     for (const auto& [name, value] : params)
         if (!command.params.contains(name))
-            return command.name + " has no parameter \"" + name + "\"";
+            return coord::failure(command.name + " has no parameter \"" + name + "\"");
     for (const auto& [name, pattern] : command.params) {
         const auto given = params.find(name);
         if (given == params.end())
-            return command.name + " needs the parameter " + name + "=" + pattern;
+            return coord::failure(command.name + " needs the parameter " + name + "=" + pattern);
         const auto compiled = Pattern::compile(config::as_a_whole(pattern));
         if (!compiled.value || !compiled.value->is_in(given->second))
-            return "the parameter " + name + " must match " + pattern;
+            return coord::failure("the parameter " + name + " must match " + pattern);
     }
     return {};
 }
@@ -50,19 +50,21 @@ std::string with_params(std::string_view word, const Params& params) {
 
 }  // namespace
 
-std::string find_fault(const Params& params) {
+coord::Fallible check_params(const Params& params) {
     if (params.size() > params_max)
-        return "a command can have at most " + std::to_string(params_max) + " parameters";
+        return coord::failure("a command can have at most " + std::to_string(params_max) +
+                              " parameters");
     for (const auto& [name, value] : params) {
         if (!is_plain_name(name))
-            return "the name of a parameter must have letters, digits, hyphens and underscores "
-                   "only";
+            return coord::failure(
+                "the name of a parameter must have letters, digits, hyphens and underscores "
+                "only");
         if (value.size() > param_bytes_max)
-            return "the parameter " + name + " is longer than " + std::to_string(param_bytes_max) +
-                   " bytes";
+            return coord::failure("the parameter " + name + " is longer than " +
+                                  std::to_string(param_bytes_max) + " bytes");
         if (!is_plain_text(value))
-            return "the parameter " + name +
-                   " must be one line of text, without control characters";
+            return coord::failure("the parameter " + name +
+                                  " must be one line of text, without control characters");
     }
     return {};
 }
@@ -74,9 +76,9 @@ Parsed<config::CommandConfig> allow_command(const std::vector<config::CommandCon
     });
     if (found == commands.end())
         return {{}, "its configuration has no [[command]] \"" + request.command + "\""};
-    if (auto fault = find_fault(request.params); !fault.empty()) return {{}, std::move(fault)};
-    if (auto fault = find_mismatch(*found, request.params); !fault.empty())
-        return {{}, std::move(fault)};
+    if (const auto valid = check_params(request.params); valid.failed()) return {{}, valid.why()};
+    if (const auto matched = match_params(*found, request.params); matched.failed())
+        return {{}, matched.why()};
     auto command = *found;
     for (auto& word : command.run) word = with_params(word, request.params);
     return {std::move(command), {}};

@@ -9,6 +9,7 @@
 
 #include "agent/base/config/settings/commands.hpp"
 #include "agent/fleet/jobs/launcher.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <string>
 #include <string_view>
@@ -23,8 +24,8 @@ inline constexpr const char* command_kind = "command";
 Parsed<config::CommandConfig> allow_command(const std::vector<config::CommandConfig>& commands,
                                             const RunRequest& request);
 
-// Returns why no host would take these parameters; empty if one may.
-std::string find_fault(const Params& params);
+// Fails if no host would take these parameters.
+coord::Fallible check_params(const Params& params);
 
 // `api`: an address of the agent's HTTP API; empty: the default.
 std::vector<std::pair<std::string, std::string>> environment_of(const RunRequest& request,

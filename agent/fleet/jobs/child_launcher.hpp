@@ -16,6 +16,10 @@
 #include <memory>
 #include <string>
 
+namespace agent::config {
+struct Config;
+}
+
 namespace agent::jobs {
 
 class ChildLauncher : public Launcher {

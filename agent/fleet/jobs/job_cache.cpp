@@ -24,8 +24,8 @@ JobCache::JobCache(coord::Client& client, std::function<std::int64_t()> clock_ms
 
 coord::TreeCacheCallbacks JobCache::callbacks() {
     const auto put = [this](const coord::CachedZnode& znode) {
-        const auto error = index_.put(znode);
-        error.empty() ? skipped_.forget(znode.path) : skipped_.add(znode.path, error);
+        const auto taken = index_.put(znode);
+        taken.failed() ? skipped_.add(znode.path, taken.why()) : skipped_.forget(znode.path);
     };
     const auto removed = [this](std::string_view path, coord::Zxid) {
         skipped_.forget(path);

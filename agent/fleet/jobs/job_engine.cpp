@@ -29,8 +29,8 @@ JobAnswer refuse_without_core() {
     return refuse(Refusal::unavailable, "the core has not answered: look at 'roster status'");
 }
 
-// Returns why a new job must wait; empty if it need not.
-std::string find_obstacle(const JobIndex& index, const JobRequest& request) {
+// Fails if the new job must wait for others.
+coord::Fallible admit_job(const JobIndex& index, const JobRequest& request) {
     std::size_t running = 0;
     for (const auto& [number, entry] : index.jobs()) {
         if (!entry.is_running()) continue;
@@ -38,11 +38,12 @@ std::string find_obstacle(const JobIndex& index, const JobRequest& request) {
         const auto& other = entry.job->value;
         if (request.is_exclusive && other.kind == request.job.kind &&
             other.name == request.job.name)
-            return "job " + std::to_string(number) + " of " + other.by +
-                   " is still running for \"" + other.name + "\"";
+            return coord::failure("job " + std::to_string(number) + " of " + other.by +
+                                  " is still running for \"" + other.name + "\"");
     }
     if (running < running_jobs_max) return {};
-    return std::to_string(running) + " jobs are running: wait for one, or cancel it";
+    return coord::failure(std::to_string(running) +
+                          " jobs are running: wait for one, or cancel it");
 }
 
 }  // namespace
@@ -52,8 +53,9 @@ struct JobEngine::State {
         : client(of_agent),
           catalog(known),
           options(std::move(given)),
-          receiver(client,
-                   {options.node, [this] { return knows_hosts; }, [this] { return why_off(); }}),
+          receiver(
+              client,
+              {options.node, [this] { return knows_hosts; }, [this] { return check_enabled(); }}),
           progress(client, options.node, [this](auto number) {
               return receiver.is_performing(number);
           }) {
@@ -77,18 +79,20 @@ struct JobEngine::State {
             servers.erase(record.name);
     }
 
-    [[nodiscard]] std::string why_off() const {
+    coord::Fallible check_enabled() const {
         if (!cache && !link)
-            return "jobs are off, because every client of this ensemble could write one: they "
-                   "need Roster's own core, and hosts that have joined it with 'roster join'";
+            return coord::failure(
+                "jobs are off, because every client of this ensemble could write one: they "
+                "need Roster's own core, and hosts that have joined it with 'roster join'");
         if (!options.is_guarded())
-            return "jobs are off, because anyone could write one: set access_control = \"on\" "
-                   "on " +
-                   options.node;
+            return coord::failure(
+                "jobs are off, because anyone could write one: set access_control = \"on\" "
+                "on " +
+                options.node);
         for (const auto& [name, server] : servers) {
             if (!knows_jobs(server->record.version))
-                return "jobs are off until all servers are upgraded: " + name +
-                       " would let any host write one";
+                return coord::failure("jobs are off until all servers are upgraded: " + name +
+                                      " would let any host write one");
         }
         return {};
     }
@@ -161,7 +165,8 @@ struct JobEngine::State {
     }
 
     coord::Task<JobAnswer> submit(JobRequest request) {
-        if (auto why = why_off(); !why.empty()) co_return refuse(Refusal::off, std::move(why));
+        if (const auto enabled = check_enabled(); enabled.failed())
+            co_return refuse(Refusal::off, enabled.why());
         if (!knows_hosts) co_return refuse_without_core();
         if (!co_await catch_up()) co_return refuse_without_core();
         auto answer = choose(request);
@@ -169,8 +174,8 @@ struct JobEngine::State {
         for (int attempt = 0; attempt < submit_attempts_max; ++attempt) {
             // The agent that creates the next number has seen all jobs before it.
             const auto& jobs = cache->index().jobs();
-            if (auto why = find_obstacle(cache->index(), request); !why.empty())
-                co_return refuse(Refusal::conflict, std::move(why));
+            if (const auto admitted = admit_job(cache->index(), request); admitted.failed())
+                co_return refuse(Refusal::conflict, admitted.why());
             answer.number = jobs.empty() ? 1 : jobs.rbegin()->first + 1;
             auto ops = request.with;
             ops.insert(ops.begin(), coord::CreateOp{job_path(answer.number), encode(answer.job)});
@@ -284,7 +289,7 @@ void JobEngine::begin(coord::Zxid fence) {
 
 void JobEngine::end() { state_->dispatcher.reset(); }
 
-std::string JobEngine::why_off() const { return state_->why_off(); }
+coord::Fallible JobEngine::check_enabled() const { return state_->check_enabled(); }
 
 coord::Task<JobAnswer> JobEngine::submit(JobRequest request) {
     assert(state_->cache);

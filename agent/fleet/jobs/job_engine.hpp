@@ -5,13 +5,14 @@
 // Fed by:  http, with new jobs; the catalog and the bulletins; Master, when this agent must give out tasks.
 // Read by: http, through cache(); the handlers.
 // Thread:  agent. metrics() may be called from any thread.
-// Holds:   jobs are off unless the core keeps others from writing them: see why_off().
+// Holds:   jobs are off unless the core keeps others from writing them: see check_enabled().
 
 #include "agent/base/net/http_client.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/fleet/jobs/job_request.hpp"
 #include "agent/fleet/jobs/task_handler.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/base/tls_context.hpp"
 #include "coord/client/client.hpp"
@@ -59,8 +60,8 @@ public:
     void begin(coord::Zxid fence);  // as the master
     void end();
 
-    // Empty if jobs are possible.
-    [[nodiscard]] std::string why_off() const;
+    // Fails if jobs are off.
+    coord::Fallible check_enabled() const;
     // These two need a server's agent.
     coord::Task<JobAnswer> submit(JobRequest request);
     coord::Task<JobAnswer> cancel(Number number, std::string by, coord::Note note);

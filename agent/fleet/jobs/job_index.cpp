@@ -29,6 +29,11 @@ JobZnode read_job_znode(std::string_view path) {
     return number ? JobZnode{Kind::task, std::move(*host), *number} : JobZnode();
 }
 
+// The value of a malformed record is replaced, so only the decoder's error tells.
+coord::Fallible outcome_of_decoding(const std::string& error) {
+    return error.empty() ? coord::Fallible() : coord::failure(error);
+}
+
 }  // namespace
 
 const Stored<HostTask>* JobEntry::find_task(std::string_view host) const {
@@ -45,7 +50,7 @@ TaskState JobEntry::state_of(std::string_view host) const {
     return is_running() ? TaskState::waiting : TaskState::skipped;
 }
 
-std::string JobIndex::put(const coord::CachedZnode& znode) {
+coord::Fallible JobIndex::put(const coord::CachedZnode& znode) {
     const auto [kind, host, number] = read_job_znode(znode.path);
     switch (kind) {
         case JobZnode::Kind::job: return put_job(number, znode);
@@ -55,25 +60,25 @@ std::string JobIndex::put(const coord::CachedZnode& znode) {
             auto read = decode_offers(znode.data);
             offers_[host] = std::move(read.value).value_or(Offers());
             ++stamp_;
-            return read.error;
+            return outcome_of_decoding(read.error);
         }
         case JobZnode::Kind::other: break;
     }
-    return "its name is neither a host nor a number";
+    return coord::failure("its name is neither a host nor a number");
 }
 
 // A job that cannot be read keeps its number, and is removed like one that has failed.
-std::string JobIndex::put_job(Number number, const coord::CachedZnode& znode) {
+coord::Fallible JobIndex::put_job(Number number, const coord::CachedZnode& znode) {
     auto read = decode_job(znode.data);
     if (!read.value)
         read.value = Job{.state = JobState::failed, .why = "malformed job: " + read.error};
     auto& entry = entries_[number];
     entry.job = store(std::move(*read.value), znode.stat);
     entry.stamp = stamp_;
-    return read.error;
+    return outcome_of_decoding(read.error);
 }
 
-std::string
+coord::Fallible
 JobIndex::put_task(const std::string& host, Number number, const coord::CachedZnode& znode) {
     auto read = decode_task(znode.data);
     if (read.value && read.value->state == TaskState::waiting) read = {{}, "it has no state"};
@@ -83,16 +88,17 @@ JobIndex::put_task(const std::string& host, Number number, const coord::CachedZn
     auto& entry = entries_[number];
     entry.tasks.insert_or_assign(host, store(std::move(*read.value), znode.stat));
     entry.stamp = stamp_;
-    return read.error;
+    return outcome_of_decoding(read.error);
 }
 
-std::string JobIndex::put_progress(const coord::CachedZnode& znode) {
+coord::Fallible JobIndex::put_progress(const coord::CachedZnode& znode) {
     const auto name = read_progress_name(coord::node_name(znode.path));
     auto read = parse_progress(znode.data);
-    if (!read) return "it is not a percentage and a text, such as \"40 copying\"";
+    if (!read) return coord::failure("it is not a percentage and a text, such as \"40 copying\"");
     if (std::max(name.name.size(), name.node.size()) > progress_name_bytes_max)
-        return "its name is too long";
-    if (progress_.size() >= progress_max && !progress_.contains(name)) return "there are too many";
+        return coord::failure("its name is too long");
+    if (progress_.size() >= progress_max && !progress_.contains(name))
+        return coord::failure("there are too many");
     progress_.insert_or_assign(name, Reported{store(std::move(*read), znode.stat)});
     touch_job_of(name);
     return {};

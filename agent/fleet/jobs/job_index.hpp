@@ -6,10 +6,11 @@
 // Thread:  agent; it has no clock.
 // Holds:   a task that cannot be read is `unknown`, so that no host can hold up a job with one.
 //          Progress whose znode disappears without a result is `lost`, and is remembered.
-// Fails:   put() returns why it skips a znode.
+// Fails:   put() fails for a znode that it skips.
 
 #include "agent/fleet/jobs/job.hpp"
 #include "agent/fleet/jobs/progress.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/recipe/tree_cache.hpp"
 
 #include <chrono>
@@ -55,8 +56,7 @@ public:
 
     explicit JobIndex(std::uint64_t first_stamp = 1) : stamp_(first_stamp) {}
 
-    // Returns an error message; empty if it has taken the znode.
-    std::string put(const coord::CachedZnode& znode);
+    coord::Fallible put(const coord::CachedZnode& znode);
     void remove(std::string_view path, std::int64_t now_ms);
     // Forgets progress that has been gone for `progress_kept`.
     void forget(std::int64_t now_ms);
@@ -78,9 +78,10 @@ private:
     Stored<T> store(T value, const coord::Stat& stat) {
         return {std::move(value), stat.version, stat.ctime, stat.mtime, ++stamp_};
     }
-    std::string put_job(Number number, const coord::CachedZnode& znode);
-    std::string put_task(const std::string& host, Number number, const coord::CachedZnode& znode);
-    std::string put_progress(const coord::CachedZnode& znode);
+    coord::Fallible put_job(Number number, const coord::CachedZnode& znode);
+    coord::Fallible
+    put_task(const std::string& host, Number number, const coord::CachedZnode& znode);
+    coord::Fallible put_progress(const coord::CachedZnode& znode);
     void touch_job_of(const ProgressName& progress);
 
     Entries entries_;

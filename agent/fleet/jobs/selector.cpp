@@ -3,6 +3,7 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/decimal.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -23,16 +24,16 @@ std::optional<Term::Key> find_selector_key(std::string_view name) {
     return std::nullopt;
 }
 
-// Returns an error message; empty if the term has the value now.
-std::string add_term_value(Term& term, std::string_view value) {
-    if (value.empty()) return "a value is missing";
+coord::Fallible add_term_value(Term& term, std::string_view value) {
+    if (value.empty()) return coord::failure("a value is missing");
     // Tags and metadata may be any text.
     const bool is_name = term.key == Term::Key::host || term.key == Term::Key::service;
     const bool is_prefix = value.ends_with('*');
     value.remove_suffix(is_prefix ? 1 : 0);
     if (value.starts_with('=') ||
         (is_name && value.find_first_of("*?![]{}|&;=") != std::string_view::npos))
-        return "use KEY=VALUE, with commas between values, and * only at the end of one";
+        return coord::failure(
+            "use KEY=VALUE, with commas between values, and * only at the end of one");
     if (is_prefix)
         term.prefixes.push_back(term.normalize(value));
     else
@@ -40,8 +41,7 @@ std::string add_term_value(Term& term, std::string_view value) {
     return {};
 }
 
-// Returns an error message; empty if the word's terms are in the selector now.
-std::string add_terms(Selector& selector, const std::string& word) {
+coord::Fallible add_terms(Selector& selector, const std::string& word) {
     std::istringstream items(word + ",");
     const auto terms_before = selector.size();
     for (std::string item; std::getline(items, item, ',');) {
@@ -50,16 +50,16 @@ std::string add_terms(Selector& selector, const std::string& word) {
         if (has_key || selector.size() == terms_before) {
             auto name = has_key ? item.substr(0, equals) : "host";
             const auto key = find_selector_key(name);
-            if (!key) return "the keys are service, tag, zone, meta.KEY and host";
+            if (!key) return coord::failure("the keys are service, tag, zone, meta.KEY and host");
             if (selector.size() == terms_max)
-                return "at most " + std::to_string(terms_max) +
-                       " terms are allowed: list hosts as host1,host2";
+                return coord::failure("at most " + std::to_string(terms_max) +
+                                      " terms are allowed: list hosts as host1,host2");
             selector.push_back({*key, std::move(name)});
         }
         auto& term = selector.back();
         term.text += (term.text.empty() ? "" : ",") + item;
-        auto error = add_term_value(term, std::string_view(item).substr(has_key ? equals + 1 : 0));
-        if (!error.empty()) return error;
+        auto added = add_term_value(term, std::string_view(item).substr(has_key ? equals + 1 : 0));
+        if (added.failed()) return added;
     }
     return {};
 }
@@ -95,13 +95,14 @@ Parsed<Selector> parse_selector(const std::vector<std::string>& words) {
     for (const auto& word : words) {
         if (word == "all") continue;
         values += 1 + static_cast<std::size_t>(std::count(word.begin(), word.end(), ','));
-        const auto error = values > values_max
-                               ? "at most " + std::to_string(values_max) + " values are allowed"
-                               : add_terms(selector, word);
-        if (!error.empty())
+        const auto added =
+            values > values_max
+                ? coord::failure("at most " + std::to_string(values_max) + " values are allowed")
+                : add_terms(selector, word);
+        if (added.failed())
             return {{},
                     "cannot choose hosts by \"" + valid_utf8(word, quoted_bytes_max) +
-                        "\": " + error};
+                        "\": " + added.why()};
     }
     return {std::move(selector), {}};
 }

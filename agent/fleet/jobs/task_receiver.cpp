@@ -125,8 +125,9 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
                  task.step,
                  task.by);
         const auto handler = handlers.find(task.kind);
-        task.why = is_new ? why_refused(*claimed) : std::move(task.why);
-        if (is_new && !task.why.empty())
+        const auto admitted = is_new ? admit(*claimed) : coord::Fallible();
+        if (is_new) task.why = admitted.why();
+        if (admitted.failed())
             task.state = TaskState::refused;
         else if (handler != handlers.end() && is_new)
             co_await handler->second->perform(claimed);
@@ -139,12 +140,14 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         co_await claimed->commit();
     }
 
-    [[nodiscard]] std::string why_refused(const TaskReporter& claimed) const {
+    coord::Fallible admit(const TaskReporter& claimed) const {
         const auto& task = claimed.task;
-        if (auto why = options.why_off(); !why.empty()) return why;
-        if (claimed.is_stale()) return "the job is older than " + net::short_duration(rest_max);
+        if (auto enabled = options.check_enabled(); enabled.failed()) return enabled;
+        if (claimed.is_stale())
+            return coord::failure("the job is older than " + net::short_duration(rest_max));
         if (offers.has(task.kind, task.name)) return {};
-        return "its configuration has no [[" + task.kind + "]] \"" + task.name + "\"";
+        return coord::failure("its configuration has no [[" + task.kind + "]] \"" + task.name +
+                              "\"");
     }
 
     coord::Client& client;

@@ -10,6 +10,7 @@
 // Fails:   reports are retried until they are committed, or their task is removed.
 
 #include "agent/fleet/jobs/task_handler.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/client/client.hpp"
 
@@ -22,8 +23,8 @@ namespace agent::jobs {
 
 struct TaskReceiverOptions {
     std::string node;
-    std::function<bool()> is_ready;        // tasks wait while this is false: call look() afterwards
-    std::function<std::string()> why_off;  // tasks are refused unless this is empty
+    std::function<bool()> is_ready;  // tasks wait while this is false: call look() afterwards
+    std::function<coord::Fallible()> check_enabled;  // tasks are refused if it fails
 };
 
 class TaskReceiver {

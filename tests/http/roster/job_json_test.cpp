@@ -11,13 +11,13 @@ protected:
         using agent::jobs::Offers;
         const agent::jobs::Job job{
             .kind = "command", .name = "restart", .steps = {"run"}, .hosts = {"a", "b"}};
-        index.put({"/roster/orders/1", encode(job), {}});
-        index.put(
+        std::ignore = index.put({"/roster/orders/1", encode(job), {}});
+        std::ignore = index.put(
             {"/roster/turns/a/1", R"({"step":"run","state":"running","memo":{"claim":"x"}})", {}});
         for (const std::string host : {"a", "b"})
-            index.put({"/roster/turns/" + host,
-                       encode(Offers{{{"command", "restart"}, {"files", "web"}}}),
-                       {}});
+            std::ignore = index.put({"/roster/turns/" + host,
+                                     encode(Offers{{{"command", "restart"}, {"files", "web"}}}),
+                                     {}});
     }
 
     agent::jobs::JobIndex index;
@@ -31,7 +31,7 @@ TEST_F(JobJson, a_job_counts_its_hosts_and_lists_those_that_have_changed) {
     EXPECT_EQ(whole.at("Turns").as_array().size(), 2U);
     EXPECT_TRUE(encode_job(index, 1, who, stamp).at("Turns").as_array().empty());
 
-    index.put({"/roster/progress/job%2F1@a", "40 copying", {}});
+    std::ignore = index.put({"/roster/progress/job%2F1@a", "40 copying", {}});
 
     const auto changed = encode_job(index, 1, who, stamp).at("Turns").as_array();
     ASSERT_EQ(changed.size(), 1U);

@@ -25,10 +25,10 @@ TEST(FilesServiceTrial, only_checks_that_passed_before_must_pass_again) {
     ServiceTrial trial(io, runner);
     coord::run_task(io, trial.begin({"ill", "well"}));
 
-    EXPECT_EQ(coord::run_task(io, trial.await_passing(coord::test_patience)), "");
+    EXPECT_FALSE(coord::run_task(io, trial.await_passing(coord::test_patience)).failed());
 
     std::filesystem::remove(folder / "well");
-    EXPECT_THAT(coord::run_task(io, trial.await_passing({})), testing::HasSubstr("well"));
+    EXPECT_THAT(coord::run_task(io, trial.await_passing({})).why(), testing::HasSubstr("well"));
 }
 
 TEST(FilesServiceTrial, services_are_named_by_name_or_id) {

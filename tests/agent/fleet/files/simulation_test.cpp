@@ -220,7 +220,8 @@ private:
 
     static void stage(StagingFolder& staging, const Label& label) {
         const auto files = simulated_files(label.number);
-        EXPECT_EQ(staging.seal(staging.stage(label, files).value.value(), label, files), "");
+        EXPECT_FALSE(
+            staging.seal(staging.stage(label, files).value.value(), label, files).failed());
     }
 
     Phase vote(Host& host, StagingFolder& staging) {
@@ -249,10 +250,10 @@ private:
     Phase reload(Host& host, StagingFolder& staging) {
         host.result = happens(15) ? TaskState::failed : TaskState::done;
         if (host.result == TaskState::failed) {
-            EXPECT_EQ(staging.restore(), "");
+            EXPECT_FALSE(staging.restore().failed());
         }
         host.loaded = expect_whole(host);
-        EXPECT_EQ(staging.approve(), "");
+        EXPECT_FALSE(staging.approve().failed());
         return Phase::report;
     }
 

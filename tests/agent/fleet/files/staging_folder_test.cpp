@@ -18,7 +18,8 @@ std::string switch_staging(StagingFolder staging, std::uint32_t number, const Fi
     const auto label = label_of(number, files);
     const auto staged = staging.stage(label, files);
     if (!staged.value) return staged.error;
-    if (auto error = staging.seal(*staged.value, label, files); !error.empty()) return error;
+    if (const auto sealed = staging.seal(*staged.value, label, files); sealed.failed())
+        return sealed.why();
     const auto switched = staging.activate(staging.find_sealed(label));
     return switched.value.value_or(switched.error);
 }
@@ -28,7 +29,7 @@ protected:
     [[nodiscard]] StagingFolder staging() const { return {"web", into()}; }
     std::string take(std::uint32_t number, const Files& files) {
         auto said = switch_staging(staging(), number, files);
-        return said + staging().approve();
+        return said + staging().approve().why();
     }
     [[nodiscard]] InstalledVersion installed() const { return staging().look().value.value(); }
     [[nodiscard]] struct ::stat status(const std::string& name) const {
@@ -140,7 +141,7 @@ TEST_F(FilesStagingFolder, going_back_from_the_first_version_leaves_no_link_to_n
     ASSERT_EQ(switch_staging(staging(), 1, files_with("new")), "");
     EXPECT_FALSE(installed().is_approved);
 
-    EXPECT_EQ(staging().restore(), "");
+    EXPECT_FALSE(staging().restore().failed());
 
     EXPECT_EQ(shown(), before);
     EXPECT_FALSE(fs::is_symlink(etc / "main.conf"));
@@ -169,7 +170,7 @@ TEST_F(FilesStagingFolder, going_back_brings_the_very_files_with_their_links_and
     fs::create_symlink("../main.conf", etc / "site/link");
     const auto inode = status("main.conf").st_ino;
     ASSERT_EQ(switch_staging(staging(), 1, files_with("one")), "");
-    EXPECT_EQ(staging().restore(), "");
+    EXPECT_FALSE(staging().restore().failed());
     EXPECT_EQ(status("main.conf").st_ino, inode);
     EXPECT_EQ(read_text(etc / "site/link"), "old");
     EXPECT_FALSE(fs::exists(etc / ".main.conf.before-roster") || installed().has_links);
@@ -177,7 +178,7 @@ TEST_F(FilesStagingFolder, going_back_brings_the_very_files_with_their_links_and
     ASSERT_EQ(take(1, files_with("one")), "");
     fs::permissions(etc / "site/a", fs::perms(0600));
     ASSERT_EQ(switch_staging(staging(), 2, files_with("two")), "");
-    EXPECT_EQ(staging().restore(), "");
+    EXPECT_FALSE(staging().restore().failed());
     EXPECT_TRUE(show("one"));
     EXPECT_EQ(status("site/a").st_mode & 07777U, 0600U);
 }
@@ -194,10 +195,10 @@ TEST_F(FilesStagingFolder, a_file_that_is_pushed_as_executable_becomes_so) {
 
 TEST_F(FilesStagingFolder, the_links_of_release_0_3_0_work_until_the_next_switch) {
     const auto label = label_of(1, files_with("one"));
-    ASSERT_EQ(staging().seal(staging().stage(label, files_with("one")).value.value(),
-                             label,
-                             files_with("one")),
-              "");
+    ASSERT_FALSE(
+        staging()
+            .seal(staging().stage(label, files_with("one")).value.value(), label, files_with("one"))
+            .failed());
     fs::create_directory(etc / ".roster-web/v0");
     fs::create_symlink("v1", etc / ".roster-web/current");
     for (const std::string name : {"main.conf", "site"}) {
@@ -243,9 +244,9 @@ TEST(FilesStagingFolderCrash,
         });
         try {
             ASSERT_EQ(switch_staging(staging, 1, files_with("one")), "");
-            ASSERT_EQ(staging.approve(), "");
+            ASSERT_FALSE(staging.approve().failed());
             ASSERT_EQ(switch_staging(staging, 2, files_with("two")), "");
-            ASSERT_EQ(staging.restore(), "");
+            ASSERT_FALSE(staging.restore().failed());
             EXPECT_TRUE(paths.show("one"));
             EXPECT_GT(changes, 20U);
         } catch (const Crash&) {

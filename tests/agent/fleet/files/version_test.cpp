@@ -30,9 +30,9 @@ TEST(FilesVersion, a_name_stays_within_its_folder) {
 }
 
 TEST(FilesVersion, a_name_is_a_file_or_a_folder) {
-    EXPECT_NE(find_fault({{"a", {}}, {"a.b", {}}, {"a/b", {}}}), "");
-    EXPECT_NE(find_fault({{"a/", {"content"}}}), "");
-    EXPECT_NE(find_fault({}), "");
+    EXPECT_TRUE(check_files({{"a", {}}, {"a.b", {}}, {"a/b", {}}}).failed());
+    EXPECT_TRUE(check_files({{"a/", {"content"}}}).failed());
+    EXPECT_TRUE(check_files({}).failed());
 }
 
 TEST(FilesVersion, the_limits_name_the_largest_file) {
@@ -41,11 +41,11 @@ TEST(FilesVersion, the_limits_name_the_largest_file) {
     EXPECT_EQ(decode_files(encode(files)).value, files);
 
     files["large"].content += 'x';
-    EXPECT_THAT(find_fault(files), testing::HasSubstr("large"));
+    EXPECT_THAT(check_files(files).why(), testing::HasSubstr("large"));
 
     Files many;
     for (std::size_t i = 0; i <= files_max; ++i) many[std::to_string(i)] = {};
-    EXPECT_NE(find_fault(many), "");
+    EXPECT_TRUE(check_files(many).failed());
 }
 
 TEST(FilesVersion, bytes_that_we_would_not_write_are_refused) {

@@ -45,7 +45,7 @@ protected:
 
 TEST_F(JobEngineTest, a_job_reaches_its_host_through_the_master) {
     auto& server = start_server();
-    TaskReceiver receiver(client, {"a", [] { return true; }, [] { return ""; }});
+    TaskReceiver receiver(client, {"a", [] { return true; }, [] { return coord::Fallible(); }});
     receiver.add("command", handler);
     receiver.offer("command", {{.name = "restart"}});
     receiver.start();
@@ -89,7 +89,7 @@ TEST_F(JobEngineTest, a_dry_run_writes_nothing) {
 
 TEST_F(JobEngineTest, a_dry_run_refuses_the_parameters_that_a_host_would_refuse) {
     auto& server = start_server();
-    TaskReceiver receiver(client, {"a", [] { return true; }, [] { return ""; }});
+    TaskReceiver receiver(client, {"a", [] { return true; }, [] { return coord::Fallible(); }});
     receiver.offer("command", {{.name = "restart", .params = {{"unit", "[a-z]+"}}}});
     receiver.start();
     ASSERT_TRUE(await([&] { return read(offers_path("a")) != "(none)"; }));
@@ -107,8 +107,8 @@ TEST_F(JobEngineTest, a_dry_run_refuses_the_parameters_that_a_host_would_refuse)
 }
 
 TEST_F(JobEngineTest, jobs_are_off_where_others_could_write_them) {
-    EXPECT_EQ(start_server().why_off(), "");
-    EXPECT_NE(start_server(false).why_off(), "");
+    EXPECT_FALSE(start_server().check_enabled().failed());
+    EXPECT_TRUE(start_server(false).check_enabled().failed());
     is_guarded = false;
     EXPECT_EQ(run(start_server().submit(restart)).refusal, Refusal::off);
     is_guarded = true;

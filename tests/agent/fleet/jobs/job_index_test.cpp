@@ -10,9 +10,10 @@ namespace {
 TEST(JobIndexTest, tasks_may_be_read_before_their_job) {
     JobIndex index;
 
-    index.put({task_path("a", 1), encode(HostTask{.step = "run", .state = TaskState::done}), {}});
+    std::ignore = index.put(
+        {task_path("a", 1), encode(HostTask{.step = "run", .state = TaskState::done}), {}});
     EXPECT_EQ(index.find(1), nullptr);
-    index.put({job_path(1), encode(job_for({"a", "b"})), {}});
+    std::ignore = index.put({job_path(1), encode(job_for({"a", "b"})), {}});
 
     EXPECT_EQ(index.find(1)->state_of("a"), TaskState::done);
     EXPECT_EQ(index.find(1)->state_of("b"), TaskState::waiting);
@@ -20,18 +21,18 @@ TEST(JobIndexTest, tasks_may_be_read_before_their_job) {
 
 TEST(JobIndexTest, a_report_that_makes_no_sense_is_an_unknown_result) {
     JobIndex index;
-    index.put({job_path(1), encode(job_for({"a"})), {}});
+    std::ignore = index.put({job_path(1), encode(job_for({"a"})), {}});
 
     for (const auto* report : {"\xFF", R"({"state":"waiting"})", R"({"state":"fine"})"}) {
-        EXPECT_NE(index.put({task_path("a", 1), report, {}}), "");
+        EXPECT_TRUE(index.put({task_path("a", 1), report, {}}).failed());
         EXPECT_EQ(index.find(1)->state_of("a"), TaskState::unknown);
     }
 }
 
 TEST(JobIndexTest, progress_that_goes_without_a_result_is_lost_for_an_hour) {
     JobIndex index;
-    index.put({"/roster/progress/import@a", "40 copying", {}});
-    index.put({"/roster/progress/export", "100", {}});
+    std::ignore = index.put({"/roster/progress/import@a", "40 copying", {}});
+    std::ignore = index.put({"/roster/progress/export", "100", {}});
 
     index.remove("/roster/progress/import@a", 5);
     index.remove("/roster/progress/export", 5);
@@ -47,10 +48,10 @@ TEST(JobIndexTest, progress_that_goes_without_a_result_is_lost_for_an_hour) {
 TEST(JobIndexTest, progress_has_a_limit) {
     JobIndex index;
     for (std::size_t i = 0; i <= progress_max; ++i)
-        index.put({"/roster/progress/" + std::to_string(i), "1", {}});
+        std::ignore = index.put({"/roster/progress/" + std::to_string(i), "1", {}});
 
     EXPECT_EQ(index.progress().size(), progress_max);
-    EXPECT_EQ(index.put({"/roster/progress/1", "2", {}}), "");
+    EXPECT_FALSE(index.put({"/roster/progress/1", "2", {}}).failed());
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ public:
         if (found == znodes.end())
             index.remove(history.at(change), now_ms);
         else
-            index.put(found->second);
+            std::ignore = index.put(found->second);
     }
 
     [[nodiscard]] Job job(Number number) const {

@@ -11,14 +11,14 @@ class TaskReceiverTest : public JobRig {
 protected:
     TaskReceiver& start_receiver(std::vector<Offer> offers = {{.name = "restart"}}) {
         auto& receiver = receivers.emplace_back(
-            connect(), TaskReceiverOptions{"a", [] { return true; }, [this] { return why_off; }});
+            connect(), TaskReceiverOptions{"a", [] { return true; }, [this] { return enabled; }});
         receiver.add("command", handler);
         receiver.offer("command", std::move(offers));
         receiver.start();
         return receiver;
     }
 
-    std::string why_off;
+    coord::Fallible enabled;
     std::list<TaskReceiver> receivers;
 };
 
@@ -73,7 +73,7 @@ TEST_F(TaskReceiverTest, refuses_what_it_does_not_offer_and_everything_while_job
     start_receiver();
     EXPECT_TRUE(await_state("a", TaskState::refused));
 
-    why_off = "off";
+    enabled = coord::failure("off");
     create(task_path("a", 2), encode(given));
 
     EXPECT_TRUE(await_state("a", TaskState::refused, 2));
