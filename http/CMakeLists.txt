@@ -1,4 +1,4 @@
-room(http . UNITS 1 OPTIMISE -O1 USES agent page_assets)
+room(http . UNITS 1 OPTIMISE -O1 USES agent page_assets openapi_document)
 
 # A change to the web page compiles only this small source again. It is a library of its own: with a generated source,
 # `http` would wait for all libraries that it uses.
@@ -9,3 +9,13 @@ add_custom_command(OUTPUT ${assets} DEPENDS ${embed} ${page_files} VERBATIM
   COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -DOUTPUT=${assets} -P ${embed})
 add_library(page_assets STATIC ${assets})
 target_link_libraries(page_assets PRIVATE house_flags)
+
+# The same for the OpenAPI document.
+set(embed ${PROJECT_SOURCE_DIR}/cmake/embed_openapi.cmake)
+set(document ${PROJECT_SOURCE_DIR}/docs/openapi.json)
+set(source ${CMAKE_CURRENT_BINARY_DIR}/openapi_document.cpp)
+add_custom_command(OUTPUT ${source} DEPENDS ${embed} ${document} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DDOCUMENT=${document} -DOUTPUT=${source} -P ${embed})
+add_library(openapi_document STATIC ${source})
+target_link_libraries(openapi_document PRIVATE house_flags)
+set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings)

@@ -31,6 +31,7 @@
 #include "http/roster/hosts.hpp"
 #include "http/roster/jobs.hpp"
 #include "http/roster/journal.hpp"
+#include "http/roster/openapi.hpp"
 #include "http/roster/overview.hpp"
 #include "http/roster/progress.hpp"
 #include "http/roster/prometheus.hpp"
@@ -286,6 +287,8 @@ constexpr Route table[] = {
      .remove = {operate, break_lock}},
 
     {.pattern = "/v1/roster/master", .get = {read_agent, get_master}},
+
+    {.pattern = "/v1/roster/openapi", .get = {anybody, get_openapi}},
 
     {.pattern = "/v1/roster/overview",
      .get = {list_services, get_overview, overview_query, Sight::overview}},

@@ -1,11 +1,15 @@
 #include "http/routes.hpp"
 
+#include "http/roster/openapi.hpp"
 #include "tests/http/agent_face.hpp"
 
+#include <boost/json.hpp>
 #include <gtest/gtest.h>
 
 #include <array>
+#include <map>
 #include <set>
+#include <sstream>
 #include <string>
 
 namespace http {
@@ -105,6 +109,83 @@ TEST(RouteTable, refuses_in_the_words_of_consul) {
 
     EXPECT_EQ(face.remove("/v1/kv/a?recurse&cas=1").body, "Conflicting flags: cas=1&recurse=\n");
     EXPECT_EQ(face.put("/v1/agent/maintenance?enable=x").body, "Invalid value for enable: \"x\"");
+}
+
+// ---- the OpenAPI document
+
+// The inputs of each operation, such as "put /v1/roster/drain/": {"flag now", "value node"}.
+using InputsByOperation = std::map<std::string, std::set<std::string>>;
+
+std::set<std::string> list_inputs(const Inputs& inputs) {
+    std::set<std::string> all;
+    for (const auto& [kind, names] : {std::pair("value ", inputs.values),
+                                      std::pair("flag ", inputs.flags),
+                                      std::pair("list ", inputs.lists)}) {
+        std::istringstream words{std::string(names)};
+        for (std::string name; words >> name;) all.insert(kind + name);
+    }
+    if (inputs.has_body) all.insert("body");
+    return all;
+}
+
+// `operation` is one of `document`.
+std::set<std::string> list_inputs(const boost::json::object& operation,
+                                  const boost::json::value& document) {
+    std::set<std::string> all;
+    if (operation.contains("requestBody")) all.insert("body");
+    if (!operation.contains("parameters")) return all;
+    for (const auto& given : operation.at("parameters").as_array()) {
+        const auto* link = given.as_object().if_contains("$ref");
+        const auto& parameter = link ? document.at_pointer(link->as_string().subview(1)) : given;
+        if (parameter.at("in") != "query") continue;
+        const auto& type = parameter.at("schema").at("type");
+        const auto* kind = type == "boolean" ? "flag " : type == "array" ? "list " : "value ";
+        all.insert(kind + std::string(parameter.at("name").as_string()));
+    }
+    return all;
+}
+
+InputsByOperation read_documented_operations() {
+    const auto document = boost::json::parse(openapi_document());
+    InputsByOperation all;
+    for (const auto& path : document.at("paths").as_object()) {
+        const std::string pattern(path.key().substr(0, path.key().find('{')));
+        for (const auto& entry : path.value().as_object()) {
+            if (entry.key() == "parameters") continue;
+            const std::string method(entry.key() == "post" ? "put" : entry.key());
+            all[method + " " + pattern] = list_inputs(entry.value().as_object(), document);
+        }
+    }
+    return all;
+}
+
+InputsByOperation read_own_operations() {
+    // These two ignore unknown input, so the table does not have theirs.
+    const std::map<std::string_view, Inputs> lenient{
+        {"/metrics", {}}, {"/v3/discovery:endpoints", {.has_body = true}}};
+    InputsByOperation all;
+    for (const auto& route : routes()) {
+        for (auto [name, method] : {std::pair("get ", route.get),
+                                    std::pair("put ", route.put),
+                                    std::pair("delete ", route.remove)}) {
+            if (lenient.contains(route.pattern)) method.inputs = lenient.at(route.pattern);
+            if (method.handler && (method.inputs || route.pattern.starts_with("/v1/roster/")))
+                all[name + std::string(route.pattern)] =
+                    list_inputs(method.inputs.value_or(Inputs()));
+        }
+    }
+    return all;
+}
+
+TEST(RouteTable, has_the_same_own_routes_and_inputs_as_the_openapi_document) {
+    auto documented = read_documented_operations();
+
+    for (const auto& [operation, inputs] : read_own_operations()) {
+        EXPECT_TRUE(documented.contains(operation)) << operation;
+        EXPECT_EQ(documented[operation], inputs) << operation;
+        documented.erase(operation);
+    }
+    EXPECT_EQ(documented, InputsByOperation());
 }
 
 // ---- the journal

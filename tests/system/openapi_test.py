@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """docs/openapi.json against real agents: each request and reply must be as the document says, with no other status or field.
 
-Each case covers the operations of one tag. The C++ test of the same name compares the document with the table of routes.
+Each case covers the operations of one tag. tests/http/routes_test.cpp compares the document with the table of routes.
 """
 
 import http.client
@@ -148,6 +148,12 @@ class Document(unittest.TestCase):
                 for example in schema.get("examples", []):
                     Validator(schema).validate(example)
 
+    def test_it_has_every_field_that_a_handler_takes(self):
+        for source, path in (("shares", "shares/{name}"), ("files", "files/{set}")):
+            taken = set(re.findall(r'members\.(?:take|find)\("(\w+)"', (ROOT / f"http/roster/{source}.cpp").read_text()))
+            self.assertTrue(taken)
+            self.assertLessEqual(taken, set(re.findall(r'"(\w+)": {', json.dumps(body_schema(OPERATIONS["PUT", OWN + path])))))
+
     def test_each_tag_has_a_case(self):
         tested = {name.removeprefix("test_") for name in [*vars(OneAgent), *vars(TwoHosts)]}
         self.assertEqual({tag for operation in OPERATIONS.values() for tag in operation["tags"]} - tested, set())
@@ -189,7 +195,7 @@ class OneAgent(unittest.TestCase, Covering):
         secret = self.agent.put("/v1/acl/bootstrap").json()["SecretID"]
         for (method, path), operation in OPERATIONS.items():
             target = re.sub(r"{\w+}", "1", path)
-            if path != "/metrics":
+            if path.startswith("/v1/"):
                 api.expect(400, method, f"{target}?typo=1")
                 api.expect(500, method, f"{target}?dc=other")
             api.expect(403, method, target, None, "-H", f"X-Consul-Token: not-{secret}")
@@ -210,6 +216,7 @@ class OneAgent(unittest.TestCase, Covering):
         self.register("gone")
         self.register("web", Check={"TTL": "1h"})
         self.register("api")
+        self.register("api", ID="api-2")
         api.expect(200, "PUT", "drain/api")
         api.until("overview", lambda overview: overview["Wrong"] and overview["OnPurpose"] and overview["Core"]["Servers"])
         index = api.send("GET", "overview?consistent").index
@@ -225,6 +232,7 @@ class OneAgent(unittest.TestCase, Covering):
         self.assertEqual(api.get("hosts")["Hosts"][0]["Node"], api.get("hosts/test-host")["Hosts"][0]["Node"])
         api.expect(404, "GET", "hosts/nobody")
         api.get("/metrics")
+        self.assertEqual(api.get("openapi"), DOCUMENT)
         self.expect_covered("status", self.succeeded)
 
     def test_services(self):
@@ -329,7 +337,7 @@ class OneAgent(unittest.TestCase, Covering):
                      {"Files": {"a.conf": {"FromKey": "web/a"}}, "Keep": True, "On": ["all"], "Batch": "1", "StopOnFailure": True},
                      {"Rollback": 1}):
             job = api.expect(200, "PUT", "files/web", push)["ID"]
-            api.until("files/web", lambda shown, job=job: shown["Last"] and shown["Last"]["Job"] == job)
+            api.until("files/web", lambda shown, job=job: shown["Last"] and (shown["Last"]["Job"], shown["Last"]["Outcome"]) == (job, "activated"))
             api.get(f"jobs/{job}")
         api.get("files")
         api.get("files/web?version=0")
@@ -371,7 +379,6 @@ class TwoHosts(BareHosts, Covering):
         api.get("core")
         self.second.expect(409, "PUT", "cluster/join", "no token")
         self.join("server")
-        self.assertIn("TLS", self.second.get("core") | api.get("core"))
         api.until("master")
 
         api.expect(200, "PUT", "cluster/invite?hosts=5&for=1h")
@@ -394,7 +401,8 @@ class TwoHosts(BareHosts, Covering):
 
     def test_internal(self):
         api = self.first
-        server, = self.join()["Servers"]
+        self.join()
+        server = self.second.until("core", lambda access: "TLS" in access)["Connect"]
         self.second.get(f"core/relay?server={server}")
         self.second.expect(400, "GET", "core/relay?server=nobody")
         api.get("excerpt?of=service/web")
