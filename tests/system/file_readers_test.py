@@ -35,7 +35,7 @@ as_root = true
 
 [[files]]
 set = "ssh"
-into = { "app.conf" = "/etc/ssh/sshd_config.d/app.conf", "keys" = "/root/.ssh/authorized_keys" }
+into = { "app.conf" = "/etc/ssh/sshd_config.d/app.conf", "keys" = "/etc/ssh/keys/root" }
 as_root = true
 
 [[files]]
@@ -71,7 +71,7 @@ class OneHost(unittest.TestCase):
         cls.readers = needs.unpacked("file-readers")
         cls.host, = cls.enterClassContext(installed_hosts(1))
         cls.host.run("mkdir", "-p", "/etc/logrotate.d", "/etc/app", "/etc/cron.d", "/var/spool/cron/crontabs",
-                     "/etc/sudoers.d", "/etc/ssh/sshd_config.d", "/root/.ssh", "/run/sshd")
+                     "/etc/sudoers.d", "/etc/ssh/sshd_config.d", "/etc/ssh/keys", "/run/sshd")
         cls.host.write("/etc/roster/roster.d/sets.toml", CONFIG)
         cls.host.run("sh", "-ec", "systemctl start roster-host.socket; systemctl reload roster")
         wait_until("it takes the sets", lambda: cls.host.roster("files", "status", "app", fails=None).returncode == 0)
@@ -129,8 +129,10 @@ class OneHost(unittest.TestCase):
         tree = needs.unpacked("sshd")
         self.host.write("/etc/ssh/sshd_config", "Include /etc/ssh/sshd_config.d/*.conf\nListenAddress 127.0.0.1\nHostKey /run/host_key\n")
         self.host.run("sh", "-ec", """id sshd || echo sshd:x:64000:65534::/run/sshd:/usr/sbin/nologin >>/etc/passwd
+            echo 'root:*:::::::' >>/etc/shadow  # Without a line there, nss-systemd reports root as locked.
             for key in host_key user_key; do ssh-keygen -q -t ed25519 -N '' -f /run/$key; done""")
-        self.push("ssh", {"app.conf": "Port 2222\n", "keys": self.host.run("cat", "/run/user_key.pub").stdout})
+        self.push("ssh", {"app.conf": "Port 2222\nAuthorizedKeysFile /etc/ssh/keys/%u\n",
+                          "keys": self.host.run("cat", "/run/user_key.pub").stdout})
 
         self.host.run("systemd-run", "--unit=pushed-sshd", f"--setenv=LD_LIBRARY_PATH={next(tree.glob('usr/lib/*-linux-*'))}",
                       f"{tree}/usr/sbin/sshd", "-D")
