@@ -1,13 +1,18 @@
 #include "http/server.hpp"
 
 #include "agent/base/net/endpoint.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "coord/base/log.hpp"
 #include "http/consul/event.hpp"
 #include "http/page/site.hpp"
 #include "http/routes.hpp"
 #include "http/server/api.hpp"
+#include "http/server/blocking_query.hpp"
 #include "http/server/connection.hpp"
+#include "http/server/consul_view.hpp"
 #include "http/server/cross_origin.hpp"
+#include "http/server/event_feed.hpp"
+#include "http/server/kv_view.hpp"
 #include "http/server/proxy.hpp"
 #include "http/server/router.hpp"
 #include "http/server/tls_relay.hpp"
@@ -157,15 +162,27 @@ std::shared_ptr<const agent::rights::Permissions> nobody_is_held() {
 // Members are destroyed from the bottom up, except `io`: it is destroyed first, because its
 // coroutines refer to all the others.
 struct Server::Parts {
-    Parts(ServerOptions what, Backend behind)
+    Parts(ServerOptions what, AgentParts of_agent)
         : options(std::move(what)),
-          backend(std::move(behind)),
+          behind(std::move(of_agent)),
           queries(*io, options.limits.waiting_max),
-          door(*io, backend.agent_io),
+          door(*io, behind.stores.io),
           gate(options.permissions ? options.permissions : nobody_is_held(),
                options.clock_ms,
                options.node),
-          api{options, backend, catalog, picture, kv, consul, queries, events, door, gate, {}},
+          api({.options = options,
+               .stores = behind.stores,
+               .catalog = catalog,
+               .picture = picture,
+               .kv = kv,
+               .consul = consul,
+               .queries = queries,
+               .events = events,
+               .agent = door,
+               .gate = gate,
+               .own_metrics = [this] { return metrics(); },
+               .proxy = proxy},
+              behind),
           router(api, routes()),
           cross_origin(cross_origin_rules(options)),
           connection(connection_options(options)),
@@ -186,6 +203,7 @@ struct Server::Parts {
     void refuse(Connection::Socket socket);
     void end_event_streams();  // after a change of the rights
     void close_all();
+    [[nodiscard]] std::vector<coord::Metric> metrics() const;
     void overview_changed() {
         events.forget_overviews();
         queries.touch({std::string(overview_key), std::string(stream_key)}, catalog.index());
@@ -193,7 +211,7 @@ struct Server::Parts {
 
     std::unique_ptr<asio::io_context> io = std::make_unique<asio::io_context>(1);
     ServerOptions options;
-    Backend backend;
+    const AgentParts behind;
     CatalogView catalog;
     agent::overview::Picture picture{options.dns_question};
     KvView kv;
@@ -202,8 +220,8 @@ struct Server::Parts {
     EventFeed events;
     AgentDoor door;
     Gate gate;
-    Api api;
-    std::optional<Proxy> proxy;
+    std::unique_ptr<Proxy> proxy;
+    RouteApi api;
     Router router;
     CrossOrigin cross_origin;
     ConnectionOptions connection;
@@ -357,16 +375,27 @@ void Server::Parts::close_all() {
     for (const auto& client : connections) client->close();
 }
 
-Server::Server(ServerOptions options, Backend backend)
-    : parts_(std::make_unique<Parts>(std::move(options), std::move(backend))) {
+std::vector<coord::Metric> Server::Parts::metrics() const {
+    auto all = router.metrics();
+    append(all, counters.metrics.read());
+    append(all, memory.metrics());
+    append(all, cross_origin.metrics());
+    append(all, gate.metrics());
+    append(all, queries.metrics());
+    if (proxy) append(all, proxy->metrics());
+    if (tls) append(all, tls->metrics());
+    return all;
+}
+
+Server::Server(ServerOptions options, AgentParts behind)
+    : parts_(std::make_unique<Parts>(std::move(options), std::move(behind))) {
     auto& parts = *parts_;
     parts.connection.answer = [&parts](Request& request) { return parts.answer(request, false); };
     parts.tls_connection.answer = [&parts](Request& request) {
         return parts.answer(request, true);
     };
-    if (parts.backend.following != nullptr)
-        parts.api.proxy = &parts.proxy.emplace(*parts.io, parts.api);
-    parts.api.own_metrics = [this] { return own_metrics(); };
+    if (parts.behind.stores.following != nullptr)
+        parts.proxy = std::make_unique<Proxy>(*parts.io, parts.api);
     for (const auto& where : parts.options.config.listen) {
         parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
     }
@@ -467,7 +496,7 @@ void Server::publish(const std::shared_ptr<const agent::rights::AclTable>& token
 }
 
 void Server::publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication) {
-    auto wanted = without_foreign_events(*publication, parts_->backend.registrar);
+    auto wanted = without_foreign_events(*publication, parts_->behind.stores.registrar);
     parts_->door.post([&parts = *parts_, wanted = std::move(wanted)] {
         const auto touched = parts.consul.apply(wanted);
         if (touched.restored) parts.queries.wake_all();
@@ -481,16 +510,6 @@ std::vector<std::uint16_t> Server::ports() const {
     return ports;
 }
 
-std::vector<coord::Metric> Server::own_metrics() const {
-    auto metrics = parts_->router.metrics();
-    append(metrics, parts_->counters.metrics.read());
-    append(metrics, parts_->memory.metrics());
-    append(metrics, parts_->cross_origin.metrics());
-    append(metrics, parts_->gate.metrics());
-    append(metrics, parts_->queries.metrics());
-    if (parts_->proxy) append(metrics, parts_->proxy->metrics());
-    if (parts_->tls) append(metrics, parts_->tls->metrics());
-    return metrics;
-}
+std::vector<coord::Metric> Server::own_metrics() const { return parts_->metrics(); }
 
 }  // namespace http

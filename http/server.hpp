@@ -9,13 +9,27 @@
 //          woken only when its own filtered result changes.
 // Fails:   the constructor throws std::runtime_error with one line, such as "port in use".
 
+#include "agent/cluster/keys/kv.hpp"
 #include "coord/base/established_tls.hpp"
+#include "http/agent_parts.hpp"
 #include "http/server/options.hpp"
 
 #include <cstdint>
 #include <memory>
 #include <vector>
 
+namespace agent::bulletins {
+struct Bulletins;
+}
+namespace agent::consul {
+struct ConsulPublication;
+}
+namespace agent::journal {
+struct News;
+}
+namespace agent::rights {
+struct AclTable;
+}
 namespace agent::overview {
 struct OwnState;
 }
@@ -24,7 +38,7 @@ namespace http {
 
 class Server {
 public:
-    Server(ServerOptions options, Backend backend);  // binds
+    Server(ServerOptions options, AgentParts behind);  // binds
     ~Server();
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;

@@ -453,29 +453,24 @@ http::ServerOptions Agent::http_options() {
     return options;
 }
 
-http::Backend Agent::http_backend() {
-    return {io_,
-            registrar_,
-            catalog_,
-            kv_,
-            consul_,
-            journal_,
-            [this] { return client_.last_zxid(); },
-            core_.door(),
-            &quarantine_,
-            &sinks_,
-            &sink_reports_,
-            &polling_sinks_,
-            &acl_,
-            membership_.door(),
-            &coordination_,
-            &hosts_,
-            &notes_,
-            &observation_.questions(),
-            &jobs_,
-            &version_store_,
-            following_.get(),
-            &observation_.this_host()};
+http::AgentParts Agent::http_parts() {
+    return {
+        .stores = {.io = io_,
+                   .registrar = registrar_,
+                   .catalog = catalog_,
+                   .kv = kv_,
+                   .consul = consul_,
+                   .notes = notes_,
+                   .last_zxid = [this] { return client_.last_zxid(); },
+                   .following = following_.get()},
+        .admin = {.acl = acl_, .hosts = hosts_, .core = core_.door()},
+        .cluster = membership_.door(),
+        .sinks = {.sinks = sinks_, .sink_reports = sink_reports_, .polling_sinks = polling_sinks_},
+        .status = {.journal = journal_,
+                   .quarantine = quarantine_,
+                   .questions = observation_.questions(),
+                   .look_at_this_host = [this] { return observation_.this_host().look_now(); }},
+        .fleet = {.job_engine = jobs_, .files = version_store_, .coordination = coordination_}};
 }
 
 // How long resolvers may cache an answer with the service.

@@ -101,7 +101,7 @@ private:
     [[nodiscard]] nss::NameLinkOptions link_options() const;
     [[nodiscard]] host::AgentStatusOptions status_options();
     [[nodiscard]] http::ServerOptions http_options();
-    [[nodiscard]] http::Backend http_backend();
+    [[nodiscard]] http::AgentParts http_parts();
     [[nodiscard]] std::vector<std::string> dns_listen() const;
     // Returns the configured addresses with the ports that were really bound.
     static std::vector<std::string> with_ports(std::vector<std::string> listen,
@@ -178,7 +178,7 @@ private:
     nss::NameLinks name_links_{io_, link_options(), [this] { name_links_.publish(everything()); }};
     host::AgentStatus status_{io_, status_options()};
     repair::Repairer repairer_{client_, hooks(), config_.repair};
-    http::Server http_{http_options(), http_backend()};
+    http::Server http_{http_options(), http_parts()};
     Parts parts_;
 
     boost::asio::signal_set signals_{io_, SIGINT, SIGTERM, SIGHUP};

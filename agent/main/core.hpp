@@ -13,6 +13,7 @@
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/main/core_thread.hpp"
 #include "coord/client/client.hpp"
+#include "http/consul/parts.hpp"
 #include "http/server/options.hpp"
 
 #include <boost/asio/io_context.hpp>

@@ -7,6 +7,7 @@
 #include "http/consul/acl_items.hpp"
 #include "http/server/api.hpp"
 #include "http/server/deed.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 
@@ -234,12 +235,12 @@ coord::Task<Response> bootstrap(AclRequest to, AclBootstrapBody body) {
 
 Response refuse_off() { return plain(401, "ACL support disabled"); }
 
-bool is_off(const Api& api) { return !api.gate.has_tokens() || api.backend.acl == nullptr; }
+bool is_off(const Api& api) { return !api.gate.has_tokens(); }
 
 using AclWork = std::function<coord::Task<Response>(AclRequest)>;
 
 // Runs `work` on the agent thread, unless ACLs are off.
-coord::Task<Response> on_store(Api& api, const Request& request, AclWork work) {
+coord::Task<Response> on_store(AdminApi& api, const Request& request, AclWork work) {
     if (is_off(api)) co_return refuse_off();
     auto asked = request;
     asked.on_hangup = nullptr;
@@ -248,19 +249,19 @@ coord::Task<Response> on_store(Api& api, const Request& request, AclWork work) {
     PreparedNote note;
     auto deed = name_deed(request);
     if (has_note) note = co_await prepare_note(api, request, std::move(deed));
-    std::function<coord::Task<Response>()> errand = [store = api.backend.acl,
+    std::function<coord::Task<Response>()> errand = [&store = api.parts.acl,
                                                      now = api.options.clock_ms(),
                                                      asked,
                                                      note = std::move(note),
                                                      work = std::move(work)] {
-        return work(AclRequest{*store, now, asked, note});
+        return work(AclRequest{store, now, asked, note});
     };
     co_return co_await on_agent(api, std::move(errand));
 }
 
 // The same with the request's body.
 template <class Body>
-coord::Task<Response> write_item(Api& api,
+coord::Task<Response> write_item(AdminApi& api,
                                  const Request& request,
                                  Decoded<Body> (*decode)(std::string_view),
                                  coord::Task<Response> (*write)(AclRequest, Body)) {
@@ -274,7 +275,7 @@ coord::Task<Response> write_item(Api& api,
 }
 
 // Reads do not block. Their index is the highest ModifyIndex of the existing items.
-coord::Task<Response> read_store(Api& api, const Request& request, AclWork work) {
+coord::Task<Response> read_store(AdminApi& api, const Request& request, AclWork work) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
     auto response = co_await on_store(api, request, std::move(work));
@@ -326,7 +327,7 @@ coord::Task<Response> read_self(AclRequest from) {
 
 }  // namespace
 
-coord::Task<Response> put_acl_bootstrap(Api& api, const Request& request) {
+coord::Task<Response> put_acl_bootstrap(AdminApi& api, const Request& request) {
     return write_item(api, request, decode_acl_bootstrap, bootstrap);
 }
 
@@ -355,75 +356,75 @@ coord::Task<Response> get_acl_nothing(Api& api, const Request& request) {
     co_return reply(request, json::array());
 }
 
-coord::Task<Response> get_acl_tokens(Api& api, const Request& request) {
+coord::Task<Response> get_acl_tokens(AdminApi& api, const Request& request) {
     return read_store(
         api, request, [](AclRequest from) { return list_items(std::move(from), acl::tokens); });
 }
 
-coord::Task<Response> get_acl_token_self(Api& api, const Request& request) {
+coord::Task<Response> get_acl_token_self(AdminApi& api, const Request& request) {
     return read_store(api, request, read_self);
 }
 
-coord::Task<Response> get_acl_token(Api& api, const Request& request) {
+coord::Task<Response> get_acl_token(AdminApi& api, const Request& request) {
     return read_store(api, request, [](AclRequest from) {
         return read_item(std::move(from), acl::tokens, false);
     });
 }
 
-coord::Task<Response> put_acl_token(Api& api, const Request& request) {
+coord::Task<Response> put_acl_token(AdminApi& api, const Request& request) {
     return write_item(api, request, decode_acl_token, write_token);
 }
 
-coord::Task<Response> delete_acl_token(Api& api, const Request& request) {
+coord::Task<Response> delete_acl_token(AdminApi& api, const Request& request) {
     return on_store(api, request, remove_token);
 }
 
-coord::Task<Response> get_acl_policies(Api& api, const Request& request) {
+coord::Task<Response> get_acl_policies(AdminApi& api, const Request& request) {
     return read_store(
         api, request, [](AclRequest from) { return list_items(std::move(from), acl::policies); });
 }
 
-coord::Task<Response> get_acl_policy(Api& api, const Request& request) {
+coord::Task<Response> get_acl_policy(AdminApi& api, const Request& request) {
     return read_store(api, request, [](AclRequest from) {
         return read_item(std::move(from), acl::policies, false);
     });
 }
 
-coord::Task<Response> get_acl_policy_by_name(Api& api, const Request& request) {
+coord::Task<Response> get_acl_policy_by_name(AdminApi& api, const Request& request) {
     return read_store(api, request, [](AclRequest from) {
         return read_item(std::move(from), acl::policies, true);
     });
 }
 
-coord::Task<Response> put_acl_policy(Api& api, const Request& request) {
+coord::Task<Response> put_acl_policy(AdminApi& api, const Request& request) {
     return write_item(api, request, decode_acl_policy, write_policy);
 }
 
-coord::Task<Response> delete_acl_policy(Api& api, const Request& request) {
+coord::Task<Response> delete_acl_policy(AdminApi& api, const Request& request) {
     return on_store(api, request, remove_policy);
 }
 
-coord::Task<Response> get_acl_roles(Api& api, const Request& request) {
+coord::Task<Response> get_acl_roles(AdminApi& api, const Request& request) {
     return read_store(
         api, request, [](AclRequest from) { return list_items(std::move(from), acl::roles); });
 }
 
-coord::Task<Response> get_acl_role(Api& api, const Request& request) {
+coord::Task<Response> get_acl_role(AdminApi& api, const Request& request) {
     return read_store(api, request, [](AclRequest from) {
         return read_item(std::move(from), acl::roles, false);
     });
 }
 
-coord::Task<Response> get_acl_role_by_name(Api& api, const Request& request) {
+coord::Task<Response> get_acl_role_by_name(AdminApi& api, const Request& request) {
     return read_store(
         api, request, [](AclRequest from) { return read_item(std::move(from), acl::roles, true); });
 }
 
-coord::Task<Response> put_acl_role(Api& api, const Request& request) {
+coord::Task<Response> put_acl_role(AdminApi& api, const Request& request) {
     return write_item(api, request, decode_acl_role, write_role);
 }
 
-coord::Task<Response> delete_acl_role(Api& api, const Request& request) {
+coord::Task<Response> delete_acl_role(AdminApi& api, const Request& request) {
     return on_store(api, request, remove_role);
 }
 

@@ -8,34 +8,31 @@
 // Fails:   401 if access control is off; 403 without the right `acl`, and for a second bootstrap;
 //          404 for a missing item; 400 with an error message.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/consul/parts.hpp"
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> put_acl_bootstrap(Api& api, const Request& request);
+coord::Task<Response> put_acl_bootstrap(AdminApi& api, const Request& request);
 coord::Task<Response> refuse_acl(Api& api, const Request& request);
 coord::Task<Response> get_acl_replication(Api& api, const Request& request);
 coord::Task<Response> get_acl_nothing(Api& api, const Request& request);  // []: no auth methods
 
-coord::Task<Response> get_acl_tokens(Api& api, const Request& request);
-coord::Task<Response> get_acl_token_self(Api& api, const Request& request);
-coord::Task<Response> get_acl_token(Api& api, const Request& request);
-coord::Task<Response> put_acl_token(Api& api, const Request& request);  // also token/ID/clone
-coord::Task<Response> delete_acl_token(Api& api, const Request& request);
+coord::Task<Response> get_acl_tokens(AdminApi& api, const Request& request);
+coord::Task<Response> get_acl_token_self(AdminApi& api, const Request& request);
+coord::Task<Response> get_acl_token(AdminApi& api, const Request& request);
+coord::Task<Response> put_acl_token(AdminApi& api, const Request& request);  // also token/ID/clone
+coord::Task<Response> delete_acl_token(AdminApi& api, const Request& request);
 
-coord::Task<Response> get_acl_policies(Api& api, const Request& request);
-coord::Task<Response> get_acl_policy(Api& api, const Request& request);
-coord::Task<Response> get_acl_policy_by_name(Api& api, const Request& request);
-coord::Task<Response> put_acl_policy(Api& api, const Request& request);
-coord::Task<Response> delete_acl_policy(Api& api, const Request& request);
+coord::Task<Response> get_acl_policies(AdminApi& api, const Request& request);
+coord::Task<Response> get_acl_policy(AdminApi& api, const Request& request);
+coord::Task<Response> get_acl_policy_by_name(AdminApi& api, const Request& request);
+coord::Task<Response> put_acl_policy(AdminApi& api, const Request& request);
+coord::Task<Response> delete_acl_policy(AdminApi& api, const Request& request);
 
-coord::Task<Response> get_acl_roles(Api& api, const Request& request);
-coord::Task<Response> get_acl_role(Api& api, const Request& request);
-coord::Task<Response> get_acl_role_by_name(Api& api, const Request& request);
-coord::Task<Response> put_acl_role(Api& api, const Request& request);
-coord::Task<Response> delete_acl_role(Api& api, const Request& request);
+coord::Task<Response> get_acl_roles(AdminApi& api, const Request& request);
+coord::Task<Response> get_acl_role(AdminApi& api, const Request& request);
+coord::Task<Response> get_acl_role_by_name(AdminApi& api, const Request& request);
+coord::Task<Response> put_acl_role(AdminApi& api, const Request& request);
+coord::Task<Response> delete_acl_role(AdminApi& api, const Request& request);
 
 }  // namespace http

@@ -5,6 +5,7 @@
 #include "http/consul/filter.hpp"
 #include "http/consul/selection.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/json.hpp"
 
@@ -39,7 +40,7 @@ json::object encode_local(const agent::Check& check, const CheckOwner& owner) {
 
 // The checks of one service, or of the node if `local` is null. A drain appears as a check.
 json::array local_checks_of(const Api& api, const agent::registry::LocalService* local) {
-    const auto& registrar = api.backend.registrar;
+    const auto& registrar = api.stores.registrar;
     const auto* service = local == nullptr ? nullptr : &local->definition;
     const auto& drained = registrar.drained();
     const auto drain = service == nullptr ? drained.host : drained.find(service->id);
@@ -55,7 +56,7 @@ json::array local_checks_of(const Api& api, const agent::registry::LocalService*
 
 // All checks of this agent, by id.
 json::object local_checks(const Api& api) {
-    const auto& registrar = api.backend.registrar;
+    const auto& registrar = api.stores.registrar;
     json::object out;
     const auto add = [&](json::object check) {
         out[check.at("CheckID").as_string()] = std::move(check);
@@ -76,20 +77,20 @@ json::object local_checks(const Api& api) {
 
 json::object local_services(const Api& api) {
     json::object out;
-    for (const auto& [id, local] : api.backend.registrar.services()) {
+    for (const auto& [id, local] : api.stores.registrar.services()) {
         out[id] = encode_local(api, local);
     }
     return out;
 }
 
 // Waits until the core has all services of this host; on the agent thread.
-coord::Task<agent::registry::Verdict> await_registrations(Backend& backend) {
+coord::Task<agent::registry::Verdict> await_registrations(const Stores& stores) {
     const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(3);
-    boost::asio::steady_timer pause(backend.agent_io);
+    boost::asio::steady_timer pause(stores.io);
     do {
         pause.expires_after(std::chrono::milliseconds(5));
         co_await pause.async_wait(coord::use_tuple);
-        if (backend.registrar.settled()) co_return std::nullopt;
+        if (stores.registrar.settled()) co_return std::nullopt;
     } while (std::chrono::steady_clock::now() < end);
     co_return agent::registry::Rejection{
         agent::registry::Rejection::Kind::unavailable,
@@ -103,7 +104,7 @@ struct LocalHealth {
 };
 
 LocalHealth health_of(const Api& api, const agent::registry::LocalService& local) {
-    const auto& registrar = api.backend.registrar;
+    const auto& registrar = api.stores.registrar;
     const auto health = registrar.service_health(local.definition.id);
     const auto& drained = registrar.drained();
     const auto is_now = [](const auto& drain) { return drain && drain->now; };
@@ -181,7 +182,7 @@ refuse_reading(Api& api, const Request& request, const agent::registry::LocalSer
 }
 
 Response local_service(Api& api, const Request& request) {
-    const auto& services = api.backend.registrar.services();
+    const auto& services = api.stores.registrar.services();
     const auto found = services.find(request.parameter);
     if (found == services.end()) {
         return plain(404, "unknown service ID: " + request.parameter);
@@ -241,7 +242,7 @@ coord::Task<Response> get_local_service(Api& api, const Request& request) {
 coord::Task<Response> get_health_by_id(Api& api, const Request& request) {
     if (request.parameter.empty()) co_return plain(400, "Missing serviceID");
     std::function<Response()> encode = [&api, asked = without_peer(request)] {
-        const auto& services = api.backend.registrar.services();
+        const auto& services = api.stores.registrar.services();
         const auto found = services.find(asked.parameter);
         if (found == services.end())
             return plain(404, "ServiceId " + asked.parameter + " not found");
@@ -258,7 +259,7 @@ coord::Task<Response> get_health_by_name(Api& api, const Request& request) {
         json::array all;
         LocalHealth worst;
         worst.severity = -1;
-        for (const auto& [id, local] : api.backend.registrar.services()) {
+        for (const auto& [id, local] : api.stores.registrar.services()) {
             const auto& name = local.definition.name;
             if (!agent::catalog::is_same_name(name, asked.parameter)) continue;
             if (asked.principal->is_hidden(agent::rights::Resource::service, name)) continue;
@@ -286,7 +287,7 @@ coord::Task<Response> put_reload(Api& api, const Request&) {
     if (!done->failure.empty()) co_return plain(500, done->failure);
     std::string keys;
     for (const auto& key : done->awaiting_restart) keys += (keys.empty() ? "" : ", ") + shown(key);
-    Write write = [&backend = api.backend] { return await_registrations(backend); };
+    Write write = [&stores = api.stores] { return await_registrations(stores); };
     Response response;
     const auto written = co_await carry_out(api, std::move(write), response);
     auto warning = written.body;

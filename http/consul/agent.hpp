@@ -4,12 +4,9 @@
 // Fed by:  Router.
 // Thread:  http; local services and checks are read on the agent thread.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_local_services(Api& api, const Request& request);
 coord::Task<Response> get_local_service(Api& api, const Request& request);

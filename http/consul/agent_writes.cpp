@@ -48,7 +48,7 @@ std::variant<std::optional<agent::Drain>, Response> parse_maintenance(const Requ
 // ---- access checks; on the agent thread
 
 agent::registry::Verdict refuse_service(Api& api, const Principal& who, const std::string& id) {
-    const auto& services = api.backend.registrar.services();
+    const auto& services = api.stores.registrar.services();
     const auto service = services.find(id);
     if (service == services.end()) return {};
     const auto& local = service->second;
@@ -85,7 +85,7 @@ refuse_check_of(Api& api, const Principal& who, const std::string& service_id) {
 }
 
 agent::registry::Verdict refuse_check(Api& api, const Principal& who, const std::string& id) {
-    const auto& checks = api.backend.registrar.checks();
+    const auto& checks = api.stores.registrar.checks();
     const auto check = checks.find(id);
     if (check == checks.end()) return {};
     return refuse_check_of(api, who, check->second.definition.service_id);
@@ -100,7 +100,7 @@ struct Deed {
 // else's service. An empty id means shared state.
 coord::Task<agent::registry::Verdict>
 carry_out_openly(Api& api, const Deed& deed, const std::string& service_id, const Write& write) {
-    const auto& services = api.backend.registrar.services();
+    const auto& services = api.stores.registrar.services();
     const auto service = services.find(service_id);
     const bool is_known = service != services.end();
     const bool is_own =
@@ -112,12 +112,12 @@ carry_out_openly(Api& api, const Deed& deed, const std::string& service_id, cons
     auto entry = deed.entry;
     if (!name.empty()) entry.service = name;
     if (entry.host.empty()) entry.host = api.options.node;
-    record(api.backend, std::move(entry), *deed.who);
+    record(api.stores, std::move(entry), *deed.who);
     co_return verdict;
 }
 
 std::string service_of_check(const Api& api, const std::string& id) {
-    const auto& checks = api.backend.registrar.checks();
+    const auto& checks = api.stores.registrar.checks();
     const auto check = checks.find(id);
     return check == checks.end() ? std::string() : check->second.definition.service_id;
 }
@@ -140,7 +140,7 @@ coord::Task<Response> report_ttl(Api& api, const Request& request, agent::CheckS
                    id = request.parameter,
                    status]() -> coord::Task<agent::registry::Verdict> {
         if (auto refused = refuse_check(api, *deed.who, id)) co_return refused;
-        auto& registrar = api.backend.registrar;
+        auto& registrar = api.stores.registrar;
         const auto check = registrar.checks().find(id);
         const bool is_news =
             check != registrar.checks().end() && check->second.status.health != status.health;
@@ -181,17 +181,15 @@ Write if_permitted(Api& api,
 
 coord::Task<Response> carry_out(Api& api, Write write, Response done) {
     std::function<coord::Task<Response>()> work =
-        [&backend = api.backend, write = std::move(write), done]() -> coord::Task<Response> {
+        [&stores = api.stores, write = std::move(write), done]() -> coord::Task<Response> {
         const auto verdict = co_await write();
         if (verdict) co_return reject(*verdict);
-        if (backend.following != nullptr) backend.following->note_write();
-        if (backend.last_zxid) {
-            const auto zxid = backend.last_zxid();
-            const auto seen = co_await backend.catalog.seen(zxid, view_patience);
-            if (!seen)
-                coord::logger("http.agent")
-                    .debug("catalog is behind zxid={}", static_cast<std::int64_t>(zxid));
-        }
+        if (stores.following != nullptr) stores.following->note_write();
+        const auto zxid = stores.last_zxid();
+        const auto seen = co_await stores.catalog.seen(zxid, view_patience);
+        if (!seen)
+            coord::logger("http.agent")
+                .debug("catalog is behind zxid={}", static_cast<std::int64_t>(zxid));
         co_return done;
     };
     co_return co_await on_agent(api, std::move(work));
@@ -236,7 +234,7 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
             if (auto refused = refuse_check(api, *who, check.id)) co_return refused;
         }
         auto owner = who->owner();
-        co_return co_await api.backend.registrar.register_service(
+        co_return co_await api.stores.registrar.register_service(
             service, agent::Source::api, replace, std::move(owner));
     };
     const auto& id = service.id.empty() ? service.name : service.id;
@@ -248,7 +246,7 @@ coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
     if (request.parameter.empty()) co_return plain(400, "Missing service ID");
     const auto declaration = std::make_shared<std::string>();  // a warning; set before the response
     Write write = [&api, id = request.parameter, declaration] {
-        const auto& services = api.backend.registrar.services();
+        const auto& services = api.stores.registrar.services();
         const auto service = services.find(id);
         if (service != services.end() && service->second.source == agent::Source::config)
             *declaration = "the service is declared in " + shown(api.options.find_declaration(id)) +
@@ -257,7 +255,7 @@ coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
             *declaration =
                 "the service returns when " + shown(service->second.definition.unit) +
                 " next starts: use 'roster deregister --unit', or remove its declaration";
-        return api.backend.registrar.deregister_service(id);
+        return api.stores.registrar.deregister_service(id);
     };
     write = if_permitted(api, request, {{}, request.parameter}, std::move(write));
     Response done;
@@ -271,11 +269,10 @@ coord::Task<Response> put_service_maintenance(Api& api, const Request& request) 
     if (request.parameter.empty()) co_return plain(400, "Missing service ID");
     auto maintenance = parse_maintenance(request);
     if (auto* refusal = std::get_if<Response>(&maintenance)) co_return std::move(*refusal);
-    Write write = [&registrar = api.backend.registrar,
-                   id = request.parameter,
-                   on = std::get<0>(maintenance)] {
-        return registrar.drain({.node = {}, .service_id = id}, on);
-    };
+    Write write =
+        [&registrar = api.stores.registrar, id = request.parameter, on = std::get<0>(maintenance)] {
+            return registrar.drain({.node = {}, .service_id = id}, on);
+        };
     write = if_permitted(api, request, {{}, request.parameter}, std::move(write));
     Response done;
     co_return co_await carry_out(api, std::move(write), std::move(done));
@@ -284,7 +281,7 @@ coord::Task<Response> put_service_maintenance(Api& api, const Request& request) 
 coord::Task<Response> put_node_maintenance(Api& api, const Request& request) {
     auto maintenance = parse_maintenance(request);
     if (auto* refusal = std::get_if<Response>(&maintenance)) co_return std::move(*refusal);
-    Write write = [&registrar = api.backend.registrar, on = std::get<0>(maintenance)] {
+    Write write = [&registrar = api.stores.registrar, on = std::get<0>(maintenance)] {
         return registrar.drain({}, on);
     };
     Response done;
@@ -307,7 +304,7 @@ coord::Task<Response> put_check_register(Api& api, const Request& request) {
         if (auto refused = refuse_script(api, *deed.who, check)) co_return refused;
         if (auto refused = refuse_check(api, *deed.who, check.id)) co_return refused;
         if (auto refused = refuse_check_of(api, *deed.who, check.service_id)) co_return refused;
-        Write register_it = [&registrar = api.backend.registrar, check] {
+        Write register_it = [&registrar = api.stores.registrar, check] {
             return registrar.register_check(check, agent::Source::api);
         };
         co_return co_await carry_out_openly(api, deed, check.service_id, register_it);
@@ -317,7 +314,7 @@ coord::Task<Response> put_check_register(Api& api, const Request& request) {
 
 coord::Task<Response> put_check_deregister(Api& api, const Request& request) {
     if (request.parameter.empty()) co_return plain(400, "Missing check ID");
-    Write write = [&registrar = api.backend.registrar, id = request.parameter] {
+    Write write = [&registrar = api.stores.registrar, id = request.parameter] {
         return registrar.deregister_check(id);
     };
     write = if_check_permitted(api, request, std::move(write));

@@ -8,14 +8,11 @@
 //          catalog here, so that a client can read its own write.
 
 #include "agent/discovery/registry/registrar.hpp"
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 #include <functional>
 
 namespace http {
-
-struct Api;
 
 using Write = std::function<coord::Task<agent::registry::Verdict>()>;
 

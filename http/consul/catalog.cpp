@@ -5,6 +5,7 @@
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/bodies.hpp"
 #include "http/consul/selection.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/deed.hpp"
 #include "http/server/json.hpp"
@@ -329,7 +330,7 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
     registration.node.datacenter = api.options.datacenter;
     auto instance = instance_of(api, registration);
     const auto node = entry_to_write(api, registration);
-    auto& registrar = api.backend.registrar;
+    auto& registrar = api.stores.registrar;
     Write write = [&registrar, node, instance, checks = registration.checks] {
         return registrar.register_external(node, instance, checks);
     };
@@ -353,7 +354,7 @@ coord::Task<Response> put_catalog_deregister(Api& api, const Request& request) {
                                          entry.node,
                                          agent::rights::Access::write);
     if (refused) co_return reject(*refused);
-    Write write = [&registrar = api.backend.registrar, entry] {
+    Write write = [&registrar = api.stores.registrar, entry] {
         return registrar.deregister_external(entry.node, entry.service_id, entry.check_id);
     };
     auto response = co_await carry_out(api, std::move(write), reply(request, json::value(true)));

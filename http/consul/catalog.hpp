@@ -4,12 +4,9 @@
 // Fed by:  Router.
 // Thread:  http. Reads use CatalogView; writes run on the agent thread.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_datacenters(Api& api, const Request& request);
 coord::Task<Response> get_nodes(Api& api, const Request& request);

@@ -1,7 +1,10 @@
 #include "http/consul/event.hpp"
 
+#include "agent/consul/consul_store.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/server/api.hpp"
+#include "http/server/consul_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 
@@ -53,7 +56,7 @@ coord::Task<Response> put_event(Api& api, const Request& request) {
     event.tag_filter = request.query("tag");
     if (const auto fault = find_fault(event)) co_return plain(500, *fault);
     std::function<coord::Task<Response>()> work =
-        [&consul = api.backend.consul, request, event]() -> coord::Task<Response> {
+        [&consul = api.stores.consul, request, event]() -> coord::Task<Response> {
         const auto fired = co_await consul.fire(event);
         if (!fired) co_return plain(500, "rpc error: " + fired.error().message());
         co_return reply(request, encode_event(*fired, 0));

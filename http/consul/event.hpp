@@ -7,12 +7,9 @@
 
 #include "agent/consul/records.hpp"
 #include "agent/discovery/registry/registrar.hpp"
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> put_event(Api& api, const Request& request);
 coord::Task<Response> get_events(Api& api, const Request& request);

@@ -1,6 +1,7 @@
 #include "http/consul/health.hpp"
 
 #include "http/consul/selection.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>

@@ -4,12 +4,9 @@
 // Fed by:  Router.
 // Thread:  http. Everything comes from CatalogView.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_health_service(Api& api, const Request& request);
 // How many instances each service has, and how many of them pass.

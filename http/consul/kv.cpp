@@ -1,10 +1,13 @@
 #include "http/consul/kv.hpp"
 
+#include "agent/consul/consul_store.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/session.hpp"
 #include "http/server/api.hpp"
 #include "http/server/deed.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
+#include "http/server/kv_view.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/json.hpp>
@@ -149,12 +152,12 @@ coord::Task<Response> change_lock(Api& api, const Request& request, const WriteO
     auto deed = name_deed(request);
     auto note = co_await prepare_note(api, request, std::move(deed));
     std::function<coord::Task<Response>()> work =
-        [&backend = api.backend,
+        [&stores = api.stores,
          note = std::move(note),
          pretty = request.has("pretty"),
          operations = std::move(operations)]() -> coord::Task<Response> {
-        auto changes = name_key_changes(note.deed, operations, backend.kv.entries());
-        const auto done = co_await backend.consul.run(operations);
+        auto changes = name_key_changes(note.deed, operations, stores.kv.entries());
+        const auto done = co_await stores.consul.run(operations);
         if (!done) co_return plain(500, "rpc error: " + done.error().message());
         const auto& failures = done->failures;
         if (!failures.empty() && !failures.front().is_conflict)
@@ -191,7 +194,7 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Change change)
     if (request.method != "DELETE") deed.to = name_size(request.body);
     auto note = co_await prepare_note(api, request, std::move(deed));
     std::function<coord::Task<Response>()> work =
-        [&kv = api.backend.kv,
+        [&kv = api.stores.kv,
          pretty,
          note = std::move(note),
          change = std::move(change)]() -> coord::Task<Response> {

@@ -6,12 +6,9 @@
 //          them.
 // Fails:   413 for a value above 512 KiB; 400 for invalid or conflicting parameters.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_kv(Api& api, const Request& request);
 coord::Task<Response> put_kv(Api& api, const Request& request);

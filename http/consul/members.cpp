@@ -1,7 +1,11 @@
 #include "http/consul/members.hpp"
 
 #include "agent/base/net/endpoint.hpp"
+#include "agent/status/overview/host_keeper.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
 #include "http/server/read.hpp"
@@ -150,7 +154,7 @@ encode_debug_config(const ServerOptions& options, const CoordStatus& status, boo
 }
 
 json::object encode_stats(const Api& api, const CoordStatus& status, bool has_tokens) {
-    const auto& registrar = api.backend.registrar;
+    const auto& registrar = api.stores.registrar;
     json::object consul{{"server", as_text(status.is_server)},
                         {"acl", has_tokens ? "enabled" : "disabled"}};
     json::object stats{{"agent",
@@ -182,7 +186,7 @@ json::object encode_stats(const Api& api, const CoordStatus& status, bool has_to
 json::object encode_self(const Api& api, bool has_tokens) {
     const auto& options = api.options;
     const auto status = options.coord_status ? options.coord_status() : CoordStatus{};
-    const auto& node = api.backend.registrar.node();
+    const auto& node = api.stores.registrar.node();
     json::object meta;
     for (const auto& [key, value] : node.meta) meta.emplace(key, value);
     return {{"Config", encode_config(options, status)},
@@ -235,14 +239,13 @@ coord::Task<Response> get_members(Api& api, const Request& request) {
     co_return response;
 }
 
-coord::Task<Response> put_force_leave(Api& api, const Request& request) {
+coord::Task<Response> put_force_leave(AdminApi& api, const Request& request) {
     using Forgotten = agent::overview::HostKeeper::Forgotten;
     const auto& node = request.parameter;
-    if (api.backend.hosts == nullptr) co_return plain(501, "this agent remembers no hosts");
     if (auto refusal = co_await learn(api, SubjectKind::node, node)) co_return std::move(*refusal);
     if (api.catalog.find_node(node))
         co_return plain(409, node + " is here: it can be forgotten once its agent has stopped");
-    std::function<coord::Task<Forgotten>()> work = [&hosts = *api.backend.hosts, node] {
+    std::function<coord::Task<Forgotten>()> work = [&hosts = api.parts.hosts, node] {
         return hosts.forget(node);
     };
     const auto done = co_await api.agent.run<Forgotten>(std::move(work), agent_patience);

@@ -5,18 +5,15 @@
 // Read by: Prometheus, Nomad, Datadog, Vault and others, each of which needs some of the fields.
 // Thread:  http; the registrar is read on the agent thread.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/consul/parts.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_self(Api& api, const Request& request);
 coord::Task<Response> get_version(Api& api, const Request& request);
 // Includes absent hosts. ?wan: servers only
 coord::Task<Response> get_members(Api& api, const Request& request);
 // Takes an absent host off the list.
-coord::Task<Response> put_force_leave(Api& api, const Request& request);
+coord::Task<Response> put_force_leave(AdminApi& api, const Request& request);
 
 }  // namespace http

@@ -3,7 +3,9 @@
 #include "agent/base/host/sockets.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/status/overview/conditions.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>

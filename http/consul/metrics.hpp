@@ -5,7 +5,6 @@
 // Thread:  http; the sources may be called from any thread.
 // Holds:   samples with the same name are grouped under one HELP and TYPE, whatever their source.
 
-#include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 #include "http/server/message.hpp"
 
@@ -13,8 +12,6 @@
 #include <vector>
 
 namespace http {
-
-struct Api;
 
 std::string format_prometheus(std::vector<coord::Metric> samples);
 

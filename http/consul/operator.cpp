@@ -3,7 +3,9 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/majority.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/deed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
@@ -118,10 +120,11 @@ json::object encode_configuration(const CatalogView& catalog,
     return object;
 }
 
-coord::Task<Response> carry_out(Api& api, const Request& request, coord::MembershipOrder order) {
-    if (!api.backend.core.order) co_return refuse_without_core(api);
+coord::Task<Response>
+carry_out(AdminApi& api, const Request& request, coord::MembershipOrder order) {
+    if (!api.parts.core.order) co_return refuse_without_core(api);
     std::function<coord::Task<coord::MembershipAnswer>()> work =
-        [&backend = api.backend, order = std::move(order)] { return backend.core.order(order); };
+        [&core = api.parts.core, order = std::move(order)] { return core.order(order); };
     auto answer = co_await api.agent.run(std::move(work), agent_patience);
     if (!answer) {
         co_return plain(
@@ -147,7 +150,7 @@ std::string name_server(const Api& api, const coord::MembershipOrder& order) {
     return order.address;
 }
 
-coord::Task<Response> carry_out_of(Api& api, const Request& request, Kind kind) {
+coord::Task<Response> carry_out_of(AdminApi& api, const Request& request, Kind kind) {
     const auto address = request.query("address");
     const bool has_port = address.find(':') != std::string_view::npos;
     auto id = request.query("id");
@@ -174,50 +177,50 @@ coord::Task<Response> carry_out_of(Api& api, const Request& request, Kind kind) 
 }
 
 // Includes everything committed before the request, unless `stale` is enough.
-coord::Task<coord::Result<coord::SavedSnapshot>> save(Backend& backend, bool stale) {
+coord::Task<coord::Result<coord::SavedSnapshot>> save(AdminApi& api, bool stale) {
     if (!stale) {
-        const auto synced = co_await backend.kv.sync();
+        const auto synced = co_await api.stores.kv.sync();
         if (!synced) co_return synced.error();
     }
-    co_return co_await backend.core.save_snapshot();
+    co_return co_await api.parts.core.save_snapshot();
 }
 
 }  // namespace
 
-coord::Task<Response> get_raft_configuration(Api& api, const Request& request) {
+coord::Task<Response> get_raft_configuration(AdminApi& api, const Request& request) {
     coord::MembershipOrder order;
     co_return co_await carry_out(api, request, std::move(order));
 }
 
-coord::Task<Response> put_raft_peer(Api& api, const Request& request) {
+coord::Task<Response> put_raft_peer(AdminApi& api, const Request& request) {
     if (request.query("address").empty()) {
         co_return plain(400, "Must specify ?address with the new server's IP:port");
     }
     co_return co_await carry_out_of(api, request, Kind::add);
 }
 
-coord::Task<Response> delete_raft_peer(Api& api, const Request& request) {
+coord::Task<Response> delete_raft_peer(AdminApi& api, const Request& request) {
     co_return co_await carry_out_of(api, request, Kind::remove);
 }
 
-coord::Task<Response> put_raft_promote(Api& api, const Request& request) {
+coord::Task<Response> put_raft_promote(AdminApi& api, const Request& request) {
     co_return co_await carry_out_of(api, request, Kind::promote);
 }
 
-coord::Task<Response> put_raft_demote(Api& api, const Request& request) {
+coord::Task<Response> put_raft_demote(AdminApi& api, const Request& request) {
     co_return co_await carry_out_of(api, request, Kind::demote);
 }
 
-coord::Task<Response> put_finish_upgrade(Api& api, const Request& request) {
+coord::Task<Response> put_finish_upgrade(AdminApi& api, const Request& request) {
     coord::MembershipOrder order;
     order.kind = Kind::finish_upgrade;
     co_return co_await carry_out(api, request, std::move(order));
 }
 
-coord::Task<Response> get_snapshot(Api& api, const Request& request) {
-    if (!api.backend.core.save_snapshot) co_return refuse_without_core(api);
+coord::Task<Response> get_snapshot(AdminApi& api, const Request& request) {
+    if (!api.parts.core.save_snapshot) co_return refuse_without_core(api);
     std::function<coord::Task<coord::Result<coord::SavedSnapshot>>()> work =
-        [&backend = api.backend, stale = request.has("stale")] { return save(backend, stale); };
+        [&api, stale = request.has("stale")] { return save(api, stale); };
     auto saved = co_await api.agent.run(std::move(work), snapshot_patience);
     if (!saved) co_return plain(503, "the snapshot took too long: try again");
     if (!*saved) {

@@ -7,19 +7,16 @@
 // Fails:   400 for an invalid request, 404 for an unknown server, 409 if the change is refused, 503
 //          if the core cannot do it now, 501 if this agent has no core. The body says what to do.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/consul/parts.hpp"
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> get_raft_configuration(Api& api, const Request& request);
-coord::Task<Response> put_raft_peer(Api& api, const Request& request);     // ?address=
-coord::Task<Response> delete_raft_peer(Api& api, const Request& request);  // ?id= or ?address=
-coord::Task<Response> put_raft_promote(Api& api, const Request& request);  // ?id= or ?address=
-coord::Task<Response> put_raft_demote(Api& api, const Request& request);   // ?id= or ?address=
-coord::Task<Response> put_finish_upgrade(Api& api, const Request& request);
-coord::Task<Response> get_snapshot(Api& api, const Request& request);  // ?stale
+coord::Task<Response> get_raft_configuration(AdminApi& api, const Request& request);
+coord::Task<Response> put_raft_peer(AdminApi& api, const Request& request);     // ?address=
+coord::Task<Response> delete_raft_peer(AdminApi& api, const Request& request);  // ?id= or ?address=
+coord::Task<Response> put_raft_promote(AdminApi& api, const Request& request);  // ?id= or ?address=
+coord::Task<Response> put_raft_demote(AdminApi& api, const Request& request);   // ?id= or ?address=
+coord::Task<Response> put_finish_upgrade(AdminApi& api, const Request& request);
+coord::Task<Response> get_snapshot(AdminApi& api, const Request& request);  // ?stale
 
 }  // namespace http

@@ -1,9 +1,11 @@
 #include "http/consul/query.hpp"
 
 #include "agent/base/model/field_json.hpp"
+#include "agent/consul/consul_store.hpp"
 #include "http/consul/selection.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
+#include "http/server/consul_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
 #include "http/server/read.hpp"
@@ -110,7 +112,7 @@ refuse_query_change(Api& api, const Request& request, const std::string& id) {
 }
 
 std::string service_of_query(const Api& api, const std::string& name) {
-    if (api.backend.following == nullptr) return {};
+    if (api.stores.following == nullptr) return {};
     const auto resolved = agent::consul::resolve(api.consul.queries(), name);
     return resolved ? resolved->service.service : std::string();
 }
@@ -164,7 +166,7 @@ coord::Task<Response> store(Api& api, const Request& request, std::string id) {
     auto refused = refuse_query(api, request, decoded.value->name, agent::rights::Access::write);
     if (!refused) refused = refuse_query_change(api, request, id);
     if (refused) co_return reject(*refused);
-    std::function<coord::Task<Response>()> work = [&consul = api.backend.consul,
+    std::function<coord::Task<Response>()> work = [&consul = api.stores.consul,
                                                    request,
                                                    is_new = id.empty(),
                                                    query =
@@ -191,7 +193,7 @@ coord::Task<Response> delete_query(Api& api, const Request& request) {
     if (const auto refused = refuse_query_change(api, request, request.parameter))
         co_return reject(*refused);
     std::function<coord::Task<Response>()> work =
-        [&consul = api.backend.consul, id = request.parameter]() -> coord::Task<Response> {
+        [&consul = api.stores.consul, id = request.parameter]() -> coord::Task<Response> {
         const auto removed = co_await consul.remove_query(id);
         if (!removed) co_return plain(500, "rpc error: " + removed.error().message());
         if (!removed->fault.empty()) co_return plain(500, removed->fault);

@@ -5,12 +5,9 @@
 // Thread:  http. Reads use ConsulView and CatalogView. Writes run on the agent thread.
 // Fails:   404 "Query not found"; 500 with Consul's texts for definitions that it refuses.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> put_query_create(Api& api, const Request& request);
 coord::Task<Response> get_queries(Api& api, const Request& request);

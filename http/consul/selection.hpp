@@ -10,6 +10,7 @@
 #include "agent/discovery/catalog/selection.hpp"
 #include "http/consul/filter.hpp"
 #include "http/server/api.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/read.hpp"
 
 #include <string>

@@ -1,11 +1,15 @@
 #include "http/consul/session.hpp"
 
+#include "agent/consul/consul_store.hpp"
 #include "agent/consul/session_checks.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
+#include "http/server/consul_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/deed.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
+#include "http/server/kv_view.hpp"
 #include "http/server/learn.hpp"
 #include "http/server/read.hpp"
 
@@ -133,9 +137,9 @@ refuse_change(Api& api, const Request& request, agent::rights::Access others) {
 }
 
 // Right after the start, this host may not be registered yet.
-coord::Task<void> await_own_node(Backend& backend) {
-    boost::asio::steady_timer pause(backend.agent_io);
-    for (int i = 0; i < 50 && !backend.catalog.find_node(backend.registrar.node().name); ++i) {
+coord::Task<void> await_own_node(const Stores& stores) {
+    boost::asio::steady_timer pause(stores.io);
+    for (int i = 0; i < 50 && !stores.catalog.find_node(stores.registrar.node().name); ++i) {
         pause.expires_after(std::chrono::milliseconds(100));
         co_await pause.async_wait(coord::use_tuple);
     }
@@ -169,15 +173,15 @@ coord::Task<Response> put_session_create(Api& api, const Request& request) {
             co_return std::move(*refusal);
     }
     decoded.value->owner = owner_in_cluster(api, *request.principal);
-    std::function<coord::Task<Response>()> work = [&backend = api.backend,
+    std::function<coord::Task<Response>()> work = [&stores = api.stores,
                                                    session = std::move(*decoded.value),
                                                    request]() mutable -> coord::Task<Response> {
-        if (session.node == backend.registrar.node().name) co_await await_own_node(backend);
-        if (backend.following != nullptr)
-            co_await backend.catalog.reached(backend.last_zxid(), view_patience);
-        if (const auto fault = resolve_checks(session, backend.catalog))
+        if (session.node == stores.registrar.node().name) co_await await_own_node(stores);
+        if (stores.following != nullptr)
+            co_await stores.catalog.reached(stores.last_zxid(), view_patience);
+        if (const auto fault = resolve_checks(session, stores.catalog))
             co_return plain(500, *fault);
-        const auto id = co_await backend.consul.create(std::move(session));
+        const auto id = co_await stores.consul.create(std::move(session));
         if (!id) co_return refuse_by_core(id.error());
         co_return reply(request, json::object{{"ID", *id}});
     };
@@ -187,9 +191,9 @@ coord::Task<Response> put_session_create(Api& api, const Request& request) {
 coord::Task<Response> put_session_destroy(Api& api, const Request& request) {
     if (auto refusal = refuse_change(api, request, agent::rights::Access::write))
         co_return std::move(*refusal);
-    std::function<coord::Task<Response>()> work = [&backend = api.backend,
+    std::function<coord::Task<Response>()> work = [&stores = api.stores,
                                                    request]() -> coord::Task<Response> {
-        const auto ended = co_await backend.consul.end(request.parameter);
+        const auto ended = co_await stores.consul.end(request.parameter);
         if (!ended) co_return refuse_by_core(ended.error());
         co_return reply(request, json::value(true));
     };
@@ -202,9 +206,9 @@ coord::Task<Response> put_session_destroy(Api& api, const Request& request) {
 coord::Task<Response> put_session_renew(Api& api, const Request& request) {
     if (auto refusal = refuse_change(api, request, agent::rights::Access::own))
         co_return std::move(*refusal);
-    std::function<coord::Task<Response>()> work = [&backend = api.backend,
+    std::function<coord::Task<Response>()> work = [&stores = api.stores,
                                                    request]() -> coord::Task<Response> {
-        const auto renewed = co_await backend.consul.renew(request.parameter);
+        const auto renewed = co_await stores.consul.renew(request.parameter);
         if (!renewed) co_return refuse_by_core(renewed.error());
         if (!*renewed) co_return plain(404, "Session id '" + request.parameter + "' not found");
         co_return reply(request, json::array{encode_session(**renewed)});
@@ -257,7 +261,7 @@ coord::Task<void> tell_taken(Api& api, const Request& request, std::string key) 
 }
 
 coord::Task<Response> get_master(Api& api, const Request& request) {
-    std::function<coord::Task<Response>()> work = [&consul = api.backend.consul,
+    std::function<coord::Task<Response>()> work = [&consul = api.stores.consul,
                                                    request]() -> coord::Task<Response> {
         const auto master = co_await consul.find_master();
         if (!master) co_return refuse_by_core(master.error());

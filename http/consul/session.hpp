@@ -6,14 +6,11 @@
 //          them.
 // Fails:   with Consul's texts and its status 500, by which clients recognise them.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 #include <string>
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> put_session_create(Api& api, const Request& request);
 coord::Task<Response> put_session_destroy(Api& api, const Request& request);

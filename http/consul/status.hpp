@@ -4,12 +4,9 @@
 // Fed by:  Router.
 // Thread:  http.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_root(Api& api, const Request& request);
 coord::Task<Response> get_leader(Api& api, const Request& request);

@@ -1,12 +1,15 @@
 #include "http/consul/txn.hpp"
 
+#include "agent/consul/consul_store.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/kv.hpp"
 #include "http/consul/session.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/deed.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
+#include "http/server/kv_view.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/json.hpp>
@@ -166,12 +169,12 @@ coord::Task<Response> put_txn(Api& api, const Request& request) {
         note = co_await prepare_note(api, request, std::move(deed));
     }
     std::function<coord::Task<Response>()> work =
-        [&backend = api.backend,
+        [&stores = api.stores,
          note = std::move(note),
          request,
          operations = std::move(operations)]() -> coord::Task<Response> {
-        auto changes = name_key_changes(note.deed, operations, backend.kv.entries());
-        const auto done = co_await backend.consul.run(operations);
+        auto changes = name_key_changes(note.deed, operations, stores.kv.entries());
+        const auto done = co_await stores.consul.run(operations);
         if (done && done->failures.empty()) note.write(std::move(changes));
         if (done) co_return encode_outcome(request, *done);
         if (done.error() == coord::Errc::quota_exceeded)

@@ -5,12 +5,9 @@
 // Thread:  http; the transaction runs on the agent thread.
 // Fails:   409 with every operation that failed; 413 above 128 operations, or if it is too large.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> put_txn(Api& api, const Request& request);
 

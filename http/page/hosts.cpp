@@ -1,8 +1,12 @@
 #include "http/page/hosts.hpp"
 
+#include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/status/overview/conditions.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "http/page/listing.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>
@@ -136,15 +140,14 @@ coord::Task<Response> get_hosts(Api& api, const Request& request) {
     co_return co_await reply_with_drains(api, request, std::move(out));
 }
 
-coord::Task<Response> get_balancers(Api& api, const Request& request) {
+coord::Task<Response> get_balancers(SinkApi& api, const Request& request) {
     auto parsed = parse_listing(api, request);
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     const auto& listing = std::get<Listing>(parsed);
     using Reports = coord::Result<agent::sinks::HostReports>;
     std::function<coord::Task<Reports>()> work =
-        [reports = api.backend.sink_reports]() -> coord::Task<Reports> {
-        if (reports == nullptr) co_return agent::sinks::HostReports();
-        co_return co_await reports->read();
+        [&reports = api.parts.sink_reports]() -> coord::Task<Reports> {
+        co_return co_await reports.read();
     };
     const auto reports = co_await api.agent.run<Reports>(std::move(work), agent_patience);
     if (!reports || !*reports) co_return refuse_late();

@@ -5,12 +5,7 @@
 // Thread:  http.
 // Fails:   see listing.hpp. The balancers of other hosts need the core: 500 without it.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
-
-namespace http {
-struct Api;
-}
+#include "http/roster/parts.hpp"
 
 namespace http::page {
 
@@ -18,6 +13,6 @@ namespace http::page {
 // addresses and zones.
 coord::Task<Response> get_hosts(Api& api, const Request& request);
 // The sinks of all hosts, with the services that they follow.
-coord::Task<Response> get_balancers(Api& api, const Request& request);
+coord::Task<Response> get_balancers(SinkApi& api, const Request& request);
 
 }  // namespace http::page

@@ -5,12 +5,7 @@
 // Thread:  http.
 // Fails:   see listing.hpp.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
-
-namespace http {
-struct Api;
-}
 
 namespace http::page {
 

@@ -3,7 +3,9 @@
 #include "agent/base/model/field_json.hpp"
 #include "http/page/listing.hpp"
 #include "http/server/api.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
+#include "http/server/kv_view.hpp"
 
 #include <boost/json.hpp>
 

@@ -6,12 +6,7 @@
 // Holds:   keys are parameters, not parts of the path: browsers would resolve ".." there.
 // Fails:   see listing.hpp.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
-
-namespace http {
-struct Api;
-}
 
 namespace http::page {
 

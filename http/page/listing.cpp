@@ -4,6 +4,8 @@
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/proxy.hpp"
 
@@ -94,7 +96,7 @@ coord::Task<Response> reply_with_drains(Api& api, const Request& request, json::
     // release.
     const bool may_all = !api.gate.is_enforcing() || is_passed_as_host(request);
     std::function<coord::Task<std::set<std::string>>()> work =
-        [&registrar = api.backend.registrar, who]() -> coord::Task<std::set<std::string>> {
+        [&registrar = api.stores.registrar, who]() -> coord::Task<std::set<std::string>> {
         std::set<std::string> ids;
         for (const auto& [id, service] : registrar.services())
             if (service.belongs_to(who->owner())) ids.insert(id);

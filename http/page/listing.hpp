@@ -8,7 +8,6 @@
 //          requests run after every few thousand instances.
 // Fails:   400 for a malformed parameter; 500 before the catalog is read; 404 if the page is off.
 
-#include "coord/base/async.hpp"
 #include "http/page/common.hpp"
 #include "http/page/search.hpp"
 #include "http/server/message.hpp"
@@ -25,7 +24,6 @@
 #include <vector>
 
 namespace http {
-struct Api;
 struct Principal;
 }  // namespace http
 

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/net/duration.hpp"
+#include "agent/status/journal/journal.hpp"
 #include "http/page/gzip.hpp"
 #include "http/page/listing.hpp"
 #include "http/roster/journal.hpp"
@@ -27,7 +28,7 @@ json::object encode_briefly(const journal::Entry& entry) {
 }
 
 coord::Task<std::optional<journal::FoundEntries>>
-find_changes(Api& api, const Request& request, std::int64_t from_ms) {
+find_changes(StatusApi& api, const Request& request, std::int64_t from_ms) {
     journal::EntryQuestion question{.from_ms = from_ms, .limit = changes_max};
     question.matches = [who = request.principal,
                         service = std::string(request.query("service")),
@@ -36,7 +37,7 @@ find_changes(Api& api, const Request& request, std::int64_t from_ms) {
                (service.empty() || agent::catalog::is_same_name(entry.service, service));
     };
     std::function<coord::Task<journal::FoundEntries>()> work =
-        [&all = api.backend.journal, question = std::move(question)] { return all.find(question); };
+        [&all = api.parts.journal, question = std::move(question)] { return all.find(question); };
     return api.agent.run<journal::FoundEntries>(std::move(work), agent_patience);
 }
 
@@ -54,7 +55,7 @@ coord::Task<Response> get_pulse(Api& api, const Request& request) {
     co_return reply(request, out);
 }
 
-coord::Task<Response> get_changes(Api& api, const Request& request) {
+coord::Task<Response> get_changes(StatusApi& api, const Request& request) {
     if (auto refusal = refuse_if_off(api)) co_return std::move(*refusal);
     const auto since = agent::net::parse_duration(request.query("since"));
     if (!since) co_return plain(400, "Invalid value for since: it must be a duration such as 10m");

@@ -4,12 +4,7 @@
 // Thread:  http.
 // Fails:   404 if the page is off; 400 without a duration.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
-
-namespace http {
-struct Api;
-}
+#include "http/roster/parts.hpp"
 
 namespace http::page {
 
@@ -18,6 +13,6 @@ namespace http::page {
 coord::Task<Response> get_pulse(Api& api, const Request& request);
 // {"KnownFromMs", "Entries"}: the journal's newest entries `since` a duration, about a `service` or
 // a `name`. No entry after KnownFromMs is missing.
-coord::Task<Response> get_changes(Api& api, const Request& request);
+coord::Task<Response> get_changes(StatusApi& api, const Request& request);
 
 }  // namespace http::page

@@ -1,7 +1,10 @@
 #include "http/page/services.hpp"
 
+#include "agent/status/overview/picture.hpp"
 #include "http/page/listing.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>

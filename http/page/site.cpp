@@ -5,6 +5,7 @@
 #include "http/page/gzip.hpp"
 #include "http/page/listing.hpp"
 #include "http/server/api.hpp"
+#include "http/server/gate.hpp"
 
 #include <algorithm>
 #include <map>

@@ -8,14 +8,9 @@
 //          only this agent's scripts and styles, no markup from strings, and no frame around them.
 // Fails:   404 for an unknown file, and with `http.page = false`; 403 for other hosts without TLS.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 #include <optional>
-
-namespace http {
-struct Api;
-}
 
 namespace http::page {
 

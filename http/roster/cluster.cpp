@@ -2,7 +2,9 @@
 
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/duration.hpp"
+#include "agent/cluster/authority/cluster_door.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
@@ -43,10 +45,10 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
 
 }  // namespace
 
-coord::Task<Response> get_cluster(Api& api, const Request& request) {
+coord::Task<Response> get_cluster(ClusterApi& api, const Request& request) {
     // Joining a cluster restarts the agent: `roster join` sees by this when that is done.
     static const auto first_asked_ms = api.options.clock_ms ? api.options.clock_ms() : 0;
-    const auto& door = api.backend.cluster;
+    const auto& door = api.parts;
     const auto state = door.state ? door.state() : agent::authority::ClusterState();
     std::optional<agent::authority::AuthorityChange> change;
     if (door.change && state.role == agent::authority::HostRole::server)
@@ -72,12 +74,12 @@ coord::Task<Response> get_cluster(Api& api, const Request& request) {
     co_return reply(request, body);
 }
 
-coord::Task<Response> put_cluster_authority(Api& api, const Request& request) {
-    const auto& door = api.backend.cluster;
+coord::Task<Response> put_cluster_authority(ClusterApi& api, const Request& request) {
+    const auto& door = api.parts;
     return carry_out(api, request, request.has("replace") ? door.replace : door.create);
 }
 
-coord::Task<Response> put_cluster_invite(Api& api, const Request& request) {
+coord::Task<Response> put_cluster_invite(ClusterApi& api, const Request& request) {
     agent::authority::InvitationTerms terms{.by = request.principal->describe() + " on " +
                                                   api.options.node};
     if (request.has("server")) terms.role = agent::authority::HostRole::server;
@@ -87,36 +89,31 @@ coord::Task<Response> put_cluster_invite(Api& api, const Request& request) {
         terms.lasts =
             agent::net::parse_duration(request.query("for")).value_or(std::chrono::milliseconds(0));
     if (auto fault = find_fault(terms); !fault.empty()) co_return plain(400, std::move(fault));
-    Work work =
-        [&door = api.backend.cluster, terms, address = std::string(request.query("address"))] {
-            return door.invite(terms, address);
-        };
+    Work work = [&door = api.parts, terms, address = std::string(request.query("address"))] {
+        return door.invite(terms, address);
+    };
     co_return co_await carry_out(api, request, std::move(work));
 }
 
-coord::Task<Response> get_cluster_invitations(Api& api, const Request& request) {
+coord::Task<Response> get_cluster_invitations(ClusterApi& api, const Request& request) {
     request.is_noted = true;  // It changes nothing.
-    return carry_out(api, request, api.backend.cluster.list_invitations);
+    return carry_out(api, request, api.parts.list_invitations);
 }
 
-coord::Task<Response> delete_cluster_invitation(Api& api, const Request& request) {
-    Work work = [&door = api.backend.cluster, id = request.parameter] {
-        return door.revoke_invitation(id);
+coord::Task<Response> delete_cluster_invitation(ClusterApi& api, const Request& request) {
+    Work work = [&door = api.parts, id = request.parameter] { return door.revoke_invitation(id); };
+    return carry_out(api, request, std::move(work));
+}
+
+coord::Task<Response> put_cluster_join(ClusterApi& api, const Request& request) {
+    Work work = [&door = api.parts, token = request.body, discard = request.has("discard")] {
+        return door.join(token, discard);
     };
     return carry_out(api, request, std::move(work));
 }
 
-coord::Task<Response> put_cluster_join(Api& api, const Request& request) {
-    Work work = [&door = api.backend.cluster,
-                 token = request.body,
-                 discard = request.has("discard")] { return door.join(token, discard); };
-    return carry_out(api, request, std::move(work));
-}
-
-coord::Task<Response> delete_cluster_host(Api& api, const Request& request) {
-    Work work = [&door = api.backend.cluster, node = request.parameter] {
-        return door.revoke(node);
-    };
+coord::Task<Response> delete_cluster_host(ClusterApi& api, const Request& request) {
+    Work work = [&door = api.parts, node = request.parameter] { return door.revoke(node); };
     return carry_out(api, request, std::move(work));
 }
 

@@ -6,28 +6,25 @@
 // Thread:  http; the work is done on the agent thread.
 // Fails:   409 with the reason; 403 for callers on other hosts.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
-
-struct Api;
 
 // {"Cluster": "roster-0123456789abcdef", "Role": "agent", "Address", "Servers", "Connected"}.
 // `Cluster` is empty for a host that has joined none. While the cluster replaces its authority, servers
 // add "NewAuthority": {"Late", "UntilMs"}, with the names of the hosts that still use the old one.
-coord::Task<Response> get_cluster(Api& api, const Request& request);
+coord::Task<Response> get_cluster(ClusterApi& api, const Request& request);
 // Takes ?replace. Returns 202: the agent restarts.
-coord::Task<Response> put_cluster_authority(Api& api, const Request& request);
+coord::Task<Response> put_cluster_authority(ClusterApi& api, const Request& request);
 // Takes ?server, ?address, ?hosts and ?for. Returns {"Token"}, or 202 if the agent restarts: then ask
 // again.
-coord::Task<Response> put_cluster_invite(Api& api, const Request& request);
+coord::Task<Response> put_cluster_invite(ClusterApi& api, const Request& request);
 // {"Invitations": [{"ID", "Role", "Hosts", "Used", "UntilMs", "By"}]}
-coord::Task<Response> get_cluster_invitations(Api& api, const Request& request);
-coord::Task<Response> delete_cluster_invitation(Api& api, const Request& request);
+coord::Task<Response> get_cluster_invitations(ClusterApi& api, const Request& request);
+coord::Task<Response> delete_cluster_invitation(ClusterApi& api, const Request& request);
 // The body is the token; takes ?discard. Returns 202: the agent restarts.
-coord::Task<Response> put_cluster_join(Api& api, const Request& request);
+coord::Task<Response> put_cluster_join(ClusterApi& api, const Request& request);
 // Returns {"Restarts"}: true for a server, because the cluster then gets a new authority.
-coord::Task<Response> delete_cluster_host(Api& api, const Request& request);
+coord::Task<Response> delete_cluster_host(ClusterApi& api, const Request& request);
 
 }  // namespace http

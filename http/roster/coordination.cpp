@@ -1,9 +1,14 @@
 #include "http/roster/coordination.hpp"
 
+#include "agent/consul/consul_store.hpp"
 #include "agent/fleet/coordination/coordination.hpp"
 #include "http/server/api.hpp"
+#include "http/server/blocking_query.hpp"
+#include "http/server/consul_view.hpp"
 #include "http/server/deed.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
+#include "http/server/kv_view.hpp"
 
 #include <boost/json.hpp>
 
@@ -103,7 +108,7 @@ coord::Task<Response> end_owner(Api& api, const Request& request, const std::str
     const auto owner = entry ? owner_of(api, *entry) : nullptr;
     if (!owner) co_return refuse_free(request.parameter);
     std::function<coord::Task<Response>()> work =
-        [&consul = api.backend.consul, request, id = owner->id]() -> coord::Task<Response> {
+        [&consul = api.stores.consul, request, id = owner->id]() -> coord::Task<Response> {
         const auto ended = co_await consul.end(id);
         if (!ended) co_return plain(500, "rpc error: " + ended.error().message());
         co_return reply(request, json::value(true));
@@ -125,14 +130,12 @@ Response refuse_coordination(const coord::Error& error) {
 
 // Runs `work` on the agent thread, and encodes its result.
 template <class T, class Encode>
-coord::Task<Response> coordinate(Api& api,
+coord::Task<Response> coordinate(FleetApi& api,
                                  const Request& request,
                                  std::function<coord::Task<coord::Result<T>>(Coordination&)> work,
                                  Encode encode) {
-    auto* coordination = api.backend.coordination;
-    if (coordination == nullptr) co_return plain(500, "rpc error: there is no core");
     std::function<coord::Task<coord::Result<T>>()> errand =
-        [coordination, work = std::move(work)]() { return work(*coordination); };
+        [&of = api.parts.coordination, work = std::move(work)]() { return work(of); };
     const auto done = co_await api.agent.run<coord::Result<T>>(std::move(errand), agent_patience);
     if (!done) co_return refuse_late();
     if (!*done) co_return refuse_coordination(done->error());
@@ -141,7 +144,7 @@ coord::Task<Response> coordinate(Api& api,
 
 }  // namespace
 
-coord::Task<Response> get_locks(Api& api, const Request& request) {
+coord::Task<Response> get_locks(FleetApi& api, const Request& request) {
     using Locks = std::vector<agent::coordination::HeldLock>;
     const auto encode = [&api](const Request& asked, const Locks& locks) {
         json::array out;
@@ -153,7 +156,7 @@ coord::Task<Response> get_locks(Api& api, const Request& request) {
         api, request, [](Coordination& of) { return of.locks(); }, encode);
 }
 
-coord::Task<Response> get_lock(Api& api, const Request& request) {
+coord::Task<Response> get_lock(FleetApi& api, const Request& request) {
     if (const auto key = locked_key(request.parameter)) co_return read_locked(api, request, *key);
     const auto encode = [](const Request& asked, const agent::coordination::HeldLock& lock) {
         return reply(asked, encode_lock(lock));
@@ -164,7 +167,7 @@ coord::Task<Response> get_lock(Api& api, const Request& request) {
         api, request, std::move(work), encode);
 }
 
-coord::Task<Response> break_lock(Api& api, const Request& request) {
+coord::Task<Response> break_lock(FleetApi& api, const Request& request) {
     if (const auto key = locked_key(request.parameter))
         co_return co_await end_owner(api, request, *key);
     const auto encode = [](const Request& asked, std::size_t owners) {
@@ -179,7 +182,7 @@ coord::Task<Response> break_lock(Api& api, const Request& request) {
     co_return co_await coordinate<std::size_t>(api, request, std::move(work), encode);
 }
 
-coord::Task<Response> put_ids(Api& api, const Request& request) {
+coord::Task<Response> put_ids(FleetApi& api, const Request& request) {
     std::int64_t count = 1;
     if (request.has("count")) {
         const auto wanted = request.query("count");
@@ -199,7 +202,7 @@ coord::Task<Response> put_ids(Api& api, const Request& request) {
     co_return co_await coordinate<std::int64_t>(api, request, std::move(work), encode);
 }
 
-coord::Task<Response> get_queue(Api& api, const Request& request) {
+coord::Task<Response> get_queue(FleetApi& api, const Request& request) {
     using Entries = std::vector<coord::QueueEntry>;
     const auto encode = [](const Request& asked, const Entries& entries) {
         json::array out;
@@ -214,7 +217,7 @@ coord::Task<Response> get_queue(Api& api, const Request& request) {
         encode);
 }
 
-coord::Task<Response> put_queue(Api& api, const Request& request) {
+coord::Task<Response> put_queue(FleetApi& api, const Request& request) {
     const auto limit = api.options.limits.kv_value_bytes_max;
     if (request.body.size() > limit)
         co_return plain(413,
@@ -229,7 +232,7 @@ coord::Task<Response> put_queue(Api& api, const Request& request) {
     co_return co_await coordinate<std::size_t>(api, request, std::move(work), encode);
 }
 
-coord::Task<Response> take_from_queue(Api& api, const Request& request) {
+coord::Task<Response> take_from_queue(FleetApi& api, const Request& request) {
     using Entry = std::optional<std::string>;
     const auto encode = [](const Request& asked, const Entry& entry) {
         if (!entry) return plain(404, "The queue \"" + asked.parameter + "\" is empty");

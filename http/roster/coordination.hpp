@@ -4,21 +4,18 @@
 // Fed by:  Router.
 // Thread:  http; the work is done on the agent thread.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> get_locks(Api& api, const Request& request);
-coord::Task<Response> get_lock(Api& api, const Request& request);
-coord::Task<Response> break_lock(Api& api, const Request& request);
+coord::Task<Response> get_locks(FleetApi& api, const Request& request);
+coord::Task<Response> get_lock(FleetApi& api, const Request& request);
+coord::Task<Response> break_lock(FleetApi& api, const Request& request);
 // Reserves ?count unique numbers, and returns the first.
-coord::Task<Response> put_ids(Api& api, const Request& request);
-coord::Task<Response> get_queue(Api& api, const Request& request);
-coord::Task<Response> put_queue(Api& api, const Request& request);
+coord::Task<Response> put_ids(FleetApi& api, const Request& request);
+coord::Task<Response> get_queue(FleetApi& api, const Request& request);
+coord::Task<Response> put_queue(FleetApi& api, const Request& request);
 // Takes the oldest entry.
-coord::Task<Response> take_from_queue(Api& api, const Request& request);
+coord::Task<Response> take_from_queue(FleetApi& api, const Request& request);
 
 }  // namespace http

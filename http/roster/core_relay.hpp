@@ -7,12 +7,9 @@
 //          host's agent. Only the agent's own servers can be reached.
 // Fails:   502 if the server cannot be reached, 501 if it does not agree, 429 past the limit.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 // With "Upgrade: zookeeper", the connection then leads to `?server=`. Without, this is only a trial.
 coord::Task<Response> get_core_relay(Api& api, const Request& request);

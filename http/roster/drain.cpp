@@ -2,9 +2,11 @@
 
 #include "agent/base/net/moment.hpp"
 #include "agent/base/net/short_duration.hpp"
+#include "agent/discovery/sinks/sink_reports.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
 
@@ -76,7 +78,7 @@ std::variant<DrainTarget, Response> find_target(const Api& api, const Request& r
 }
 
 coord::Task<bool> is_registered_here(Api& api, std::string id) {
-    std::function<coord::Task<bool>()> work = [&registrar = api.backend.registrar,
+    std::function<coord::Task<bool>()> work = [&registrar = api.stores.registrar,
                                                id]() -> coord::Task<bool> {
         co_return registrar.services().contains(id);
     };
@@ -182,7 +184,7 @@ Waits find_waits(const Api& api, const DrainTarget& target) {
 }
 
 // The sinks, on any host, that have not released the target yet, in words.
-coord::Task<json::array> find_holding_sinks(Api& api, const DrainTarget& target) {
+coord::Task<json::array> find_holding_sinks(SinkApi& api, const DrainTarget& target) {
     agent::sinks::DrainedInstances drained;
     for (const auto& [name, service] : api.catalog.services()) {
         for (const auto& instance : service.view->instances) {
@@ -192,11 +194,11 @@ coord::Task<json::array> find_holding_sinks(Api& api, const DrainTarget& target)
         }
     }
     json::array holders;
-    if (drained.empty() || api.backend.sink_reports == nullptr) co_return holders;
+    if (drained.empty()) co_return holders;
     using Reports = coord::Result<agent::sinks::HostReports>;
     std::function<coord::Task<Reports>()> work =
-        [reports = api.backend.sink_reports]() -> coord::Task<Reports> {
-        co_return co_await reports->read();
+        [&reports = api.parts.sink_reports]() -> coord::Task<Reports> {
+        co_return co_await reports.read();
     };
     const auto reports = co_await api.agent.run<Reports>(std::move(work), agent_patience);
     if (!reports || !*reports) {
@@ -209,7 +211,7 @@ coord::Task<json::array> find_holding_sinks(Api& api, const DrainTarget& target)
 
 }  // namespace
 
-coord::Task<Response> get_drain(Api& api, const Request& request) {
+coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
     if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
     auto found = co_await search_target(api, request);
     const auto* refusal = std::get_if<Response>(&found);
@@ -238,7 +240,7 @@ coord::Task<Response> put_drain(Api& api, const Request& request) {
     if (auto* refusal = std::get_if<Response>(&drain)) co_return std::move(*refusal);
     if (auto refusal = refuse_first_release(api, std::get<DrainTarget>(target), true))
         co_return std::move(*refusal);
-    Write write = [&registrar = api.backend.registrar,
+    Write write = [&registrar = api.stores.registrar,
                    target = std::get<DrainTarget>(target),
                    drain = std::get<agent::Drain>(drain)] {
         return registrar.drain(target, drain);
@@ -262,7 +264,7 @@ coord::Task<Response> delete_drain(Api& api, const Request& request) {
         target = std::get<DrainTarget>(found);
         if (auto denial = refuse_first_release(api, target, false)) co_return std::move(*denial);
     }
-    Write write = [&registrar = api.backend.registrar,
+    Write write = [&registrar = api.stores.registrar,
                    target,
                    unknown]() -> coord::Task<agent::registry::Verdict> {
         if (!unknown.empty() && !registrar.has_drains(target.node))

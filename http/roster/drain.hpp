@@ -6,16 +6,13 @@
 // Thread:  http; the Registrar is called on the agent thread.
 // Fails:   404 for an unknown service or host, 400 if the id is on several hosts.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
 // Lists the sources that may still send new clients there:
 // {"Node", "ServiceID", "Waits": ["DNS caches, for 3s"]}.
-coord::Task<Response> get_drain(Api& api, const Request& request);
+coord::Task<Response> get_drain(SinkApi& api, const Request& request);
 // Takes `reason`, `until` (a duration) and `now`. Returns Node and ServiceID.
 coord::Task<Response> put_drain(Api& api, const Request& request);
 // The same, and HostDrained: if true, the service stays out of service with its host.

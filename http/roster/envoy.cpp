@@ -1,7 +1,9 @@
 #include "http/roster/envoy.hpp"
 
 #include "agent/discovery/sinks/desired_set.hpp"
+#include "agent/discovery/sinks/polling_sinks.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
 #include "http/server/read.hpp"
@@ -107,15 +109,14 @@ agent::sinks::SinkAnswer sink_answer(std::uint64_t version,
 
 // Reports to `roster drain` which endpoints this Envoy has. Runs on the agent thread.
 template <class Tell>
-void tell_sinks(const Api& api, Tell tell) {
-    auto* const sinks = api.backend.polling_sinks;
-    if (sinks != nullptr)
-        boost::asio::post(api.backend.agent_io, [sinks, tell = std::move(tell)] { tell(*sinks); });
+void tell_sinks(const SinkApi& api, Tell tell) {
+    boost::asio::post(api.stores.io,
+                      [&sinks = api.parts.polling_sinks, tell = std::move(tell)] { tell(sinks); });
 }
 
 }  // namespace
 
-coord::Task<Response> post_envoy_endpoints(Api& api, const Request& request) {
+coord::Task<Response> post_envoy_endpoints(SinkApi& api, const Request& request) {
     if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
     const auto question = parse_discovery(request.body);
     if (!question) co_return plain(400, "Invalid DiscoveryRequest: it must name one cluster");

@@ -7,14 +7,11 @@
 // Holds:   the version of a response is the index that the same result has for a blocking query.
 // Fails:   400 for a malformed request; 500 before the first sync, so that Envoy keeps its hosts.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
 // Answers 304 if nothing has changed for 20 s.
-coord::Task<Response> post_envoy_endpoints(Api& api, const Request& request);
+coord::Task<Response> post_envoy_endpoints(SinkApi& api, const Request& request);
 
 }  // namespace http

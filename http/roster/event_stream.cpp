@@ -3,6 +3,9 @@
 #include "http/roster/journal.hpp"
 #include "http/roster/overview.hpp"
 #include "http/server/api.hpp"
+#include "http/server/blocking_query.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/event_feed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/proxy.hpp"
 

@@ -11,12 +11,9 @@
 //          reconnect by themselves.
 // Fails:   429 if too many clients wait.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_event_stream(Api& api, const Request& request);
 

@@ -3,6 +3,7 @@
 #include "agent/discovery/following/following.hpp"
 #include "http/server/address_index.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 
 #include <algorithm>
 #include <utility>

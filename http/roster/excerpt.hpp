@@ -5,12 +5,9 @@
 // Thread:  http.
 // Fails:   503 if this agent does not have the whole catalog.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 coord::Task<Response> get_excerpt(Api& api, const Request& request);
 

@@ -7,6 +7,7 @@
 #include "http/roster/jobs.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 
@@ -100,29 +101,29 @@ Response refuse_set_name() {
 
 // `only`: the name of a set; empty: all. Returns the response if it is not for this agent to answer.
 coord::Task<std::variant<std::vector<files::SetView>, Response>>
-view_sets(Api& api, const Request& request, std::string only) {
+view_sets(FleetApi& api, const Request& request, std::string only) {
     using Views = std::variant<std::vector<files::SetView>, Response>;
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
-    std::function<coord::Task<Views>()> work = [store = api.backend.files,
+    std::function<coord::Task<Views>()> work = [&store = api.parts.files,
                                                 only]() -> coord::Task<Views> {
-        const bool is_read = co_await store->catch_up();
+        const bool is_read = co_await store.catch_up();
         if (!is_read)
             co_return plain(503, "No cluster leader: this agent has not read the sets yet");
-        co_return store->view(only);
+        co_return store.view(only);
     };
     auto views = co_await api.agent.run<Views>(std::move(work), agent_patience);
     if (!views) co_return refuse_late();
     co_return std::move(*views);
 }
 
-coord::Task<Response> get_files_of_version(Api& api, const Request& request) {
+coord::Task<Response> get_files_of_version(FleetApi& api, const Request& request) {
     const auto number = agent::net::parse_decimal(request.query("version"));
     if (!number || !std::in_range<std::uint32_t>(*number))
         co_return plain(400, "Invalid version: use its number, or 0 for the decided one");
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     std::function<coord::Task<files::StoredVersion>()> work =
-        [store = api.backend.files, set = request.parameter, number] {
-            return store->read(set, static_cast<std::uint32_t>(*number));
+        [&store = api.parts.files, set = request.parameter, number] {
+            return store.read(set, static_cast<std::uint32_t>(*number));
         };
     const auto version =
         co_await api.agent.run<files::StoredVersion>(std::move(work), agent_patience);
@@ -133,22 +134,22 @@ coord::Task<Response> get_files_of_version(Api& api, const Request& request) {
 }
 
 // On the agent thread.
-coord::Task<agent::jobs::JobAnswer> push_files(Backend& backend, PushBody body) {
+coord::Task<agent::jobs::JobAnswer> push_files(FleetApi& api, PushBody body) {
     using agent::jobs::JobAnswer;
     using agent::jobs::Refusal;
     if (!body.keys.empty()) {
-        const auto synced = co_await backend.kv.sync();
+        const auto synced = co_await api.stores.kv.sync();
         if (!synced) co_return JobAnswer{Refusal::unavailable, "the core has not answered"};
     }
     for (const auto& [name, key] : body.keys) {
-        const auto entry = backend.kv.find(key);
+        const auto entry = api.stores.kv.find(key);
         if (!entry)
             co_return JobAnswer{Refusal::missing,
                                 "the key \"" + key + "\" for " + name + " does not exist"};
         body.request.files[name].content = entry->value;
         if (files::size_of(body.request.files) > files::version_bytes_max) break;  // It is refused.
     }
-    co_return co_await backend.files->push(std::move(body.request));
+    co_return co_await api.parts.files.push(std::move(body.request));
 }
 
 }  // namespace
@@ -180,7 +181,7 @@ agent::Parsed<PushBody> decode_push(const std::string& set, std::string_view bod
     return {std::move(push), {}};
 }
 
-coord::Task<Response> get_file_sets(Api& api, const Request& request) {
+coord::Task<Response> get_file_sets(FleetApi& api, const Request& request) {
     auto views = co_await view_sets(api, request, "");
     if (auto* response = std::get_if<Response>(&views)) co_return std::move(*response);
     json::array all;
@@ -193,7 +194,7 @@ coord::Task<Response> get_file_sets(Api& api, const Request& request) {
     co_return response;
 }
 
-coord::Task<Response> get_file_set(Api& api, const Request& request) {
+coord::Task<Response> get_file_set(FleetApi& api, const Request& request) {
     const auto& name = request.parameter;
     if (!agent::is_plain_name(name)) co_return refuse_set_name();
     if (request.has("version")) co_return co_await get_files_of_version(api, request);
@@ -206,7 +207,7 @@ coord::Task<Response> get_file_set(Api& api, const Request& request) {
     co_return response;
 }
 
-coord::Task<Response> put_file_set(Api& api, const Request& request) {
+coord::Task<Response> put_file_set(FleetApi& api, const Request& request) {
     if (!agent::is_plain_name(request.parameter)) co_return refuse_set_name();
     auto body = decode_push(request.parameter, request.body);
     if (!body.value) co_return plain(400, "Invalid push: " + body.error);
@@ -219,10 +220,8 @@ coord::Task<Response> put_file_set(Api& api, const Request& request) {
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     request.is_noted = true;
     body.value->request.deed.by = co_await find_author(api, request);
-    std::function<coord::Task<agent::jobs::JobAnswer>()> work = [&backend = api.backend,
-                                                                 push = std::move(*body.value)] {
-        return push_files(backend, push);
-    };
+    std::function<coord::Task<agent::jobs::JobAnswer>()> work =
+        [&api, push = std::move(*body.value)] { return push_files(api, push); };
     const auto answer =
         co_await api.agent.run<agent::jobs::JobAnswer>(std::move(work), agent_patience);
     co_return answer ? reply_job_answer(request, *answer) : refuse_late();

@@ -8,20 +8,17 @@
 // Fails:   501 where jobs are off; 400, 403, 404, 409 and 503 with the reason.
 
 #include "agent/fleet/files/version_store.hpp"
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 #include <map>
 #include <string>
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> get_file_sets(Api& api, const Request& request);
+coord::Task<Response> get_file_sets(FleetApi& api, const Request& request);
 // With ?version=N, the files of that version.
-coord::Task<Response> get_file_set(Api& api, const Request& request);
-coord::Task<Response> put_file_set(Api& api, const Request& request);
+coord::Task<Response> get_file_set(FleetApi& api, const Request& request);
+coord::Task<Response> put_file_set(FleetApi& api, const Request& request);
 
 struct PushBody {
     agent::files::PushRequest request;

@@ -3,6 +3,8 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/status/overview/questions.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>
@@ -14,12 +16,10 @@ namespace {
 
 using agent::overview::Answers;
 
-coord::Task<std::optional<Answers>> ask(Api& api, std::vector<std::string> hosts) {
-    auto* const questions = api.backend.questions;
-    if (questions == nullptr) co_return Answers{{}, "this agent asks no hosts"};
+coord::Task<std::optional<Answers>> ask(StatusApi& api, std::vector<std::string> hosts) {
     std::function<coord::Task<Answers>()> work =
-        [questions, hosts = std::move(hosts)]() -> coord::Task<Answers> {
-        co_return co_await questions->ask(hosts);
+        [&questions = api.parts.questions, hosts = std::move(hosts)]() -> coord::Task<Answers> {
+        co_return co_await questions.ask(hosts);
     };
     co_return co_await api.agent.run<Answers>(std::move(work), agent_patience);
 }
@@ -51,7 +51,7 @@ Response refuse_others() {
 
 }  // namespace
 
-coord::Task<Response> get_hosts(Api& api, const Request& request) {
+coord::Task<Response> get_hosts(StatusApi& api, const Request& request) {
     auto hosts = find_hosts(api, request);
     if (const auto& wanted = request.parameter; !wanted.empty()) {
         const auto node = api.catalog.find_node(wanted);
@@ -67,7 +67,7 @@ coord::Task<Response> get_hosts(Api& api, const Request& request) {
     co_return reply(request, json::object{{"Hosts", std::move(out)}, {"Why", text(answers->why)}});
 }
 
-coord::Task<Response> put_question(Api& api, const Request& request) {
+coord::Task<Response> put_question(StatusApi& api, const Request& request) {
     if (request.principal->caller.host.empty()) co_return refuse_others();
     auto question = agent::overview::decode_question(request.body);
     if (!question.value) co_return plain(400, "Malformed question: " + question.error);
@@ -79,15 +79,18 @@ coord::Task<Response> put_question(Api& api, const Request& request) {
     co_return response;
 }
 
-coord::Task<Response> put_answer(Api& api, const Request& request) {
+coord::Task<Response> put_answer(StatusApi& api, const Request& request) {
     const auto host = request.principal->caller.host;
-    auto* const questions = api.backend.questions;
-    if (host.empty() || questions == nullptr) co_return refuse_others();
+    if (host.empty()) co_return refuse_others();
     auto facts = agent::overview::decode_facts(request.body);
     if (!facts.value) co_return plain(400, "Malformed answer: " + facts.error);
-    std::function<coord::Task<bool>()> work =
-        [questions, host, id = request.parameter, facts = std::move(*facts.value)]()
-        -> coord::Task<bool> { co_return questions->take(id, host, facts); };
+    std::function<coord::Task<bool>()> work = [&questions = api.parts.questions,
+                                               host,
+                                               id = request.parameter,
+                                               facts =
+                                                   std::move(*facts.value)]() -> coord::Task<bool> {
+        co_return questions.take(id, host, facts);
+    };
     const auto is_taken = co_await api.agent.run<bool>(std::move(work), agent_patience);
     if (!is_taken) co_return refuse_late();
     co_return *is_taken ? plain(200, "") : plain(404, "Nobody has asked this host, or no longer");

@@ -6,18 +6,15 @@
 // Thread:  http.
 // Fails:   a host that does not answer is left out, and `Why` says why.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
 // GET /v1/roster/hosts/<node>; without a node, all hosts that the caller may see.
-coord::Task<Response> get_hosts(Api& api, const Request& request);
+coord::Task<Response> get_hosts(StatusApi& api, const Request& request);
 // PUT /v1/roster/questions: a plain member has this server ask.
-coord::Task<Response> put_question(Api& api, const Request& request);
+coord::Task<Response> put_question(StatusApi& api, const Request& request);
 // PUT /v1/roster/answers/<id>: a host answers.
-coord::Task<Response> put_answer(Api& api, const Request& request);
+coord::Task<Response> put_answer(StatusApi& api, const Request& request);
 
 }  // namespace http

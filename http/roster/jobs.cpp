@@ -34,13 +34,13 @@ struct CacheRead {
 
 std::uint64_t stamp_of_all(const jobs::JobIndex& index) { return index.stamp(); }
 
-coord::Task<Response> read_cache(Api& api, const Request& request, CacheRead read) {
+coord::Task<Response> read_cache(FleetApi& api, const Request& request, CacheRead read) {
     const auto parsed = parse_read_options(request, api.options.datacenter);
     if (const auto* refusal = std::get_if<Response>(&parsed)) co_return *refusal;
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
     const auto wait = wait_at_server(api, request);
     std::function<coord::Task<Response>()> work =
-        [&cache = *api.backend.job_engine->cache(),
+        [&cache = *api.parts.job_engine.cache(),
          read,
          wait,
          index = std::get<ReadOptions>(parsed).index]() -> coord::Task<Response> {
@@ -72,11 +72,11 @@ Response refuse_missing_job(const Request& request) {
 using JobWork = std::function<coord::Task<jobs::JobAnswer>(jobs::JobEngine&, coord::Note)>;
 
 coord::Task<Response>
-change_jobs(Api& api, const Request& request, agent::journal::Entry deed, JobWork change) {
+change_jobs(FleetApi& api, const Request& request, agent::journal::Entry deed, JobWork change) {
     request.is_noted = true;
-    const PreparedNote note{api.backend.notes, std::move(deed)};
+    const PreparedNote note{&api.stores.notes, std::move(deed)};
     std::function<coord::Task<jobs::JobAnswer>()> work =
-        [&engine = *api.backend.job_engine, note, change] { return change(engine, note.make()); };
+        [&engine = api.parts.job_engine, note, change] { return change(engine, note.make()); };
     const auto answer = co_await api.agent.run<jobs::JobAnswer>(std::move(work), agent_patience);
     co_return answer ? reply_job_answer(request, *answer) : refuse_late();
 }
@@ -133,17 +133,16 @@ std::string describe_command_job(const jobs::JobRequest& wanted) {
 
 }  // namespace
 
-coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& request) {
-    auto* const engine = api.backend.job_engine;
-    if (engine == nullptr) co_return plain(501, "This agent takes no jobs");
-    if (engine->cache() != nullptr) co_return std::nullopt;
+coord::Task<std::optional<Response>> pass_to_server(FleetApi& api, const Request& request) {
+    auto& engine = api.parts.job_engine;
+    if (engine.cache() != nullptr) co_return std::nullopt;
     request.is_noted = true;
     const auto author = co_await find_author(api, request);
     auto passed = to_pass_on(api, request);
     passed.header.emplace_back(author_header, coord::percent_encode(author));
-    std::function<coord::Task<Response>()> work = [engine, passed]() -> coord::Task<Response> {
-        if (!engine->is_member()) co_return plain(501, engine->check_enabled().why());
-        auto answer = co_await engine->pass_on(passed);
+    std::function<coord::Task<Response>()> work = [&engine, passed]() -> coord::Task<Response> {
+        if (!engine.is_member()) co_return plain(501, engine.check_enabled().why());
+        auto answer = co_await engine.pass_on(passed);
         if (auto* reply = std::get_if<agent::net::HttpReply>(&answer))
             co_return as_response(std::move(*reply));
         co_return plain(503,
@@ -179,7 +178,7 @@ Response reply_job_answer(const Request& request, const jobs::JobAnswer& answer)
     return reply(request, out);
 }
 
-coord::Task<Response> get_jobs(Api& api, const Request& request) {
+coord::Task<Response> get_jobs(FleetApi& api, const Request& request) {
     using agent::rights::Resource;
     constexpr auto access = agent::rights::Access::read;
     const auto& who = *request.principal;
@@ -194,7 +193,7 @@ coord::Task<Response> get_jobs(Api& api, const Request& request) {
     co_return co_await read_cache(api, request, std::move(read));
 }
 
-coord::Task<Response> get_job(Api& api, const Request& request) {
+coord::Task<Response> get_job(FleetApi& api, const Request& request) {
     const auto number = jobs::parse_number(request.parameter).value_or(0);
     CacheRead read;
     read.find_stamp = [number](const jobs::JobIndex& index) {
@@ -212,9 +211,9 @@ coord::Task<Response> get_job(Api& api, const Request& request) {
     return read_cache(api, request, std::move(read));
 }
 
-coord::Task<Response> get_commands(Api& api, const Request& request) {
-    const auto has_left = [engine = api.backend.job_engine](const std::string& host) {
-        return engine->has_left(host);
+coord::Task<Response> get_commands(FleetApi& api, const Request& request) {
+    const auto has_left = [&engine = api.parts.job_engine](const std::string& host) {
+        return engine.has_left(host);
     };
     CacheRead read{stamp_of_all, [request, has_left](const jobs::JobIndex& index, std::uint64_t) {
                        return reply(request, encode_commands(index, *request.principal, has_left));
@@ -222,7 +221,7 @@ coord::Task<Response> get_commands(Api& api, const Request& request) {
     return read_cache(api, request, std::move(read));
 }
 
-coord::Task<Response> put_command(Api& api, const Request& request) {
+coord::Task<Response> put_command(FleetApi& api, const Request& request) {
     if (!agent::is_plain_name(request.parameter))
         co_return plain(400,
                         "The name of a command has letters, digits, hyphens and underscores only");
@@ -251,7 +250,7 @@ coord::Task<Response> put_command(Api& api, const Request& request) {
     co_return co_await change_jobs(api, request, std::move(deed), std::move(submit));
 }
 
-coord::Task<Response> delete_job(Api& api, const Request& request) {
+coord::Task<Response> delete_job(FleetApi& api, const Request& request) {
     auto reading = request;
     reading.method = "GET";
     reading.target.query = {};

@@ -8,26 +8,23 @@
 // Fails:   501 where jobs are off; 400, 404, 409 and 503 with the reason.
 
 #include "agent/fleet/jobs/job_request.hpp"
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 #include <optional>
 #include <string>
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> get_jobs(Api& api, const Request& request);
-coord::Task<Response> get_job(Api& api, const Request& request);
-coord::Task<Response> delete_job(Api& api, const Request& request);
-coord::Task<Response> get_commands(Api& api, const Request& request);
-coord::Task<Response> put_command(Api& api, const Request& request);
+coord::Task<Response> get_jobs(FleetApi& api, const Request& request);
+coord::Task<Response> get_job(FleetApi& api, const Request& request);
+coord::Task<Response> delete_job(FleetApi& api, const Request& request);
+coord::Task<Response> get_commands(FleetApi& api, const Request& request);
+coord::Task<Response> put_command(FleetApi& api, const Request& request);
 
 // For every kind of job:
 
 // Returns nothing on a server's agent, which must answer itself.
-coord::Task<std::optional<Response>> pass_to_server(Api& api, const Request& request);
+coord::Task<std::optional<Response>> pass_to_server(FleetApi& api, const Request& request);
 // "user deploy on host4", also if that host has passed the request on.
 coord::Task<std::string> find_author(Api& api, const Request& request);
 Response reply_job_answer(const Request& request, const agent::jobs::JobAnswer& answer);

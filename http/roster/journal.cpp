@@ -3,6 +3,7 @@
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/moment.hpp"
 #include "http/server/api.hpp"
+#include "http/server/event_feed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 
@@ -73,9 +74,10 @@ struct FoundChanges {
     std::uint64_t revision = 0;
 };
 
-coord::Task<std::optional<FoundChanges>> find(Api& api, agent::journal::EntryQuestion question) {
+coord::Task<std::optional<FoundChanges>> find(StatusApi& api,
+                                              agent::journal::EntryQuestion question) {
     std::function<coord::Task<FoundChanges>()> work =
-        [&journal = api.backend.journal,
+        [&journal = api.parts.journal,
          question = std::move(question)]() mutable -> coord::Task<FoundChanges> {
         FoundChanges found;
         found.revision = std::max<std::uint64_t>(journal.revision(), 1);  // 0 means "do not wait".
@@ -115,7 +117,7 @@ bool is_hidden(const Principal& who, const agent::journal::Entry& entry) {
     return who.is_hidden(agent::rights::Resource::operations, "");
 }
 
-coord::Task<Response> get_journal(Api& api, const Request& request) {
+coord::Task<Response> get_journal(StatusApi& api, const Request& request) {
     const auto asked = parse_journal_request(api, request);
     if (!asked.error.empty()) co_return plain(400, asked.error);
     const auto options = parse_read_options(request, api.options.datacenter);

@@ -7,17 +7,14 @@
 //          entries, as Consul's blocking queries do.
 
 #include "agent/status/journal/entry.hpp"
-#include "coord/base/async.hpp"
+#include "http/roster/parts.hpp"
 #include "http/server/gate.hpp"
-#include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 // Whether the caller must not see what the entry is about.
 bool is_hidden(const Principal& who, const agent::journal::Entry& entry);
 
-coord::Task<Response> get_journal(Api& api, const Request& request);
+coord::Task<Response> get_journal(StatusApi& api, const Request& request);
 
 }  // namespace http

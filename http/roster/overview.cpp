@@ -3,7 +3,10 @@
 #include "agent/discovery/following/following.hpp"
 #include "agent/status/overview/host_watch.hpp"
 #include "agent/status/overview/majority.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/event_feed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 
@@ -115,8 +118,8 @@ overview::Reader within(const agent::following::Coverage& coverage, overview::Re
 
 overview::Overview look(Api& api, const Who& who) {
     auto reader = reader_of(who);
-    if (api.backend.following != nullptr)
-        reader = within(api.backend.following->coverage(), std::move(reader));
+    if (api.stores.following != nullptr)
+        reader = within(api.stores.following->coverage(), std::move(reader));
     auto known = api.picture.look(reader);
     constexpr std::string_view none = "No service is registered.";
     if (known.text.starts_with(none) && who->is_hidden(agent::rights::Resource::service, ""))
@@ -132,12 +135,10 @@ overview::Overview look(Api& api, const Who& who) {
 }
 
 // The result reaches the picture before this returns, unless the agent is busy.
-coord::Task<void> look_at_this_host(Api& api) {
+coord::Task<void> look_at_this_host(StatusApi& api) {
     constexpr std::chrono::milliseconds patience{250};
-    auto* const host = api.backend.this_host;
-    if (host == nullptr) co_return;
-    std::function<coord::Task<bool>()> work = [host]() -> coord::Task<bool> {
-        co_await host->look_now();
+    std::function<coord::Task<bool>()> work = [&api]() -> coord::Task<bool> {
+        co_await api.parts.look_at_this_host();
         co_return true;
     };
     co_await api.agent.run<bool>(std::move(work), patience);
@@ -145,7 +146,7 @@ coord::Task<void> look_at_this_host(Api& api) {
 
 }  // namespace
 
-coord::Task<Response> get_overview(Api& api, const Request& request) {
+coord::Task<Response> get_overview(StatusApi& api, const Request& request) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
     if (request.query("index").empty()) co_await look_at_this_host(api);

@@ -6,20 +6,17 @@
 // Thread:  http.
 // Holds:   the body has absolute times only, so that a blocking query returns when something has changed.
 
-#include "coord/base/async.hpp"
+#include "http/roster/parts.hpp"
 #include "http/server/gate.hpp"
-#include "http/server/message.hpp"
 
 #include <memory>
 #include <string>
 
 namespace http {
 
-struct Api;
-
 // {"Well", "Text", "Services", "Hosts", "Wrong", "OnPurpose", "Soon", "Core", "Master", "LeftOut"}.
 // Blocks like every read. Also answers before the agent has read the catalog, and without the core.
-coord::Task<Response> get_overview(Api& api, const Request& request);
+coord::Task<Response> get_overview(StatusApi& api, const Request& request);
 
 // For event streams: the same body, written once for all callers who see the same.
 std::shared_ptr<const std::string> share_overview(Api& api, const Who& who);

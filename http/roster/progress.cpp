@@ -6,6 +6,7 @@
 #include "agent/fleet/jobs/own_progress.hpp"
 #include "http/server/api.hpp"
 #include "http/server/cross_origin.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
 #include <algorithm>
@@ -54,7 +55,7 @@ std::string find_unknown_field(const std::string& body) {
 
 // `job`: the job whose progress it is; 0: none.
 coord::Task<Response>
-keep_progress(Api& api, const Request& request, std::string name, agent::jobs::Number job) {
+keep_progress(FleetApi& api, const Request& request, std::string name, agent::jobs::Number job) {
     if (name.empty() || name.size() > agent::jobs::progress_name_bytes_max)
         co_return plain(400,
                         "Progress needs a name of 1 to " +
@@ -62,16 +63,15 @@ keep_progress(Api& api, const Request& request, std::string name, agent::jobs::N
     auto read = agent::decode_json<ProgressBody>(request.body, read_progress_body);
     if (read.value) read.error = find_unknown_field(request.body);
     if (!read.error.empty()) co_return plain(400, "Invalid progress: " + read.error);
-    auto* const engine = api.backend.job_engine;
-    if (engine == nullptr) co_return plain(501, "This agent keeps no progress");
     // In a container or on another host, the number means another process.
     const auto& caller = request.principal->caller;
     if (!caller.place || caller.place->is_contained) read.value->liveness.process = 0;
     std::function<coord::Task<Response>()> work =
-        [engine, request, name, job, body = std::move(*read.value)]() -> coord::Task<Response> {
-        if (job != 0 && !engine->is_performing(job))
+        [&engine = api.parts.job_engine, request, name, job, body = std::move(*read.value)]()
+        -> coord::Task<Response> {
+        if (job != 0 && !engine.is_performing(job))
             co_return plain(404, "This host does not run job " + std::to_string(job));
-        auto& all = engine->progress();
+        auto& all = engine.progress();
         if (body.is_only_result && !all.end(name, body.progress.state, body.liveness.process))
             co_return plain(404, "No progress of this name is running on this host");
         if (!body.is_only_result && !all.put(name, body.progress, body.liveness))
@@ -83,11 +83,11 @@ keep_progress(Api& api, const Request& request, std::string name, agent::jobs::N
 
 }  // namespace
 
-coord::Task<Response> put_progress(Api& api, const Request& request) {
+coord::Task<Response> put_progress(FleetApi& api, const Request& request) {
     return keep_progress(api, request, request.parameter, 0);
 }
 
-coord::Task<Response> put_job_progress(Api& api, const Request& request) {
+coord::Task<Response> put_job_progress(FleetApi& api, const Request& request) {
     const auto job = agent::jobs::parse_number(request.parameter);
     if (!job || !request.principal->caller.address.empty())
         co_return plain(404,

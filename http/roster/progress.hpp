@@ -8,14 +8,11 @@
 // Fails:   400 for a malformed name or body; 404 for a job that does not run here, or a result
 //          without progress; 429 if there are too many.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> put_progress(Api& api, const Request& request);
-coord::Task<Response> put_job_progress(Api& api, const Request& request);
+coord::Task<Response> put_progress(FleetApi& api, const Request& request);
+coord::Task<Response> put_job_progress(FleetApi& api, const Request& request);
 
 }  // namespace http

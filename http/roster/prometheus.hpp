@@ -6,12 +6,9 @@
 // Thread:  http.
 // Fails:   503 before the catalog is known: an empty list would end all scraping.
 
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 namespace http {
-
-struct Api;
 
 // `service` limits the list to one or more services.
 coord::Task<Response> get_prometheus_targets(Api& api, const Request& request);

@@ -1,5 +1,6 @@
 #include "http/roster/quarantine.hpp"
 
+#include "agent/discovery/checks/quarantine.hpp"
 #include "http/server/api.hpp"
 #include "http/server/json.hpp"
 
@@ -8,12 +9,11 @@
 namespace http {
 namespace {
 
-json::array encode_quarantine(const Backend& backend) {
+json::array encode_quarantine(const StatusApi& api) {
     json::array out;
-    if (backend.quarantine == nullptr) return out;
-    for (const auto& [id, crashes] : backend.quarantine->crashes()) {
-        if (!backend.quarantine->holds(id)) continue;
-        const auto& checks = backend.registrar.checks();
+    for (const auto& [id, crashes] : api.parts.quarantine.crashes()) {
+        if (!api.parts.quarantine.holds(id)) continue;
+        const auto& checks = api.stores.registrar.checks();
         const auto check = checks.find(id);
         const auto service =
             check == checks.end() ? std::string() : check->second.definition.service_id;
@@ -25,21 +25,20 @@ json::array encode_quarantine(const Backend& backend) {
 
 }  // namespace
 
-coord::Task<Response> get_quarantine(Api& api, const Request& request) {
-    std::function<coord::Task<json::array>()> work =
-        [&backend = api.backend]() -> coord::Task<json::array> {
-        co_return encode_quarantine(backend);
+coord::Task<Response> get_quarantine(StatusApi& api, const Request& request) {
+    std::function<coord::Task<json::array>()> work = [&api]() -> coord::Task<json::array> {
+        co_return encode_quarantine(api);
     };
     const auto held = co_await api.agent.run<json::array>(std::move(work), agent_patience);
     co_return held ? reply(request, *held) : refuse_late();
 }
 
-coord::Task<Response> put_quarantine_restore(Api& api, const Request& request) {
+coord::Task<Response> put_quarantine_restore(StatusApi& api, const Request& request) {
     std::function<coord::Task<Response>()> work =
-        [&backend = api.backend, id = request.parameter]() -> coord::Task<Response> {
-        if (backend.quarantine == nullptr || !backend.quarantine->holds(id))
+        [&api, id = request.parameter]() -> coord::Task<Response> {
+        if (!api.parts.quarantine.holds(id))
             co_return plain(404, "Check \"" + id + "\" is not in quarantine");
-        backend.quarantine->clear(id);
+        api.parts.quarantine.clear(id);
         co_return Response{};
     };
     return on_agent(api, std::move(work));

@@ -6,14 +6,11 @@
 // Thread:  http; the quarantine is read and changed on the agent thread.
 // Fails:   404 for a check that is not in quarantine.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> get_quarantine(Api& api, const Request& request);
-coord::Task<Response> put_quarantine_restore(Api& api, const Request& request);
+coord::Task<Response> get_quarantine(StatusApi& api, const Request& request);
+coord::Task<Response> put_quarantine_restore(StatusApi& api, const Request& request);
 
 }  // namespace http

@@ -5,6 +5,7 @@
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/cross_origin.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>
@@ -122,11 +123,9 @@ Response refuse_share_name() {
 
 // Runs `work` on the agent thread, with a copy of the request.
 using ShareErrand = coord::Task<Response> (*)(agent::coordination::Coordination&, const Request&);
-coord::Task<Response> ask_core(Api& api, const Request& request, ShareErrand work) {
-    auto* const coordination = api.backend.coordination;
-    if (coordination == nullptr) co_return plain(500, "rpc error: there is no core");
-    std::function<coord::Task<Response>()> errand = [coordination, request, work] {
-        return work(*coordination, request);
+coord::Task<Response> ask_core(FleetApi& api, const Request& request, ShareErrand work) {
+    std::function<coord::Task<Response>()> errand = [&of = api.parts.coordination, request, work] {
+        return work(of, request);
     };
     co_return co_await on_agent(api, std::move(errand));
 }
@@ -153,15 +152,15 @@ coord::Task<Response> answer_forget(agent::coordination::Coordination& of, const
 
 }  // namespace
 
-coord::Task<Response> get_shares(Api& api, const Request& request) {
+coord::Task<Response> get_shares(FleetApi& api, const Request& request) {
     return ask_core(api, request, answer_shares);
 }
 
-coord::Task<Response> get_share(Api& api, const Request& request) {
+coord::Task<Response> get_share(FleetApi& api, const Request& request) {
     return ask_core(api, request, answer_share);
 }
 
-coord::Task<Response> delete_share(Api& api, const Request& request) {
+coord::Task<Response> delete_share(FleetApi& api, const Request& request) {
     return ask_core(api, request, answer_forget);
 }
 
@@ -175,7 +174,7 @@ coord::Task<Response> put_share(Api& api, const Request& request) {
     if (api.options.core_access.connect.empty())
         co_return plain(500, "rpc error: there is no core");
     std::function<coord::Task<Response>()> errand =
-        [&io = api.backend.agent_io,
+        [&io = api.stores.io,
          core = api.options.core_access,
          request,
          asked = read_worker_request(api, request, *sent.value)]() -> coord::Task<Response> {

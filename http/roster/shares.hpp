@@ -4,18 +4,15 @@
 // Fed by:  Router.
 // Thread:  http; the work is done on the agent thread.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> get_shares(Api& api, const Request& request);
-coord::Task<Response> get_share(Api& api, const Request& request);
+coord::Task<Response> get_shares(FleetApi& api, const Request& request);
+coord::Task<Response> get_share(FleetApi& api, const Request& request);
 // Joins, or reports what runs and is done. Returns the parts to run.
 coord::Task<Response> put_share(Api& api, const Request& request);
 // Forgets what is done of a share without workers.
-coord::Task<Response> delete_share(Api& api, const Request& request);
+coord::Task<Response> delete_share(FleetApi& api, const Request& request);
 
 }  // namespace http

@@ -1,5 +1,6 @@
 #include "http/roster/sinks.hpp"
 
+#include "agent/discovery/sinks/sinks.hpp"
 #include "http/server/api.hpp"
 #include "http/server/json.hpp"
 
@@ -62,26 +63,25 @@ std::optional<Counts> parse_counts(const Request& request) {
 
 }  // namespace
 
-coord::Task<Response> get_sinks(Api& api, const Request& request) {
+coord::Task<Response> get_sinks(SinkApi& api, const Request& request) {
     std::function<coord::Task<json::array>()> work =
-        [sinks = api.backend.sinks]() -> coord::Task<json::array> {
+        [&sinks = api.parts.sinks]() -> coord::Task<json::array> {
         json::array out;
-        if (sinks == nullptr) co_return out;
-        for (const auto& sink : sinks->all()) out.emplace_back(encode_sink(*sink));
+        for (const auto& sink : sinks.all()) out.emplace_back(encode_sink(*sink));
         co_return out;
     };
     const auto all = co_await api.agent.run<json::array>(std::move(work), agent_patience);
     co_return all ? reply(request, *all) : refuse_late();
 }
 
-coord::Task<Response> get_sink_rendering(Api& api, const Request& request) {
+coord::Task<Response> get_sink_rendering(SinkApi& api, const Request& request) {
     const auto counts = parse_counts(request);
     if (!counts)
         co_return plain(400, "Invalid value for with: use SERVICE=N, with N from 0 to 10000");
-    std::function<coord::Task<Response>()> work = [sinks = api.backend.sinks,
+    std::function<coord::Task<Response>()> work = [&sinks = api.parts.sinks,
                                                    name = request.parameter,
                                                    counts = *counts]() -> coord::Task<Response> {
-        const auto sink = sinks == nullptr ? nullptr : sinks->find(name);
+        const auto sink = sinks.find(name);
         if (!sink) co_return plain(404, "No sink \"" + name + "\" is configured");
         auto rendered = co_await sink->render(counts);
         if (rendered.value) co_return plain(200, std::move(*rendered.value));

@@ -7,15 +7,12 @@
 // Fails:   404 for an unknown sink, 400 for a bad `with`, 500 with the reason if nothing can be
 //          rendered.
 
-#include "coord/base/async.hpp"
-#include "http/server/message.hpp"
+#include "http/roster/parts.hpp"
 
 namespace http {
 
-struct Api;
-
-coord::Task<Response> get_sinks(Api& api, const Request& request);
+coord::Task<Response> get_sinks(SinkApi& api, const Request& request);
 // Returns what the sink would write. `with=web=3` assumes three instances of web.
-coord::Task<Response> get_sink_rendering(Api& api, const Request& request);
+coord::Task<Response> get_sink_rendering(SinkApi& api, const Request& request);
 
 }  // namespace http

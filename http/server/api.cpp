@@ -1,8 +1,14 @@
 #include "http/server/api.hpp"
 
+#include "agent/consul/consul_store.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/status/journal/notes.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "coord/base/log.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/deed.hpp"
+#include "http/server/gate.hpp"
 
 #include <boost/asio/post.hpp>
 #include <fmt/ranges.h>
@@ -29,11 +35,10 @@ coord::Task<Response> on_agent(Api& api, std::function<coord::Task<Response>()> 
     co_return refuse_late();
 }
 
-void record(Backend& backend, agent::journal::Entry deed, const Principal& who) {
+void record(const Stores& stores, agent::journal::Entry deed, const Principal& who) {
     deed.by = who.describe();
     coord::logger("agent.journal").info("{} by=\"{}\"", deed.request, deed.by);
-    if (backend.notes != nullptr) return backend.notes->write(std::move(deed));
-    backend.journal.add({std::move(deed)});
+    stores.notes.write(std::move(deed));
 }
 
 Response refuse_without_core(const Api& api) {
@@ -63,10 +68,9 @@ coord::Task<void> tell_journal(Api& api, const Request& request, std::string_vie
 coord::Task<void> tell_deed(Api& api, const Request& request, agent::journal::Entry deed) {
     request.is_noted = true;
     const auto who = co_await api.gate.complete(request.principal);
-    boost::asio::post(api.backend.agent_io,
-                      [&backend = api.backend, deed = std::move(deed), who]() mutable {
-                          record(backend, std::move(deed), *who);
-                      });
+    boost::asio::post(api.stores.io, [&stores = api.stores, deed = std::move(deed), who]() mutable {
+        record(stores, std::move(deed), *who);
+    });
 }
 
 coord::Note PreparedNote::make() const {
@@ -83,14 +87,19 @@ prepare_note(Api& api, const Request& request, agent::journal::Entry deed) {
     request.is_noted = true;
     const auto who = co_await api.gate.complete(request.principal);
     deed.by = who->describe();
-    co_return PreparedNote{api.backend.notes, std::move(deed)};
+    co_return PreparedNote{&api.stores.notes, std::move(deed)};
 }
 
-coord::Task<coord::Result<void>> catch_up(Backend& backend) {
-    const auto synced = co_await backend.consul.sync();  // the keys as well
-    if (!synced) co_return synced.error();
-    if (!backend.last_zxid) co_return coord::Result<void>();
-    co_return co_await backend.catalog.reached(backend.last_zxid(), view_patience);
+coord::Task<bool> catch_up(Api& api, std::chrono::milliseconds patience) {
+    if (!api.catalog.connected()) co_return false;
+    std::function<coord::Task<bool>()> work = [&stores = api.stores]() -> coord::Task<bool> {
+        const auto synced = co_await stores.consul.sync();  // the keys as well
+        if (!synced) co_return false;
+        const auto reached = co_await stores.catalog.reached(stores.last_zxid(), view_patience);
+        co_return reached.has_value();
+    };
+    const auto done = co_await api.agent.run<bool>(std::move(work), patience);
+    co_return done.value_or(false);
 }
 
 }  // namespace http

@@ -3,28 +3,35 @@
 //
 // Fed by:  Server, which owns all of it.
 // Read by: every handler.
-// Thread:  http. `backend` is used on the agent thread only, through `agent`.
+// Thread:  http. `stores` and `parts` are used on the agent thread only, through `agent`.
 
-#include "agent/status/overview/picture.hpp"
+#include "agent/status/journal/entry.hpp"
+#include "coord/recipe/note.hpp"
 #include "http/server/agent_door.hpp"
-#include "http/server/blocking_query.hpp"
-#include "http/server/catalog_view.hpp"
-#include "http/server/consul_view.hpp"
-#include "http/server/event_feed.hpp"
-#include "http/server/gate.hpp"
-#include "http/server/kv_view.hpp"
+#include "http/server/message.hpp"
 #include "http/server/options.hpp"
+#include "http/server/stores.hpp"
 
 #include <chrono>
 #include <optional>
 
+namespace agent::overview {
+class Picture;
+}
+
 namespace http {
 
+class BlockingQueries;
+class CatalogView;
+class ConsulView;
+class EventFeed;
+class Gate;
+class KvView;
 class Proxy;
 
 struct Api {
     const ServerOptions& options;
-    Backend& backend;
+    const Stores& stores;
     CatalogView& catalog;
     agent::overview::Picture& picture;
     KvView& kv;
@@ -34,8 +41,14 @@ struct Api {
     AgentDoor& agent;
     Gate& gate;
     std::function<std::vector<coord::Metric>()> own_metrics;
-    Proxy* proxy = nullptr;                                      // null: the catalog has everything
+    const std::unique_ptr<Proxy>& proxy;                         // null: the catalog has everything
     std::shared_ptr<int> core_relays = std::make_shared<int>();  // Each open one has a copy.
+};
+
+// For a group of routes that needs more of the agent.
+template <class Parts>
+struct ApiWith : Api {
+    const Parts& parts;
 };
 
 // How long a handler waits for the agent thread, including writes to the ensemble.
@@ -56,7 +69,7 @@ Response refuse_without_core(const Api& api);
 std::optional<Response> refuse_hosts(Api& api, const Request& request);
 
 // Records who did it, on the agent thread.
-void record(Backend& backend, agent::journal::Entry deed, const Principal& who);
+void record(const Stores& stores, agent::journal::Entry deed, const Principal& who);
 // Records in the journal who changed shared state, or someone else's. `what` adds details that the
 // path lacks.
 coord::Task<void> tell_journal(Api& api, const Request& request, std::string_view what = {});
@@ -76,7 +89,7 @@ coord::Task<PreparedNote>
 prepare_note(Api& api, const Request& request, agent::journal::Entry deed);
 
 // Waits until the views have everything committed before this call. For ?consistent, and for
-// clients that read their own writes. Runs on the agent thread.
-coord::Task<coord::Result<void>> catch_up(Backend& backend);
+// clients that read their own writes. Returns false if they do not get it in time.
+coord::Task<bool> catch_up(Api& api, std::chrono::milliseconds patience);
 
 }  // namespace http

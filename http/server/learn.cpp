@@ -2,6 +2,7 @@
 #include "http/server/learn.hpp"
 
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 
 namespace http {
@@ -12,7 +13,7 @@ namespace following = agent::following;
 // The views of this thread may still lack what the agent thread has just begun to follow.
 bool needs_no_question(const Api& api, const following::Subject& subject, following::Keep keep) {
     if (subject.kind != SubjectKind::service) return false;
-    const auto presence = api.backend.following->coverage().find_service(subject.name);
+    const auto presence = api.stores.following->coverage().find_service(subject.name);
     if (keep == following::Keep::followed) return false;
     return presence == following::Presence::missing ||
            (presence == following::Presence::followed && api.catalog.find_service(subject.name));
@@ -22,7 +23,7 @@ bool needs_no_question(const Api& api, const following::Subject& subject, follow
 
 coord::Task<std::optional<Response>>
 learn(Api& api, SubjectKind kind, std::string name, following::Keep keep) {
-    auto* const following = api.backend.following;
+    auto* const following = api.stores.following;
     if (following == nullptr) co_return std::nullopt;
     const following::Subject subject(kind, name);
     if (name.empty() || needs_no_question(api, subject, keep)) co_return std::nullopt;

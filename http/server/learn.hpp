@@ -6,14 +6,12 @@
 // Fails:   503 if no server answers; 429 above catalog.follow_max.
 
 #include "agent/discovery/following/following.hpp"
-#include "coord/base/async.hpp"
 #include "http/server/message.hpp"
 
 #include <optional>
 
 namespace http {
 
-struct Api;
 using agent::following::Keep;
 using SubjectKind = agent::following::Subject::Kind;
 

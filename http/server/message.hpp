@@ -29,6 +29,9 @@ struct Target {
 
 std::optional<Target> parse_target(std::string_view target);
 
+struct Api;
+template <class Parts>
+struct ApiWith;
 struct Principal;
 
 struct Request {

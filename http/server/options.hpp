@@ -1,37 +1,19 @@
 #pragma once
-// The options and limits of the HTTP face, and the parts of the agent behind it.
+// The options and limits of the HTTP face.
 //
 // Fed by:  main.
 // Read by: Server, and every handler through Api.
-// Thread:  any, for the options; `Backend` refers to objects of the agent thread.
+// Thread:  any.
 
 #include "agent/base/config/settings/http.hpp"
 #include "agent/base/host/sandbox.hpp"
 #include "agent/base/net/core_access.hpp"
 #include "agent/base/net/kept_sockets.hpp"
 #include "agent/base/net/servers.hpp"
-#include "agent/cluster/authority/cluster_door.hpp"
-#include "agent/cluster/keys/kv.hpp"
-#include "agent/cluster/rights/acl_store.hpp"
 #include "agent/cluster/rights/permissions.hpp"
-#include "agent/consul/consul_store.hpp"
-#include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/catalog/selection.hpp"
-#include "agent/discovery/checks/quarantine.hpp"
-#include "agent/discovery/registry/registrar.hpp"
-#include "agent/discovery/sinks/polling_sinks.hpp"
-#include "agent/discovery/sinks/sink_reports.hpp"
-#include "agent/discovery/sinks/sinks.hpp"
-#include "agent/status/journal/notes.hpp"
-#include "agent/status/overview/host_keeper.hpp"
-#include "agent/status/overview/questions.hpp"
 #include "coord/base/async.hpp"
-#include "coord/base/membership.hpp"
 #include "coord/base/metrics.hpp"
-#include "coord/base/result.hpp"
-#include "coord/base/saved_snapshot.hpp"
-
-#include <boost/asio/io_context.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -41,57 +23,7 @@
 #include <string_view>
 #include <vector>
 
-namespace agent::coordination {
-class Coordination;
-}
-namespace agent::files {
-class VersionStore;
-}
-namespace agent::following {
-class Following;
-}
-namespace agent::jobs {
-class JobEngine;
-}
-namespace agent::overview {
-class HostWatch;
-}
-
 namespace http {
-
-// Operators' access to the embedded core. Both are empty if there is none.
-struct CoreDoor {
-    std::function<coord::Task<coord::MembershipAnswer>(coord::MembershipOrder)> order = {};
-    std::function<coord::Task<coord::Result<coord::SavedSnapshot>>()> save_snapshot = {};
-};
-
-// The parts of the agent behind the API. The references are used on the agent thread only.
-struct Backend {
-    boost::asio::io_context& agent_io;
-    agent::registry::Registrar& registrar;
-    agent::catalog::Catalog& catalog;
-    agent::keys::KvStore& kv;
-    agent::consul::ConsulStore& consul;
-    agent::journal::Journal& journal;
-    // The newest zxid that the agent's client has seen. A registration waits until the catalog has
-    // reached it, so that a client can read its own write. Empty: registrations do not wait.
-    std::function<coord::Zxid()> last_zxid = {};
-    CoreDoor core = {};
-    agent::checks::Quarantine* quarantine = nullptr;      // null: no quarantine
-    agent::sinks::Sinks* sinks = nullptr;                 // null: no sinks
-    agent::sinks::SinkReports* sink_reports = nullptr;    // null: `roster drain` waits for no sink
-    agent::sinks::PollingSinks* polling_sinks = nullptr;  // null: it waits for no Envoy
-    agent::rights::AclStore* acl = nullptr;               // null: no tokens
-    agent::authority::ClusterDoor cluster = {};
-    agent::coordination::Coordination* coordination = nullptr;  // null: no locks, ids or queues
-    agent::overview::HostKeeper* hosts = nullptr;               // null: no absent hosts
-    agent::journal::Notes* notes = nullptr;  // null: only this agent's journal has the authors
-    agent::overview::Questions* questions = nullptr;   // null: hosts are not asked
-    agent::jobs::JobEngine* job_engine = nullptr;      // null: no jobs
-    agent::files::VersionStore* files = nullptr;       // null: no sets of files
-    agent::following::Following* following = nullptr;  // null: the catalog has everything
-    agent::overview::HostWatch* this_host = nullptr;   // null: the overview is as last published
-};
 
 // Limits on clients. Each has a counter for how often it was reached.
 struct ServerLimits {

@@ -3,6 +3,8 @@
 #include "agent/discovery/following/following.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -138,7 +140,7 @@ agent::net::HttpRequest Proxy::prepare(const Request& request) const {
     for (const auto* name : {"Accept-Encoding", "Cache-Control", "Last-Event-ID"})
         if (const auto value = request.find_header(name); !value.empty())
             passed.header.emplace_back(name, value);
-    if (api_.backend.following->has_written())
+    if (api_.stores.following->has_written())
         passed.header.emplace_back(agent::following::catch_up_header, "1");
     if (api_.catalog.connected()) passed.header.emplace_back(agent::net::needs_core_header, "1");
     const auto wait = wait_at_server(api_, request);

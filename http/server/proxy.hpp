@@ -9,7 +9,6 @@
 
 #include "agent/base/net/http_client.hpp"
 #include "agent/base/net/server_link.hpp"
-#include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 #include "http/server/message.hpp"
 
@@ -23,8 +22,6 @@
 #include <vector>
 
 namespace http {
-
-struct Api;
 
 // The request has been passed on already. The value says whose rights filter the reply: "host",
 // "token" or "anonymous".

@@ -3,6 +3,9 @@
 #include "agent/base/model/service.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "http/server/api.hpp"
+#include "http/server/consul_view.hpp"
+#include "http/server/gate.hpp"
+#include "http/server/kv_view.hpp"
 
 #include <charconv>
 
@@ -66,13 +69,7 @@ std::string name_of(const Request& request) {
 // With ?consistent, waits until this agent has caught up with the ensemble.
 coord::Task<bool> verified(Api& api, const ReadOptions& options) {
     if (!options.consistent) co_return true;
-    if (!api.catalog.connected()) co_return false;
-    std::function<coord::Task<bool>()> work = [&backend = api.backend]() -> coord::Task<bool> {
-        const auto caught_up = co_await catch_up(backend);
-        co_return caught_up.has_value();
-    };
-    const auto done = co_await api.agent.run<bool>(std::move(work), agent_patience);
-    co_return done.value_or(false);
+    co_return co_await catch_up(api, agent_patience);
 }
 
 std::uint64_t newest_of(const Api& api, const Query& query) {

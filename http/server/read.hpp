@@ -6,7 +6,6 @@
 // Thread:  http.
 // Fails:   429 when too many queries wait; 400 for bad parameters; 500 before the first sync.
 
-#include "coord/base/async.hpp"
 #include "http/server/blocking_query.hpp"
 #include "http/server/message.hpp"
 
@@ -20,8 +19,6 @@
 #include <vector>
 
 namespace http {
-
-struct Api;
 
 // The parameters of a read, as every endpoint takes them.
 struct ReadOptions {

@@ -1,6 +1,7 @@
 #include "http/server/router.hpp"
 
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/decoded.hpp"
 #include "http/server/learn.hpp"
@@ -112,15 +113,7 @@ coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Re
 
 // The caller has just written something through another agent. Without the core, the last known
 // state must do.
-coord::Task<void> catch_up_for_caller(Api& api) {
-    if (!api.catalog.connected()) co_return;
-    std::function<coord::Task<bool>()> work = [&backend = api.backend]() -> coord::Task<bool> {
-        const auto caught_up = co_await catch_up(backend);
-        co_return caught_up.has_value();
-    };
-    constexpr std::chrono::milliseconds patience{400};
-    co_await api.agent.run<bool>(std::move(work), patience);
-}
+constexpr std::chrono::milliseconds catch_up_patience{400};
 
 }  // namespace
 
@@ -164,7 +157,7 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
             co_return std::move(*answer);
     }
     if (!request.find_header(agent::following::catch_up_header).empty())
-        co_await catch_up_for_caller(api_);
+        co_await catch_up(api_, catch_up_patience);
     auto response = co_await method.handler(api_, request);
     if (method.need.changes_common() && response.status < 300 && !request.is_noted)
         co_await tell_journal(api_, request);

@@ -9,7 +9,6 @@
 //          characters, 403 without the right, 400 for input that one of Roster's own routes does
 //          not take; all in plain text, as Consul does.
 
-#include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/inputs.hpp"
@@ -24,8 +23,6 @@
 #include <vector>
 
 namespace http {
-
-struct Api;
 
 using Handler = coord::Task<Response> (*)(Api&, const Request&);
 

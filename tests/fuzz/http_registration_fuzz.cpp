@@ -5,14 +5,19 @@
 
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/net/url.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/acl_bodies.hpp"
 #include "http/consul/bodies.hpp"
 #include "http/consul/selection.hpp"
 #include "http/routes.hpp"
-#include "http/server/api.hpp"
+#include "http/server/consul_view.hpp"
+#include "http/server/event_feed.hpp"
 #include "http/server/json.hpp"
+#include "http/server/kv_view.hpp"
+#include "http/server/proxy.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
+#include "tests/support/http_parts.hpp"
 #include "tests/support/publications.hpp"
 
 #include <boost/json.hpp>
@@ -85,7 +90,7 @@ public:
         consul_view_.apply(sessions_and_queries());
     }
     ~Face() {
-        registrar_.stop();
+        parts_.registrar.stop();
         queries_.wake_all();
         door_.close();
         http_io_.reset();  // What waits in it refers to the rest: as Server does it.
@@ -144,15 +149,9 @@ private:
     boost::asio::io_context io_{1};  // the agent's
     std::unique_ptr<boost::asio::io_context> http_io_ =
         std::make_unique<boost::asio::io_context>(1);
-    coord::Client client_{io_, unreachable()};
-    agent::registry::Registrar registrar_{io_, client_, this_node()};
-    agent::catalog::Catalog catalog_{client_};
-    agent::keys::KvStore kv_{client_};
-    agent::consul::ConsulStore consul_{client_, kv_};
-    boost::asio::thread_pool disk_{1};
-    agent::journal::Journal journal_{io_, disk_, {"", [] { return std::int64_t{0}; }}};
+    support::HttpParts parts_{io_, unreachable(), this_node()};
     http::ServerOptions options_ = server_options();
-    http::Backend backend_{io_, registrar_, catalog_, kv_, consul_, journal_};
+    const http::AgentParts behind_ = parts_.all();
     http::CatalogView catalog_view_;
     agent::overview::Picture picture_{{}};
     http::KvView kv_view_;
@@ -164,17 +163,20 @@ private:
         std::make_shared<agent::rights::Permissions>(
             agent::config::AccessControl::off, std::vector<agent::config::Grant>(), 0U),
         options_.clock_ms};
-    http::Api api_{options_,
-                   backend_,
-                   catalog_view_,
-                   picture_,
-                   kv_view_,
-                   consul_view_,
-                   queries_,
-                   events_,
-                   door_,
-                   gate_,
-                   {}};
+    const std::unique_ptr<http::Proxy> no_proxy_;
+    http::RouteApi api_{{options_,
+                         behind_.stores,
+                         catalog_view_,
+                         picture_,
+                         kv_view_,
+                         consul_view_,
+                         queries_,
+                         events_,
+                         door_,
+                         gate_,
+                         {},
+                         no_proxy_},
+                        behind_};
     http::Router router_{api_, http::routes()};
 };
 

@@ -4,9 +4,10 @@
 // Fed by:  tests.
 // Thread:  the test's; core, agent and server run on threads of their own.
 
-#include "agent/fleet/coordination/coordination.hpp"
+#include "http/routes.hpp"
 #include "http/server.hpp"
 #include "tests/http/raw_client.hpp"
+#include "tests/support/http_parts.hpp"
 #include "tests/support/running_agent.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -34,30 +35,19 @@ public:
         options.datacenter = "dc1";
         options.version = "0.1.0";
         options.clock_ms = now_ms;
-        server_ =
-            std::make_unique<Server>(std::move(options),
-                                     Backend{.agent_io = io_,
-                                             .registrar = registrar_,
-                                             .catalog = catalog_,
-                                             .kv = kv_,
-                                             .consul = consul_,
-                                             .journal = journal_,
-                                             .last_zxid = [this] { return client_.last_zxid(); },
-                                             .acl = &acl_,
-                                             .coordination = &coordination_,
-                                             .notes = &notes_});
-        acl_.subscribe([this](const auto& tokens) { server_->publish(tokens); });
-        client_.on_state([this](coord::SessionState state) {
-            registrar_.on_session_state(state);
-            catalog_.set_connected(state == coord::SessionState::connected);
+        server_ = std::make_unique<Server>(std::move(options), parts_.all());
+        parts_.acl.subscribe([this](const auto& tokens) { server_->publish(tokens); });
+        parts_.client.on_state([this](coord::SessionState state) {
+            parts_.registrar.on_session_state(state);
+            parts_.catalog.set_connected(state == coord::SessionState::connected);
         });
-        catalog_.subscribe([this](const auto& published) {
-            journal_.publish(*published);
+        parts_.catalog.subscribe([this](const auto& published) {
+            parts_.journal.publish(*published);
             server_->publish(published);
         });
-        kv_.subscribe([this](const auto& published) { server_->publish(published); });
-        journal_.subscribe([this](const auto& news) { server_->publish(news); });
-        consul_.subscribe([this](const auto& published) { server_->publish(published); });
+        parts_.kv.subscribe([this](const auto& published) { server_->publish(published); });
+        parts_.journal.subscribe([this](const auto& news) { server_->publish(news); });
+        parts_.consul.subscribe([this](const auto& published) { server_->publish(published); });
         server_->start();
         thread_ = std::thread([this] { run(); });
         const auto deadline = std::chrono::steady_clock::now() + coord::test_patience;
@@ -103,21 +93,21 @@ public:
 
 private:
     void run() {
-        registrar_.start();
-        catalog_.start();
-        kv_.start();
-        acl_.start();
-        consul_.start();
-        notes_.start();
-        client_.start();
+        parts_.registrar.start();
+        parts_.catalog.start();
+        parts_.kv.start();
+        parts_.acl.start();
+        parts_.consul.start();
+        parts_.notes.start();
+        parts_.client.start();
         io_.run();
-        notes_.stop();
-        consul_.stop();
-        kv_.stop();
-        acl_.stop();
-        catalog_.stop();
-        registrar_.stop();
-        client_.abandon();
+        parts_.notes.stop();
+        parts_.consul.stop();
+        parts_.kv.stop();
+        parts_.acl.stop();
+        parts_.catalog.stop();
+        parts_.registrar.stop();
+        parts_.client.abandon();
     }
     static coord::ClientOptions connect_to(const coord::RunningCore& core) {
         coord::ClientOptions options;
@@ -136,16 +126,7 @@ private:
     boost::asio::io_context io_;
     boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
         io_.get_executor()};
-    coord::Client client_{io_, connect_to(core_)};
-    agent::registry::Registrar registrar_{io_, client_, this_node()};
-    agent::catalog::Catalog catalog_{client_};
-    agent::keys::KvStore kv_{client_};
-    agent::rights::AclStore acl_{client_, "dc1"};
-    agent::consul::ConsulStore consul_{client_, kv_};
-    agent::coordination::Coordination coordination_{client_};
-    boost::asio::thread_pool disk_{1};
-    agent::journal::Journal journal_{io_, disk_, {"", now_ms}};
-    agent::journal::Notes notes_{client_, journal_, {"host1", now_ms, true}};
+    support::HttpParts parts_{io_, connect_to(core_), this_node()};
     std::unique_ptr<Server> server_;
     std::thread thread_;
 };

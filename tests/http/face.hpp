@@ -6,6 +6,7 @@
 
 #include "http/server.hpp"
 #include "tests/http/raw_client.hpp"
+#include "tests/support/http_parts.hpp"
 #include "tests/support/patience.hpp"
 #include "tests/support/publications.hpp"
 
@@ -33,18 +34,11 @@ public:
         options.node_id = "11111111-2222-3333-4444-555555555555";
         options.datacenter = "dc1";
         options.version = "0.1.0";
-        Backend backend{io_,
-                        registrar_,
-                        catalog_,
-                        kv_,
-                        consul_,
-                        journal_,
-                        {},
-                        std::move(core),
-                        quarantine,
-                        sinks};
-        backend.cluster = std::move(cluster);
-        server_ = std::make_unique<Server>(std::move(options), std::move(backend));
+        parts_.core_door = std::move(core);
+        parts_.cluster_door = std::move(cluster);
+        if (quarantine != nullptr) parts_.quarantine = quarantine;
+        if (sinks != nullptr) parts_.sinks = sinks;
+        server_ = std::make_unique<Server>(std::move(options), parts_.all());
         server_->start();
         thread_ = std::thread([this] { io_.run(); });
     }
@@ -119,13 +113,7 @@ private:
     boost::asio::io_context io_;
     boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
         io_.get_executor()};
-    coord::Client client_{io_, unreachable()};
-    agent::registry::Registrar registrar_{io_, client_, this_node()};
-    agent::catalog::Catalog catalog_{client_};
-    agent::keys::KvStore kv_{client_};
-    agent::consul::ConsulStore consul_{client_, kv_};
-    boost::asio::thread_pool disk_{1};
-    agent::journal::Journal journal_{io_, disk_, {"", [] { return std::int64_t{0}; }}};
+    support::HttpParts parts_{io_, unreachable(), this_node()};
     support::LastPublished last_published_;
     std::unique_ptr<Server> server_;
     std::thread thread_;

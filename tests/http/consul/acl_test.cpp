@@ -1,6 +1,5 @@
 #include "http/consul/acl.hpp"
 
-#include "http/routes.hpp"
 #include "tests/http/agent_face.hpp"
 
 #include <gtest/gtest.h>

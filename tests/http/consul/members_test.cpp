@@ -96,7 +96,7 @@ TEST(MembersApi, lists_absent_hosts_with_consuls_status_and_the_reason) {
     EXPECT_EQ(members.back().at("Status"), 3);
     EXPECT_EQ(members.back().at("State"), "stopped");
     EXPECT_EQ(boost::json::parse(face.get("/v1/agent/members?wan=1").body).as_array().size(), 0U);
-    EXPECT_EQ(face.put("/v1/agent/force-leave/off").status, 501) << "this one has no keeper";
+    EXPECT_EQ(face.put("/v1/agent/force-leave/host2").status, 409) << "it is not absent";
 }
 
 ServerOptions of_server() {

@@ -1,5 +1,6 @@
 #include "http/roster/excerpt.hpp"
 
+#include "agent/discovery/catalog/name_list.hpp"
 #include "tests/http/face.hpp"
 
 #include <gmock/gmock.h>

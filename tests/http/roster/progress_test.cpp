@@ -21,7 +21,7 @@ TEST(ProgressApi, malformed_progress_is_refused) {
         EXPECT_EQ(face.put("/v1/roster/progress/x", body).status, 400) << body;
     EXPECT_EQ(face.put("/v1/roster/progress/", R"({"Percent":4})").status, 400);
     EXPECT_EQ(face.put("/v1/roster/progress/job/x", R"({"Percent":4})").status, 404);
-    EXPECT_EQ(face.put("/v1/roster/progress/x", R"({"Percent":4})").status, 501);
+    EXPECT_EQ(face.put("/v1/roster/progress/x", R"({"Percent":4})").status, 200);
 }
 
 }  // namespace

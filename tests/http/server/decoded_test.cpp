@@ -1,6 +1,5 @@
 #include "http/server/decoded.hpp"
 
-#include "http/routes.hpp"
 #include "tests/http/agent_face.hpp"
 
 #include <gtest/gtest.h>

@@ -1,0 +1,64 @@
+#pragma once
+// The parts of the agent behind each group of Roster's own routes.
+//
+// Fed by:  main.
+// Thread:  agent.
+
+#include "http/server/message.hpp"
+
+#include <functional>
+
+namespace agent::authority {
+struct ClusterDoor;
+}
+namespace agent::checks {
+class Quarantine;
+}
+namespace agent::coordination {
+class Coordination;
+}
+namespace agent::files {
+class VersionStore;
+}
+namespace agent::jobs {
+class JobEngine;
+}
+namespace agent::journal {
+class Journal;
+}
+namespace agent::overview {
+class Questions;
+}
+namespace agent::sinks {
+class PollingSinks;
+class SinkReports;
+class Sinks;
+}  // namespace agent::sinks
+
+namespace http {
+
+struct SinkParts {
+    agent::sinks::Sinks& sinks;
+    agent::sinks::SinkReports& sink_reports;
+    agent::sinks::PollingSinks& polling_sinks;
+};
+
+struct StatusParts {
+    agent::journal::Journal& journal;
+    agent::checks::Quarantine& quarantine;
+    agent::overview::Questions& questions;
+    std::function<coord::Task<void>()> look_at_this_host;  // publishes what it finds
+};
+
+struct FleetParts {
+    agent::jobs::JobEngine& job_engine;
+    agent::files::VersionStore& files;
+    agent::coordination::Coordination& coordination;
+};
+
+using ClusterApi = ApiWith<agent::authority::ClusterDoor>;
+using SinkApi = ApiWith<SinkParts>;
+using StatusApi = ApiWith<StatusParts>;
+using FleetApi = ApiWith<FleetParts>;
+
+}  // namespace http

@@ -1,0 +1,47 @@
+#pragma once
+// What the router and all groups of routes use on the agent thread: the stores behind the views.
+//
+// Fed by:  main.
+// Thread:  agent.
+
+#include "coord/proto/records.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <functional>
+
+namespace agent::catalog {
+class Catalog;
+}
+namespace agent::consul {
+class ConsulStore;
+}
+namespace agent::following {
+class Following;
+}
+namespace agent::journal {
+class Notes;
+}
+namespace agent::keys {
+class KvStore;
+}
+namespace agent::registry {
+class Registrar;
+}
+
+namespace http {
+
+struct Stores {
+    boost::asio::io_context& io;
+    agent::registry::Registrar& registrar;
+    agent::catalog::Catalog& catalog;
+    agent::keys::KvStore& kv;
+    agent::consul::ConsulStore& consul;
+    agent::journal::Notes& notes;
+    // The newest zxid that the agent's client has seen. A registration waits until the catalog has
+    // reached it, so that a client can read its own write.
+    std::function<coord::Zxid()> last_zxid;
+    agent::following::Following* following;  // null: the catalog has everything
+};
+
+}  // namespace http
