@@ -4,6 +4,7 @@
 #include "http/consul/agent.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/catalog.hpp"
+#include "http/consul/deed.hpp"
 #include "http/consul/event.hpp"
 #include "http/consul/health.hpp"
 #include "http/consul/kv.hpp"
@@ -38,6 +39,8 @@
 #include "http/roster/quarantine.hpp"
 #include "http/roster/shares.hpp"
 #include "http/roster/sinks.hpp"
+
+#include <algorithm>
 
 namespace http {
 namespace {
@@ -272,7 +275,7 @@ constexpr Route table[] = {
      .put = {change_service, put_drain, a_drain},
      .remove = {change_service, delete_drain, a_host}},
 
-    {.pattern = "/v1/roster/events", .get = {list_services, get_event_stream, Sight::everything}},
+    {.pattern = "/v1/roster/events", .get = {list_services, get_event_stream, Sight::stream}},
     {.pattern = "/v1/roster/excerpt", .get = {read_services, get_excerpt, a_subject}},
 
     {.pattern = "/v1/roster/files", .get = {show_sets, with_parts<get_file_sets>}},
@@ -389,8 +392,33 @@ constexpr Route table[] = {
     unserved("/v1/peerings"),
 };
 
+// Bodies and files can give a service, check or key any name. Paths must then reach it, to read or
+// remove it.
+bool takes_any_name(const Request& request) {
+    const auto& path = request.target.path;
+    if (path.starts_with("/v1/kv/"))
+        return request.has("release") || (request.method != "PUT" && request.method != "POST");
+    constexpr std::array<std::string_view, 6> prefixes{"/v1/agent/",
+                                                       "/v1/catalog/",
+                                                       "/v1/health/",
+                                                       "/v1/roster/drain/",
+                                                       "/v1/roster/hosts/",
+                                                       "/v1/roster/quarantine/"};
+    return std::any_of(
+        prefixes.begin(), prefixes.end(), [&](auto prefix) { return path.starts_with(prefix); });
+}
+
+// As in Consul, the agent's own routes ignore the datacenter.
+bool has_datacenter(std::string_view pattern) {
+    return pattern.starts_with("/v1/") && !pattern.starts_with("/v1/agent/") &&
+           pattern != "/v1/catalog/datacenters";
+}
+
+bool is_own_route(std::string_view pattern) { return pattern.starts_with("/v1/roster/"); }
+
 }  // namespace
 
 std::span<const Route> routes() { return table; }
+PathRules path_rules() { return {takes_any_name, has_datacenter, is_own_route, tell_journal}; }
 
 }  // namespace http

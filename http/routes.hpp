@@ -28,5 +28,6 @@ struct RouteApi : Api {
 };
 
 std::span<const Route> routes();
+PathRules path_rules();
 
 }  // namespace http

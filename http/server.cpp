@@ -183,7 +183,7 @@ struct Server::Parts {
                .own_metrics = [this] { return metrics(); },
                .proxy = proxy},
               behind),
-          router(api, routes()),
+          router(api, routes(), path_rules()),
           cross_origin(cross_origin_rules(options)),
           connection(connection_options(options)),
           tls_connection(connection),

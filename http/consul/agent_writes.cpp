@@ -5,10 +5,10 @@
 #include "agent/discovery/following/following.hpp"
 #include "coord/base/log.hpp"
 #include "http/consul/bodies.hpp"
+#include "http/consul/deed.hpp"
 #include "http/consul/selection.hpp"
 #include "http/server/api.hpp"
 #include "http/server/cross_origin.hpp"
-#include "http/server/deed.hpp"
 #include "http/server/json.hpp"
 
 namespace http {

@@ -2,7 +2,7 @@
 // /v1/agent, writes: registration, deregistration, maintenance and TTL reports.
 //
 // Fed by:  Router.
-// Read by: api/catalog, which uses carry_out() as well.
+// Read by: catalog, which uses carry_out() as well.
 // Thread:  http; the Registrar is called on the agent thread.
 // Holds:   the response is sent after the write is committed and, within a second, visible in the
 //          catalog here, so that a client can read its own write.

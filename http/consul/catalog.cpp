@@ -4,10 +4,10 @@
 #include "agent/base/model/check_rules.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/bodies.hpp"
+#include "http/consul/deed.hpp"
 #include "http/consul/selection.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
-#include "http/server/deed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
 

@@ -2,9 +2,9 @@
 
 #include "agent/consul/consul_store.hpp"
 #include "coord/base/encoding.hpp"
+#include "http/consul/deed.hpp"
 #include "http/consul/session.hpp"
 #include "http/server/api.hpp"
-#include "http/server/deed.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"

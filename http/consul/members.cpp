@@ -3,6 +3,7 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/status/overview/host_keeper.hpp"
 #include "agent/status/overview/picture.hpp"
+#include "http/consul/deed.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"

@@ -4,9 +4,9 @@
 #include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/majority.hpp"
 #include "agent/status/overview/picture.hpp"
+#include "http/consul/deed.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
-#include "http/server/deed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 

@@ -2,11 +2,11 @@
 
 #include "agent/consul/consul_store.hpp"
 #include "agent/consul/session_checks.hpp"
+#include "http/consul/deed.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/consul_view.hpp"
 #include "http/server/cross_origin.hpp"
-#include "http/server/deed.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"

@@ -2,10 +2,10 @@
 
 #include "agent/consul/consul_store.hpp"
 #include "agent/fleet/coordination/coordination.hpp"
+#include "http/consul/deed.hpp"
 #include "http/server/api.hpp"
 #include "http/server/blocking_query.hpp"
 #include "http/server/consul_view.hpp"
-#include "http/server/deed.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"

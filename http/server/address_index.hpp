@@ -2,7 +2,7 @@
 // Finds the nodes and services that have an IP address, for the reverse lookups of other agents.
 //
 // Fed by:  CatalogView, with each change.
-// Read by: api/excerpt.
+// Read by: roster/excerpt.
 // Thread:  http.
 // Holds:   an instance that has its node's address is found only as that node.
 

@@ -6,8 +6,6 @@
 #include "agent/status/overview/picture.hpp"
 #include "coord/base/log.hpp"
 #include "http/server/catalog_view.hpp"
-#include "http/server/cross_origin.hpp"
-#include "http/server/deed.hpp"
 #include "http/server/gate.hpp"
 
 #include <boost/asio/post.hpp>
@@ -55,14 +53,6 @@ Response refuse_without_core(const Api& api) {
     return plain(501,
                  fmt::format("this host has no server of the core. Run this on one that has: {}",
                              fmt::join(servers, ", ")));
-}
-
-coord::Task<void> tell_journal(Api& api, const Request& request, std::string_view what) {
-    auto deed = name_deed(request);
-    if (!what.empty()) deed.request.append(": ").append(shown(what));
-    if (deed.kind == agent::journal::Subject::host && deed.host.empty())
-        deed.host = api.options.node;
-    return tell_deed(api, request, std::move(deed));
 }
 
 coord::Task<void> tell_deed(Api& api, const Request& request, agent::journal::Entry deed) {

@@ -70,10 +70,7 @@ std::optional<Response> refuse_hosts(Api& api, const Request& request);
 
 // Records who did it, on the agent thread.
 void record(const Stores& stores, agent::journal::Entry deed, const Principal& who);
-// Records in the journal who changed shared state, or someone else's. `what` adds details that the
-// path lacks.
-coord::Task<void> tell_journal(Api& api, const Request& request, std::string_view what = {});
-// The same, for a handler that has completed name_deed().
+// Records in the journal who changed shared state, or someone else's.
 coord::Task<void> tell_deed(Api& api, const Request& request, agent::journal::Entry deed);
 
 // For a change that is one write: the note that joins it.

@@ -2,7 +2,7 @@
 // The HTTP face's copy of the catalog: every service and node as last published.
 //
 // Fed by:  Catalog's publications, posted from the agent thread.
-// Read by: the handlers in api/. BlockingQueries is told which keys were touched.
+// Read by: the handlers. BlockingQueries is told which keys were touched.
 // Thread:  http. The views themselves are immutable and shared.
 // Holds:   the index is never 0 and never decreases, unless the ensemble was restored. apply()
 //          reports that, and every waiting query is answered.

@@ -2,7 +2,7 @@
 // The HTTP face's copy of data that only Consul's clients need: sessions, prepared queries, events.
 //
 // Fed by:  ConsulStore's publications, posted from the agent thread.
-// Read by: api/session, query, event. BlockingQueries is told which keys were touched.
+// Read by: consul/session, query, event. BlockingQueries is told which keys were touched.
 // Thread:  http. The records are immutable and shared.
 // Holds:   the index is at least 1 and decreases only if the ensemble was restored.
 

@@ -2,7 +2,7 @@
 // Holds the newest changes and the overview as text, once for all event streams.
 //
 // Fed by:  Server, with the catalog's publications and the journal's news.
-// Read by: api/event_stream.
+// Read by: roster/event_stream.
 // Thread:  http.
 // Holds:   the last changes_max changes, so a client that reconnects soon misses none. The overview
 //          is written once for all callers who see the same.

@@ -2,7 +2,7 @@
 // The HTTP face's copy of the key-value store: every entry, in byte order.
 //
 // Fed by:  KvStore's publications, posted from the agent thread.
-// Read by: api/kv. BlockingQueries is told which keys were touched.
+// Read by: consul/kv. BlockingQueries is told which keys were touched.
 // Thread:  http. Entries are immutable and shared.
 // Holds:   the index is at least 1 and decreases only if the ensemble was restored.
 

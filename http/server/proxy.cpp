@@ -23,7 +23,6 @@ constexpr std::chrono::minutes stream_life_max{11};
 constexpr std::size_t passed_bytes_max = std::size_t{128} << 20U;
 constexpr std::size_t unsent_bytes_max = std::size_t{16} << 20U;  // of a stream
 constexpr std::size_t passed_max = 500;                           // at a time
-constexpr std::string_view stream_route = "/v1/roster/events";
 
 bool is_passed_back(std::string_view name) {
     if (name == "X-Consul-Default-ACL-Policy") return false;  // The Router adds it.
@@ -148,7 +147,7 @@ agent::net::HttpRequest Proxy::prepare(const Request& request) const {
     return passed;
 }
 
-coord::Task<Response> Proxy::pass(const Request& request) {
+coord::Task<Response> Proxy::pass(const Request& request, bool is_stream) {
     if (is_passed(request)) co_return plain(503, "This agent does not follow all services");
     if (open_ >= passed_max) {
         refused_.add();
@@ -156,7 +155,7 @@ coord::Task<Response> Proxy::pass(const Request& request) {
     }
     passed_.add();
     auto passed = prepare(request);
-    if (request.target.path != stream_route) co_return co_await send(std::move(passed));
+    if (!is_stream) co_return co_await send(std::move(passed));
     co_return co_await stream(std::move(passed), request.principal);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Passes requests on to the agent of a server, and its replies back.
 //
-// Fed by:  Router, with reads of the whole catalog if this agent follows only a part; api/jobs.
+// Fed by:  Router, with reads of the whole catalog if this agent follows only a part; jobs.
 // Thread:  http.
 // Holds:   the caller's right has been checked here. The server checks it again, for the token or
 //          else for this host. A caller never sees more than its own agent would show it.
@@ -45,7 +45,7 @@ class Proxy {
 public:
     Proxy(boost::asio::io_context& io, Api& api);
 
-    coord::Task<Response> pass(const Request& request);
+    coord::Task<Response> pass(const Request& request, bool is_stream = false);
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
 

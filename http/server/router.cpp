@@ -9,7 +9,6 @@
 #include "http/server/read.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cassert>
 
 namespace http {
@@ -37,22 +36,6 @@ bool is_printable(std::string_view path) {
     });
 }
 
-// Bodies and files can give a service, check or key any name. Paths must then reach it, to read or
-// remove it.
-bool takes_any_name(const Request& request) {
-    const auto& path = request.target.path;
-    if (path.starts_with("/v1/kv/"))
-        return request.has("release") || (request.method != "PUT" && request.method != "POST");
-    constexpr std::array<std::string_view, 6> prefixes{"/v1/agent/",
-                                                       "/v1/catalog/",
-                                                       "/v1/health/",
-                                                       "/v1/roster/drain/",
-                                                       "/v1/roster/hosts/",
-                                                       "/v1/roster/quarantine/"};
-    return std::any_of(
-        prefixes.begin(), prefixes.end(), [&](auto prefix) { return path.starts_with(prefix); });
-}
-
 Response refuse_unprintable() {
     return plain(400, "Invalid URL path: it contains unprintable characters");
 }
@@ -66,15 +49,16 @@ Response unknown_path(std::string_view path) {
 }
 
 // Refuses a request of which the handler would ignore a part.
-std::optional<Response>
-refuse_input(const Api& api, const Route& route, const Method& method, Request& request) {
+std::optional<Response> refuse_input(const Api& api,
+                                     const PathRules& rules,
+                                     const Route& route,
+                                     const Method& method,
+                                     Request& request) {
     const auto pattern = route.pattern;
-    // As in Consul, the agent's own routes ignore the datacenter.
-    if (pattern.starts_with("/v1/") && !pattern.starts_with("/v1/agent/") &&
-        pattern != "/v1/catalog/datacenters") {
+    if (rules.has_datacenter(pattern)) {
         if (auto refusal = refuse_scope(request, api.options.datacenter)) return refusal;
     }
-    if (!method.inputs && !pattern.starts_with("/v1/roster/")) return std::nullopt;
+    if (!method.inputs && !rules.is_strict(pattern)) return std::nullopt;
     // An empty variable in "drain/$ID?node=a" must not drain the whole host.
     if (pattern.ends_with('/') && request.parameter.empty() && method.handler != route.get.handler)
         return plain(400, "Missing name after " + std::string(pattern));
@@ -105,7 +89,7 @@ coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Re
     }
     if (sight == Sight::host && agent::catalog::is_same_name(request.parameter, api.options.node))
         co_return std::nullopt;
-    auto response = co_await api.proxy->pass(request);
+    auto response = co_await api.proxy->pass(request, sight == Sight::stream);
     if (sight == Sight::overview && response.status == 503 && !is_passed(request))
         co_return std::nullopt;
     co_return response;
@@ -117,8 +101,8 @@ constexpr std::chrono::milliseconds catch_up_patience{400};
 
 }  // namespace
 
-Router::Router(Api& api, std::span<const Route> routes)
-    : api_(api), table_(routes), counts_(routes.size() + 1) {}
+Router::Router(Api& api, std::span<const Route> routes, PathRules rules)
+    : api_(api), table_(routes), rules_(rules), counts_(routes.size() + 1) {}
 
 std::size_t Router::find(std::string_view path) const {
     std::size_t found = table_.size();
@@ -149,7 +133,8 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
         if (auto refusal = co_await api_.gate.check(request, method.need))
             co_return std::move(*refusal);
     }
-    if (auto refusal = refuse_input(api_, route, method, request)) co_return std::move(*refusal);
+    if (auto refusal = refuse_input(api_, rules_, route, method, request))
+        co_return std::move(*refusal);
     // Free the body: a read may wait for minutes.
     if (method.handler == route.get.handler) std::string().swap(request.body);
     if (api_.proxy != nullptr && method.sight != Sight::own) {
@@ -160,7 +145,7 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
         co_await catch_up(api_, catch_up_patience);
     auto response = co_await method.handler(api_, request);
     if (method.need.changes_common() && response.status < 300 && !request.is_noted)
-        co_await tell_journal(api_, request);
+        co_await rules_.tell_journal(api_, request);
     co_return response;
 }
 
@@ -168,7 +153,7 @@ coord::Task<Response> Router::answer(Request& request) {
     const auto route = find(request.target.path);
     Response response;
     const bool is_odd = !is_printable(request.target.path);
-    if (is_odd && (route == table_.size() || !takes_any_name(request))) {
+    if (is_odd && (route == table_.size() || !rules_.takes_any_name(request))) {
         response = refuse_unprintable();
     } else if (route == table_.size()) {
         response = unknown_path(request.target.path);

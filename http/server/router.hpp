@@ -32,6 +32,7 @@ enum class Sight {
     service,     // the one in the request's parameter
     host,        // the one in the request's parameter: a server answers for other hosts
     everything,  // a server answers
+    stream,      // a server answers, piece by piece
     overview,    // a server answers; if none does, the handler says what this agent knows
 };
 
@@ -46,7 +47,7 @@ struct Method {
     Need need;
     Handler handler = nullptr;
     Sight sight = Sight::own;
-    std::optional<Inputs> inputs;  // empty: none below /v1/roster/, and any elsewhere
+    std::optional<Inputs> inputs;  // empty: none on a strict path, and any elsewhere
 };
 
 // If the pattern ends in '/', the rest of the path becomes the request's parameter.
@@ -57,9 +58,17 @@ struct Route {
     Method remove = {};  // DELETE
 };
 
+// What the table's owner knows about whole groups of paths.
+struct PathRules {
+    bool (*takes_any_name)(const Request&);            // even one with control characters
+    bool (*has_datacenter)(std::string_view pattern);  // refuses other datacenters
+    bool (*is_strict)(std::string_view pattern);       // takes only its Inputs
+    coord::Task<void> (*tell_journal)(Api&, const Request&);
+};
+
 class Router {
 public:
-    Router(Api& api, std::span<const Route> routes);
+    Router(Api& api, std::span<const Route> routes, PathRules rules);
 
     coord::Task<Response> answer(Request& request);
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
@@ -72,6 +81,7 @@ private:
 
     Api& api_;
     std::span<const Route> table_;
+    PathRules rules_;
     std::vector<Classes> counts_;  // one per route; the last is for unknown paths
 };
 

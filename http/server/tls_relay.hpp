@@ -1,7 +1,7 @@
 #pragma once
 // Passes bytes between a TLS connection and a plain socket.
 //
-// Fed by:  Server, with clients that the core's TLS port has accepted; api/core_relay, with
+// Fed by:  Server, with clients that the core's TLS port has accepted; core_relay, with
 //          connections to the core.
 // Thread:  http.
 // Holds:   data waits in the sockets' buffers only. If one side stops reading, the relay stops

@@ -177,7 +177,7 @@ private:
                          {},
                          no_proxy_},
                         behind_};
-    http::Router router_{api_, http::routes()};
+    http::Router router_{api_, http::routes(), http::path_rules()};
 };
 
 template <class T>

@@ -2,7 +2,7 @@
 // Says what a request does, for the journal: to what, and in which word.
 //
 // Fed by:  handlers that change what others have.
-// Thread:  any; a pure function.
+// Thread:  any; pure functions, except tell_journal(), which runs on the http thread.
 // Holds:   the token is left out.
 
 #include "agent/consul/transaction.hpp"
@@ -18,6 +18,9 @@ namespace http {
 
 // Without its author. A handler adds what only the body has.
 agent::journal::Entry name_deed(const Request& request);
+
+// Records what name_deed() says, with the author.
+coord::Task<void> tell_journal(Api& api, const Request& request);
 
 // "3 bytes". Values may be secret, so the journal has only their size.
 std::string name_size(std::string_view value);

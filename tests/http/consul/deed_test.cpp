@@ -1,4 +1,4 @@
-#include "http/server/deed.hpp"
+#include "http/consul/deed.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,6 @@
-#include "http/server/deed.hpp"
+#include "http/consul/deed.hpp"
 
+#include "http/server/api.hpp"
 #include "http/server/cross_origin.hpp"
 
 #include <algorithm>
@@ -165,6 +166,12 @@ agent::journal::Entry name_deed(const Request& request) {
         case Subject::service: break;
     }
     return entry;
+}
+
+coord::Task<void> tell_journal(Api& api, const Request& request) {
+    auto deed = name_deed(request);
+    if (deed.kind == Subject::host && deed.host.empty()) deed.host = api.options.node;
+    return tell_deed(api, request, std::move(deed));
 }
 
 std::string name_size(std::string_view value) {
