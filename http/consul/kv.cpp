@@ -5,6 +5,7 @@
 #include "http/consul/deed.hpp"
 #include "http/consul/session.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"

@@ -3,6 +3,7 @@
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/moment.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/event_feed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
