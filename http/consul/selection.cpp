@@ -1,5 +1,7 @@
 #include "http/consul/selection.hpp"
 
+#include "agent/discovery/catalog/any_case.hpp"
+
 namespace http {
 
 bool Selection::has_node_meta(const agent::catalog::NodeView* node) const {
