@@ -82,7 +82,7 @@ CheckOwner owner_of(const Entry& entry) {
             entry.modify_index};
 }
 
-json::object encode_node(const agent::NodeRecord& node) {
+json::object encode_node_record(const agent::NodeRecord& node) {
     auto out = agent::fields_json(node, &agent::Keys::consul, agent::Defaults::written);
     auto& addresses = out["TaggedAddresses"].as_object();
     for (const auto* const key : {"lan", "lan_ipv4", "wan", "wan_ipv4"}) {
@@ -207,14 +207,14 @@ Response reject(const agent::registry::Rejection& rejection) {
 }
 
 json::object encode_node(const agent::catalog::NodeView& node) {
-    auto out = encode_node(node.record);
+    auto out = encode_node_record(node.record);
     add_indexes(out, node);
     return out;
 }
 
 json::object encode_node_of(const agent::catalog::InstanceView& instance) {
     if (instance.node) return encode_node(*instance.node);
-    auto out = encode_node(node_record_of(instance));
+    auto out = encode_node_record(node_record_of(instance));
     add_indexes(out, instance);
     return out;
 }
@@ -228,7 +228,7 @@ json::object encode_service(const agent::catalog::InstanceView& instance) {
 }
 
 json::object encode_catalog_service(const agent::catalog::InstanceView& instance) {
-    auto out = encode_node(node_record_of(instance));
+    auto out = encode_node_record(node_record_of(instance));
     out["NodeMeta"] = std::move(out["Meta"]);
     out.erase("Meta");
     out.emplace("ServiceKind", "");

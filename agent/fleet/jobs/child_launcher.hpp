@@ -6,6 +6,7 @@
 //          agent, and so does everything in its process group. Once it has ended, the processes
 //          that it has left behind go on.
 
+#include "agent/base/config/config_fwd.hpp"
 #include "agent/fleet/jobs/launcher.hpp"
 
 #include <boost/asio/thread_pool.hpp>
@@ -15,10 +16,6 @@
 #include <map>
 #include <memory>
 #include <string>
-
-namespace agent::config {
-struct Config;
-}
 
 namespace agent::jobs {
 
