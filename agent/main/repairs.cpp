@@ -52,13 +52,14 @@ std::string suspect_common_cause(const diagnosis::IllList& ill, const bulletins:
     return repair::find_common_cause(told.ill.findings, hosts.size(), ill.hosts().size());
 }
 
-coord::Task<std::string>
+coord::Task<coord::Fallible>
 run_repair(boost::asio::io_context& io, jobs::Launcher& launcher, std::string command) {
     const jobs::RunRequest request{.id = "repair-" + coord::random_uuid(),
                                    .command = std::move(command)};
     auto status = co_await jobs::run_to_end(io, launcher, request);
-    const bool has_run = status.state == jobs::RunState::ended;
-    co_return has_run || !status.error.empty() ? std::move(status.error) : "it has not run";
+    if (!status.error.empty()) co_return coord::failure(std::move(status.error));
+    co_return status.state == jobs::RunState::ended ? coord::Fallible()
+                                                    : coord::failure("it has not run");
 }
 
 }  // namespace

@@ -235,19 +235,19 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         started.add();
         ++one.fault.tried[action];
         one.fault.told.clear();
-        const auto error = co_await hooks.act(one.repairable, action);
-        one.fault.error = valid_utf8(error, error_bytes_max);
+        const auto acted = co_await hooks.act(one.repairable, action);
+        one.fault.error = valid_utf8(acted.why(), error_bytes_max);
         if (!is_running) co_return;
         // This also makes the host look at its disks again.
         if (action != config::restart_action) co_await hooks.examine(one.repairable);
         auto condition = Condition::ill;
-        if (one.fault.error.empty()) condition = co_await await_recovery(one);
+        if (!acted.failed()) condition = co_await await_recovery(one);
         if (!is_running) co_return;
         one.attempts.add(Clock::now(), condition == Condition::well);
         if (one.fault.is_given_up) one.tried = describe_tried(one);
         if (condition == Condition::well || condition == Condition::left)
             co_return end_fault(one, condition);
-        if (!one.fault.error.empty())
+        if (acted.failed())
             co_return note(one, "still ill", action + " has failed: " + one.fault.error);
         const auto saw = co_await hooks.examine(one.repairable);
         if (is_running)

@@ -12,6 +12,7 @@
 
 #include "agent/fleet/repair/action_choice.hpp"
 #include "agent/status/journal/entry.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/client/client.hpp"
 
 #include <chrono>
@@ -34,8 +35,7 @@ struct RepairHooks {
     std::function<coord::Task<diagnosis::Sighting>(const config::Repairable&)> examine;
     std::function<std::size_t()> count_hosts;
     std::function<std::string()> common_cause;  // see find_common_cause()
-    // Returns an error message, or nothing.
-    std::function<coord::Task<std::string>(const config::Repairable&, std::string action)> act;
+    std::function<coord::Task<coord::Fallible>(const config::Repairable&, std::string action)> act;
     std::function<void(journal::Entry)> note;
     // Keeps the services of a unit registered during an attempt.
     std::function<void(const std::string& unit, bool is_held)> hold = [](const auto&, bool) {};

@@ -102,8 +102,7 @@ restart_unit(boost::asio::io_context& io, const fs::path& config, const std::str
     if (!files || shown["FragmentPath"].empty())
         co_return coord::failure("cannot find the files of " + unit);
     files->insert(files->begin(), shown["FragmentPath"]);
-    auto refusal = find_restart_refusal(config, unit, *files);
-    if (!refusal.empty()) co_return coord::failure(refusal);
+    if (auto allowed = check_restart(config, unit, *files); allowed.failed()) co_return allowed;
     const auto state = shown["ActiveState"];
     if (state == "active") co_return co_await tell_systemd(io, "try-restart", unit);
     if (state != "failed") co_return coord::failure(unit + " is " + state);
@@ -122,19 +121,21 @@ bool is_unit_name(std::string_view text) {
            text.find_first_not_of(allowed) == std::string_view::npos;
 }
 
-std::string find_restart_refusal(const fs::path& config,
-                                 const std::string& unit,
-                                 const std::vector<std::string>& unit_files) {
+coord::Fallible check_restart(const fs::path& config,
+                              const std::string& unit,
+                              const std::vector<std::string>& unit_files) {
     const auto trusted = host::read_trusted_config(config);
-    if (!trusted.value) return trusted.error;
+    if (!trusted.value) return coord::failure(trusted.error);
     const auto& settings = *trusted.value;
-    if (settings.repair.observe) return config.string() + " has repair.observe = true";
+    if (settings.repair.observe)
+        return coord::failure(config.string() + " has repair.observe = true");
     std::string doubt;
     if (config::allows_restart({settings.services, settings.node_checks, settings.repairs}, unit) ||
         does_unit_allow(unit_files, unit, doubt) ||
         do_services_allow(settings.services_dir, unit, doubt))
-        return "";
-    return "no file of root's allows a restart of " + unit + (doubt.empty() ? "" : "; " + doubt);
+        return {};
+    return coord::failure("no file of root's allows a restart of " + unit +
+                          (doubt.empty() ? "" : "; " + doubt));
 }
 
 coord::Task<std::string>
@@ -146,16 +147,16 @@ restart_as_root(boost::asio::io_context& io, fs::path config, std::string reques
     co_return (restarted.failed() ? error : std::string(restart_accepted)) + "\n";
 }
 
-coord::Task<std::string> ask_for_restart(boost::asio::io_context& io, std::string unit) {
+coord::Task<coord::Fallible> ask_for_restart(boost::asio::io_context& io, std::string unit) {
     const host::LocalSocket helper{host::root_helper_socket, helper_patience};
     const auto line = std::string(restart_duty) + " " + unit;
     auto reply = co_await host::exchange_line(io, helper, line);
     if (!reply.value)
-        co_return "cannot reach the root helper: " + reply.error +
-            "; run 'systemctl enable --now roster-host.socket'";
+        co_return coord::failure("cannot reach the root helper: " + reply.error +
+                                 "; run 'systemctl enable --now roster-host.socket'");
     if (reply.value->ends_with('\n')) reply.value->pop_back();
-    if (reply.value->empty()) co_return "the root helper has not answered";
-    co_return *reply.value == restart_accepted ? "" : *reply.value;
+    if (reply.value->empty()) co_return coord::failure("the root helper has not answered");
+    co_return *reply.value == restart_accepted ? coord::Fallible() : coord::failure(*reply.value);
 }
 
 }  // namespace agent::repair

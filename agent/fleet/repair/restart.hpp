@@ -9,6 +9,7 @@
 // Fails:   an error message.
 
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/io_context.hpp>
 
@@ -21,8 +22,8 @@ namespace agent::repair {
 
 inline constexpr std::string_view restart_duty = "restart";
 
-// Completes when systemd has the job. Returns an error message, or nothing.
-coord::Task<std::string> ask_for_restart(boost::asio::io_context& io, std::string unit);
+// Completes when systemd has the job.
+coord::Task<coord::Fallible> ask_for_restart(boost::asio::io_context& io, std::string unit);
 
 // In the root helper. Returns the reply.
 coord::Task<std::string>
@@ -31,9 +32,9 @@ restart_as_root(boost::asio::io_context& io, std::filesystem::path config, std::
 // Whether it names one service unit, and no pattern, path or option.
 bool is_unit_name(std::string_view text);
 
-// Returns why the unit must not be restarted; empty: it may. `unit_files`: its file and drop-ins.
-std::string find_restart_refusal(const std::filesystem::path& config,
-                                 const std::string& unit,
-                                 const std::vector<std::string>& unit_files);
+// Fails if the unit must not be restarted. `unit_files`: its file and drop-ins.
+coord::Fallible check_restart(const std::filesystem::path& config,
+                              const std::string& unit,
+                              const std::vector<std::string>& unit_files);
 
 }  // namespace agent::repair

@@ -50,10 +50,10 @@ struct Ward {
         diagnosis::look_at(unit, saw);
         co_return saw;
     }
-    coord::Task<std::string> restart() {
+    coord::Task<coord::Fallible> restart() {
         ++restarts;
         set(after_restart, after_restart == "active" ? Health::passing : Health::critical);
-        co_return "";
+        co_return coord::Fallible();
     }
     [[nodiscard]] bool has(const std::string& step) const {
         return std::find(steps.begin(), steps.end(), step) != steps.end();

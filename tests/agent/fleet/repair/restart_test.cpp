@@ -27,8 +27,7 @@ protected:
         fs::permissions(path, fs::perms::others_write, fs::perm_options::add);
     }
     [[nodiscard]] bool may(const std::vector<std::string>& unit_files = {}) const {
-        return find_restart_refusal(folder.path() / "roster.toml", "web.service", unit_files)
-            .empty();
+        return !check_restart(folder.path() / "roster.toml", "web.service", unit_files).failed();
     }
 
     coord::TemporaryDirectory folder;
