@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <set>
 #include <sys/stat.h>
+#include <tuple>
 #include <unistd.h>
 #include <utility>
 
@@ -187,7 +188,8 @@ void inherit(int staged, fs::path real, const fs::path& top, ::mode_t mode) {
 // Without root, a read-only folder must be opened first.
 void remove_tree(const fs::path& path) {
     if (::geteuid() != 0 && fs::is_directory(fs::symlink_status(path))) {
-        ::fchmodat(AT_FDCWD, path.c_str(), S_IRWXU, AT_SYMLINK_NOFOLLOW);
+        // If this fails, the removal says why.
+        std::ignore = ::fchmodat(AT_FDCWD, path.c_str(), S_IRWXU, AT_SYMLINK_NOFOLLOW);
         for (const auto& entry : fs::directory_iterator(path)) remove_tree(entry.path());
     }
     fs::remove_all(path);

@@ -138,7 +138,9 @@ TEST(Gate, the_anonymous_token_shows_hosts_only_to_those_who_may_read_them) {
 
 TEST(Gate, an_invalid_anonymous_policy_suspends_what_other_hosts_are_granted) {
     Gate gate(permissions(AccessControl::on), {});
-    const coord::EstablishedTls member(-1, nullptr, {.common_name = "host5"}, "10.0.0.5");
+    coord::TlsPeer peer;
+    peer.common_name = "host5";
+    const coord::EstablishedTls member(-1, nullptr, peer, "10.0.0.5");
     agent::rights::AclTable table;
     table.tokens[std::string(agent::rights::anonymous_token)] =
         boost::json::parse(R"({"Policies": [{"ID": "p1"}]})").as_object();

@@ -94,7 +94,7 @@ TEST(DnsLookup, random_bytes_do_no_harm) {
     for (int i = 0; i < 20'000; ++i) {
         std::string text = response(0, 3, 3, "");
         for (int j = 0; j < 60; ++j) text += static_cast<char>(random() & 255U);
-        agent::cli::decode_answer(bytes(text), 7);
+        std::ignore = agent::cli::decode_answer(bytes(text), 7);
     }
 }
 
