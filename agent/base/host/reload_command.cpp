@@ -3,31 +3,53 @@
 #include "agent/base/host/workers.hpp"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <iterator>
 #include <sstream>
+#include <string_view>
 
 namespace agent::host {
 namespace {
 
 std::string base_name(const std::string& path) { return std::filesystem::path(path).filename(); }
 
+// `sh -c LINE`, also with further options, as in `bash -ec LINE`.
+bool is_shell_line(const std::vector<std::string>& command) {
+    if (command.size() < 3 || !command[1].starts_with('-')) return false;
+    const auto shell = base_name(command[0]);
+    const auto& option = command[command.size() - 2];
+    return (shell == "sh" || shell == "bash" || shell == "dash") && option.starts_with('-') &&
+           option.ends_with('c');
+}
+
 std::vector<std::string> last_command_of(const std::vector<std::string>& command) {
-    const bool is_shell = command.size() == 3 && command[1] == "-c" &&
-                          (base_name(command[0]) == "sh" || base_name(command[0]) == "bash");
-    if (!is_shell) return command;
-    if (command[2].find("exit 0") != std::string::npos) return {};
-    const auto line = command[2].substr(0, command[2].find_last_not_of("; \t\n") + 1);
+    if (!is_shell_line(command)) return command;
+    auto line = command.back().substr(0, command.back().find_last_not_of("; \t\n") + 1);
+    if (line.find("exit 0") != std::string::npos) return {};
+    // Its end may be quoted for another host: `ssh edge 'nginx -t && systemctl reload nginx.service'`.
+    if (line.ends_with('\'') || line.ends_with('"')) return {};
+    for (const auto* continuation : {"\\\n", "|\n"}) {
+        for (auto at = line.find(continuation); at != std::string::npos;
+             at = line.find(continuation))
+            line.replace(at, 2, " ");
+    }
     std::istringstream last(line.substr(line.find_last_of(";&\n") + 1));
     std::vector<std::string> words(std::istream_iterator<std::string>(last), {});
     if (!words.empty() && words.front() == "exec") words.erase(words.begin());
     return words;
 }
 
+// Whether it is a program that runs a command on this host, an option, a number or a variable.
+bool is_wrapper_word(const std::string& word) {
+    constexpr std::array<std::string_view, 5> wrappers{"sudo", "doas", "env", "timeout", "nice"};
+    return word.find_first_of("-0123456789") == 0 || word.find('=') != std::string::npos ||
+           std::find(wrappers.begin(), wrappers.end(), base_name(word)) != wrappers.end();
+}
+
 std::optional<ReloadedProgram> parse_systemctl_reload(const std::vector<std::string>& words) {
     auto word = words.begin();
-    if (base_name(*word) == "sudo")
-        word = std::find_if(word + 1, words.end(), [](auto& one) { return !one.starts_with('-'); });
+    while (words.end() - word > 3 && is_wrapper_word(*word)) word += *word == "-u" ? 2 : 1;
     if (words.end() - word != 3 || base_name(word[0]) != "systemctl") return std::nullopt;
     const auto name = word[2].substr(0, word[2].rfind(".service"));
     if (word[1].find("reload") == std::string::npos || !replaces_workers(name)) return std::nullopt;

@@ -18,6 +18,18 @@ TEST(ReloadedProgram, systemctl_names_a_service) {
     EXPECT_EQ(reloaded_by("a || b; sudo -n systemctl reload nginx;\n"), nginx);
 }
 
+TEST(ReloadedProgram, systemctl_may_follow_a_wrapper_or_options_of_the_shell) {
+    const ReloadedProgram nginx{.name = "nginx", .is_service = true};
+    for (const std::string start : {"/usr/bin/env LANG=C",
+                                    "LANG=C",
+                                    "timeout -k 5 20s",
+                                    "sudo -n -u root nice -n 5",
+                                    "nginx -t && \\\n"})
+        EXPECT_EQ(reloaded_by(start + " systemctl reload nginx"), nginx) << start;
+    EXPECT_EQ(find_reloaded_program({"bash", "-ec", "nginx -t; systemctl reload nginx"}), nginx);
+    EXPECT_EQ(find_reloaded_program({"dash", "-e", "-c", "systemctl reload nginx"}), nginx);
+}
+
 TEST(ReloadedProgram, nginx_names_itself_and_its_configuration) {
     EXPECT_EQ(reloaded_by("exec nginx -s reload"), ReloadedProgram{"nginx"});
     EXPECT_EQ(find_reloaded_program({"/usr/sbin/angie", "-c", "/a.conf", "-s", "reload"}),
@@ -39,6 +51,11 @@ TEST(ReloadedProgram, none_if_the_reload_may_start_no_worker_on_this_host) {
                              "docker exec web nginx -s reload",
                              "ssh edge systemctl reload nginx",
                              "ssh edge 'nginx -t && nginx -s reload'",
+                             "ssh edge 'nginx -t && systemctl reload nginx.service'",
+                             "ssh edge \"nginx -t; nginx -s reload -c /a.conf\"",
+                             "timeout 20 ssh 10.0.0.1 systemctl reload nginx",
+                             "docker exec web \\\n nginx -s reload",
+                             "cmp a b ||\n nginx -s reload",
                              "kill -HUP $(cat /run/nginx.pid)"})
         EXPECT_FALSE(reloaded_by(line)) << line;
     EXPECT_FALSE(find_reloaded_program({"ssh", "edge", "nginx -t; nginx -s reload"}));
