@@ -9,14 +9,14 @@ void ExcerptCache::Views<View>::add(const std::string& name,
                                     std::shared_ptr<const View> view,
                                     Changes& changes) {
     auto& cached = views[name];
-    ++cached.cache;
+    ++cached.excerpts;
     changes.push_back({std::exchange(cached.shown, view), std::move(view)});
 }
 
 template <class View>
 void ExcerptCache::Views<View>::remove(const std::string& name, Changes& changes) {
     auto& cached = views.at(name);
-    if (--cached.cache > 0) return;
+    if (--cached.excerpts > 0) return;
     if (cached.shown) changes.push_back({std::move(cached.shown), nullptr});
     views.erase(name);
 }

@@ -58,7 +58,7 @@ private:
         using Changes = std::vector<catalog::Change<View>>;
         struct Cached {
             std::shared_ptr<const View> shown;  // null: the catalog has taken over
-            std::size_t cache = 0;
+            std::size_t excerpts = 0;
         };
 
         void add(const std::string& name, std::shared_ptr<const View> view, Changes& changes);
