@@ -38,12 +38,13 @@ coord::Task<Response> read_cache(FleetApi& api, const Request& request, CacheRea
     const auto parsed = parse_read_options(request, api.options.datacenter);
     if (const auto* refusal = std::get_if<Response>(&parsed)) co_return *refusal;
     if (auto passed = co_await pass_to_server(api, request)) co_return std::move(*passed);
+    const auto& options = std::get<ReadOptions>(parsed);
+    auto& cache = *api.parts.job_engine.cache();
+    const CatchUp with_jobs = [&cache] { return cache.catch_up_with_progress(); };
+    if (!co_await verified(api, options, with_jobs)) co_return plain(500, "No cluster leader");
     const auto wait = wait_at_server(api, request);
     std::function<coord::Task<Response>()> work =
-        [&cache = *api.parts.job_engine.cache(),
-         read,
-         wait,
-         index = std::get<ReadOptions>(parsed).index]() -> coord::Task<Response> {
+        [&cache, read, wait, index = options.index]() -> coord::Task<Response> {
         if (!cache.is_synced())
             co_return plain(503, "No cluster leader: this agent has not read the jobs yet");
         const auto since = cache.own(index);
@@ -59,6 +60,8 @@ coord::Task<Response> read_cache(FleetApi& api, const Request& request, CacheRea
     auto response = co_await api.agent.run<Response>(std::move(work), wait + agent_patience);
     if (!response) co_return refuse_late();
     add_contact_headers(api, *response);
+    if (options.consistent)
+        response->header.emplace_back("X-Consul-Effective-Consistency", "consistent");
     co_return std::move(*response);
 }
 

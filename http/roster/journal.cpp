@@ -2,6 +2,7 @@
 
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/moment.hpp"
+#include "agent/status/journal/notes.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/event_feed.hpp"
@@ -93,7 +94,8 @@ Response encode(const Api& api, const Request& request, const FoundChanges& foun
     ListReply list(request, entries.size() * entry_bytes);
     for (const auto& entry : entries) list.add(encode_journal(entry));
     auto response = list.finish();
-    add_read_headers(api, "default", found.revision, response);
+    add_read_headers(
+        api, request.has("consistent") ? "consistent" : "default", found.revision, response);
     // From when on this agent knows everything.
     response.header.emplace_back("X-Roster-Since", std::to_string(found.entries.since_ms));
     if (found.entries.is_cut) response.header.emplace_back("X-Roster-Truncated", "true");
@@ -123,6 +125,12 @@ coord::Task<Response> get_journal(StatusApi& api, const Request& request) {
     if (!asked.error.empty()) co_return plain(400, asked.error);
     const auto options = parse_read_options(request, api.options.datacenter);
     if (const auto* refusal = std::get_if<Response>(&options)) co_return *refusal;
+    const CatchUp with_notes = [&stores = api.stores]() -> coord::Task<bool> {
+        const auto reached = co_await stores.notes.reached(stores.last_zxid(), view_patience);
+        co_return reached.has_value();
+    };
+    if (!co_await verified(api, std::get<ReadOptions>(options), with_notes))
+        co_return plain(500, "No cluster leader");
     const auto index = std::get<ReadOptions>(options).index;
     const auto wait = api.queries.jittered(std::get<ReadOptions>(options).wait);
     const auto end = std::chrono::steady_clock::now() + wait;

@@ -13,6 +13,7 @@ namespace http {
 namespace {
 
 constexpr std::chrono::milliseconds wait_max{600'000};
+const CatchUp nothing_more;
 
 bool parse_number(std::string_view text, std::uint64_t& number) {
     const auto* end = text.data() + text.size();
@@ -64,12 +65,6 @@ std::string name_of(const Request& request) {
     }
     constexpr std::size_t shortened_above = 200;  // A hash has neither spaces nor slashes.
     return name.size() > shortened_above ? agent::authority::hash_of(name) : name;
-}
-
-// With ?consistent, waits until this agent has caught up with the ensemble.
-coord::Task<bool> verified(Api& api, const ReadOptions& options) {
-    if (!options.consistent) co_return true;
-    co_return co_await catch_up(api, agent_patience);
 }
 
 std::uint64_t newest_of(const Api& api, const Query& query) {
@@ -158,8 +153,16 @@ void add_read_headers(const Api& api,
     header.emplace_back("X-Consul-Effective-Consistency", consistency);
 }
 
+coord::Task<bool> verified(Api& api, const ReadOptions& options, CatchUp more) {
+    if (!options.consistent) co_return true;
+    const bool has_views = co_await catch_up(api, agent_patience);
+    if (!has_views || !more) co_return has_views;
+    const auto has_more = co_await api.agent.run<bool>(std::move(more), agent_patience);
+    co_return has_more.value_or(false);
+}
+
 coord::Task<Response> read(Api& api, const Request& request, ReadOptions options, Query query) {
-    if (!co_await verified(api, options)) co_return plain(500, "No cluster leader");
+    if (!co_await verified(api, options, nothing_more)) co_return plain(500, "No cluster leader");
     if (!synced_for(api, query)) {
         co_return plain(500, "No cluster leader: this agent has not read the catalog yet");
     }
@@ -181,7 +184,8 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
         if (changed && !options.consistent) {
             answer = {changed->index, share(changed)};
         } else {
-            if (!co_await verified(api, options)) co_return plain(500, "No cluster leader");
+            if (!co_await verified(api, options, nothing_more))
+                co_return plain(500, "No cluster leader");
             answer = query.evaluate();
             const auto now = api.queries.settle(name, answer, newest_of(api, query));
             if (now == seen) {

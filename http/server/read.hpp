@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -36,6 +37,11 @@ std::optional<Response> refuse_scope(const Request& request, std::string_view da
 // Returns a Response if it refuses the request. `datacenter` is this agent's.
 std::variant<ReadOptions, Response> parse_read_options(const Request& request,
                                                        std::string_view datacenter);
+
+// With ?consistent, waits until the views have caught up with the ensemble. `more`, unless it is
+// empty, then does the same for another store, on the agent thread. Returns false if either fails.
+using CatchUp = std::function<coord::Task<bool>()>;
+coord::Task<bool> verified(Api& api, const ReadOptions& options, CatchUp more);
 
 // A read of catalog, health or kv, with its headers; blocks when the request asks for it.
 coord::Task<Response> read(Api& api, const Request& request, ReadOptions options, Query query);

@@ -311,6 +311,9 @@ class OneAgent(unittest.TestCase, Covering):
         api.until("commands")
         request = {"On": ["all"], "Params": {"seconds": "600"}, "Batch": "10%", "StopOnFailure": True, "DryRun": False, "Reason": "a test"}
         job = api.expect(200, "PUT", "commands/nap", request)["ID"]
+        for target in ("commands", "jobs", f"jobs/{job}"):
+            reply = api.send("GET", f"{target}?consistent")
+            self.assertEqual((reply.status, reply.headers["X-Consul-Effective-Consistency"]), (200, "consistent"))
         api.expect(404, "PUT", "commands/nothing", request)
         api.until(f"jobs/{job}", lambda shown: shown["Counts"] == {"running": 1})
         progress = {"Percent": 40, "Text": "copying", "State": "running", "TTL": "1m", "PID": self.agent.process.pid}

@@ -63,10 +63,16 @@ void JobCache::forget_later() {
 
 coord::Task<bool> JobCache::catch_up() {
     const auto zxid = client_.last_zxid();
-    const auto engine = co_await jobs_.reached(zxid, catch_up_patience);
-    if (!engine) co_return false;
+    const auto jobs = co_await jobs_.reached(zxid, catch_up_patience);
+    if (!jobs) co_return false;
     const auto tasks = co_await tasks_.reached(zxid, catch_up_patience);
     co_return tasks&& is_synced();
+}
+
+coord::Task<bool> JobCache::catch_up_with_progress() {
+    const auto progress = co_await progress_.reached(client_.last_zxid(), catch_up_patience);
+    if (!progress) co_return false;
+    co_return co_await catch_up();
 }
 
 std::uint64_t JobCache::own(std::uint64_t stamp) const {

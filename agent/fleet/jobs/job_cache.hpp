@@ -37,8 +37,9 @@ public:
 
     [[nodiscard]] const JobIndex& index() const { return index_; }
     [[nodiscard]] bool is_synced() const { return jobs_.synced() && tasks_.synced(); }
-    // Returns true once the index has everything that this agent has written or read so far.
+    // Returns true once the index has the jobs and tasks that this agent has written or read so far.
     coord::Task<bool> catch_up();
+    coord::Task<bool> catch_up_with_progress();
     // Returns the stamp if this cache has issued it, and otherwise 0.
     [[nodiscard]] std::uint64_t own(std::uint64_t stamp) const;
     // Waits until `is_changed` holds, or for `patience`. Returns false if too many are waiting.

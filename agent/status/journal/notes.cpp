@@ -171,6 +171,11 @@ void Notes::stop() {
     state_->cache.stop();
 }
 
+coord::Task<coord::Result<void>> Notes::reached(coord::Zxid zxid,
+                                                std::chrono::milliseconds patience) {
+    return state_->cache.reached(zxid, patience);
+}
+
 coord::Note Notes::make(Entry entry) {
     auto& allowance = entry.kind == Subject::key ? state_->of_keys : state_->of_others;
     if (!allowance.take(std::chrono::steady_clock::now())) {

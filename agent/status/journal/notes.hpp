@@ -51,6 +51,8 @@ public:
     coord::Note make(Entry entry);
     // For all other changes, once they are done.
     void write(Entry entry);
+    // Completes when the journal has the notes up to `zxid`; see TreeCache::reached().
+    coord::Task<coord::Result<void>> reached(coord::Zxid zxid, std::chrono::milliseconds patience);
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 

@@ -42,6 +42,20 @@ TEST(JournalApi, has_fields_beside_the_words_of_earlier_releases) {
     EXPECT_EQ(entry.at("ID").as_string().size(), 12U);
 }
 
+TEST(JournalApi, a_consistent_read_has_earlier_writes_and_needs_the_core) {
+    AgentFace face;
+    face.put("/v1/kv/a", "1");
+
+    const auto reply = face.get("/v1/roster/journal?name=a&consistent");
+    ASSERT_EQ(reply.status, 200);
+    EXPECT_EQ(reply.find("x-consul-effective-consistency"), "consistent");
+    EXPECT_EQ(boost::json::parse(reply.body).as_array().size(), 1U);
+
+    face.stop_core();
+    EXPECT_EQ(face.get("/v1/roster/journal?consistent").status, 500);
+    EXPECT_EQ(face.get("/v1/roster/journal").status, 200);
+}
+
 TEST(JournalApi, names_who_wrote_a_key_but_not_its_value) {
     const AgentFace face;
     face.put("/v1/kv/app/flag", "secret");
