@@ -128,8 +128,9 @@ void Gate::give_rules(Principal& who) const {
     who.granted.reset();
     const bool is_anonymous = who.caller.is_nobody || !who.caller.address.empty();
     if (!is_anonymous || !tokens_->anonymous || !has_tokens()) return;
-    // An invalid policy may deny whatever the configuration grants.
-    if (tokens_->is_anonymous_invalid) who.rules = std::make_shared<const agent::rights::Rules>();
+    // An invalid policy may deny whatever the configuration grants. Members keep their defaults:
+    // their lookups need them, and they can read the tree anyway.
+    if (tokens_->is_anonymous_invalid) who.rules = permissions_->defaults_of(who.caller);
     auto more = *who.rules;
     more.merge(*tokens_->anonymous);
     who.granted =

@@ -146,14 +146,19 @@ bool Permissions::is_for(const Granted& grant, const host::Caller& caller) {
            (grant.user != root || (caller.place && !caller.place->is_contained));
 }
 
-std::shared_ptr<const Rules> Permissions::of(const host::Caller& caller) const {
+std::shared_ptr<const Rules> Permissions::defaults_of(const host::Caller& caller) const {
     if (access_control_ == config::AccessControl::off) return everything_;
     const bool is_trusted = caller.user == root || caller.user == own_user_;
     // Users of a container may have the same numbers.
     if (is_trusted && caller.place && !caller.place->is_contained) return everything_;
     static const auto nothing = std::make_shared<const Rules>();
     const bool is_here = caller.address.empty() && !caller.is_nobody;
-    auto rules = is_here ? others_ : caller.host.empty() ? nothing : members_;
+    return is_here ? others_ : caller.host.empty() ? nothing : members_;
+}
+
+std::shared_ptr<const Rules> Permissions::of(const host::Caller& caller) const {
+    auto rules = defaults_of(caller);
+    if (rules == everything_) return rules;
     for (const auto& grant : granted_) {
         if (!is_for(grant, caller)) continue;
         auto more = *rules;

@@ -34,6 +34,8 @@ public:
     [[nodiscard]] config::AccessControl access_control() const { return access_control_; }
     // If the caller's place is unknown, returns only the rights that it has in every place.
     [[nodiscard]] std::shared_ptr<const Rules> of(const host::Caller& caller) const;
+    // The same without the grants for its user, unit, host or address.
+    [[nodiscard]] std::shared_ptr<const Rules> defaults_of(const host::Caller& caller) const;
 
 private:
     struct Granted {

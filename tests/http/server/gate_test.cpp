@@ -137,7 +137,12 @@ TEST(Gate, the_anonymous_token_shows_hosts_only_to_those_who_may_read_them) {
 }
 
 TEST(Gate, an_invalid_anonymous_policy_suspends_what_other_hosts_are_granted) {
-    Gate gate(permissions(AccessControl::on), {});
+    agent::config::Grant grant;
+    grant.host = "host5";
+    grant.may = {{agent::config::Right::Kind::register_services}};
+    Gate gate(std::make_shared<const agent::rights::Permissions>(
+                  AccessControl::on, std::vector{grant}, 990),
+              {});
     coord::TlsPeer peer;
     peer.common_name = "host5";
     const coord::EstablishedTls member(-1, nullptr, peer, "10.0.0.5");
@@ -152,8 +157,9 @@ TEST(Gate, an_invalid_anonymous_policy_suspends_what_other_hosts_are_granted) {
     };
 
     EXPECT_EQ(access_with(R"(service "db" { policy = "deny" })"), Access::deny);
-    EXPECT_EQ(access_with(R"(service "db" { policy = "deny" } /* open)"), Access::deny);
-    EXPECT_GE(access_with(R"(service "web" { policy = "deny" })"), Access::read);
+    EXPECT_EQ(access_with(R"(service "db" { policy = "deny" } /* open)"), Access::read)
+        << "as every member";
+    EXPECT_GT(access_with(R"(service "web" { policy = "deny" })"), Access::read);
 }
 
 TEST(Gate, the_owner_of_a_registration_is_a_user_and_his_unit) {
