@@ -295,8 +295,9 @@ TEST_F(WhoDidIt, is_in_the_journal_for_every_write_to_what_others_have) {
         while (authors.empty() && std::chrono::steady_clock::now() < deadline)
             authors = authors_of(std::string(method) + " " + path, before);
         ASSERT_FALSE(authors.empty()) << method << " " << path;
-        // A transaction has an entry for each key.
-        EXPECT_TRUE(authors.size() == 1 || path == "/v1/txn") << method << " " << path;
+        // A transaction has an entry for each key. A lock that is taken away has a second one.
+        const bool has_several = path == "/v1/txn" || rest.find("?release=") != std::string::npos;
+        EXPECT_TRUE(authors.size() == 1 || has_several) << method << " " << path;
         EXPECT_TRUE(authors[0].starts_with("user ")) << authors[0];
     }
 }

@@ -183,10 +183,13 @@ TEST_F(Acl, no_read_shows_what_the_token_may_not_read) {
     const std::vector<RecordKind> kinds{
         // Everyone can read metrics, and a query names its service.
         {"service", "canary-service", {"/metrics", "/v1/agent/metrics", "/v1/query"}},
-        // These show the addresses of the core and of this agent.
+        // These show the addresses of the core and of this agent, or have examples.
         {"node",
          "10.0.0.1",
-         {"/v1/agent/self", "/v1/operator/raft/configuration", "/v1/roster/cluster"}},
+         {"/v1/agent/self",
+          "/v1/operator/raft/configuration",
+          "/v1/roster/cluster",
+          "/v1/roster/openapi"}},
         {"key", "canary-key", {}},
         {"session", "canary-session", {}},
         {"event", "canary-event", {"/v1/roster/journal"}},  // Operators see what was done.

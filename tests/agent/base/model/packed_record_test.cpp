@@ -117,7 +117,7 @@ TEST(PackedRecord, is_not_read_from_damaged_octets) {
 // If this fails, agents would misread what others have saved: raise packed_format, and write the new
 // number and digest into the file.
 TEST(PackedRecord, has_the_format_that_its_number_says) {
-    const auto tests = std::filesystem::path(__FILE__).parent_path().parent_path().parent_path();
+    const auto tests = std::filesystem::path(__FILE__).parent_path() / "../../..";
     std::ifstream in(tests / "golden" / "packed_record.txt");
     int format = 0;
     std::string digest;
