@@ -165,7 +165,8 @@ public:
     ~GroupWatchdog() {
         if (shell_ < 0) return;
         ::kill(shell_, SIGKILL);
-        ::waitpid(shell_, nullptr, 0);
+        while (::waitpid(shell_, nullptr, 0) < 0 && errno == EINTR) {
+        }
     }
     GroupWatchdog(const GroupWatchdog&) = delete;
     GroupWatchdog& operator=(const GroupWatchdog&) = delete;
