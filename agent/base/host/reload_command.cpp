@@ -8,6 +8,7 @@
 #include <iterator>
 #include <sstream>
 #include <string_view>
+#include <utility>
 
 namespace agent::host {
 namespace {
@@ -23,20 +24,56 @@ bool is_shell_line(const std::vector<std::string>& command) {
            option.ends_with('c');
 }
 
+// Whether the line has an `exit` whose status may be 0. That of `exit 1` and `a || exit` is not.
+bool may_exit_well(const std::string& line) {
+    std::string spaced;
+    for (const char c : line) {
+        const bool is_operator = std::string_view(";&|()\n").find(c) != std::string_view::npos;
+        spaced += is_operator ? std::string{' ', c == '|' ? '|' : ';', ' '} : std::string{c};
+    }
+    std::istringstream in("; " + spaced + " ;");
+    const std::vector<std::string> words(std::istream_iterator<std::string>(in), {});
+    for (std::size_t i = 1; i + 1 < words.size(); ++i) {
+        const auto& status = words[i + 1];
+        const bool keeps_failure = words[i - 1] == "|" && (status == ";" || status == "$?");
+        if (words[i] == "exit" && !keeps_failure && status.find_first_of("123456789") != 0)
+            return true;
+    }
+    return false;
+}
+
+// Leaves out `>FILE`, `2> FILE` and the like.
+std::vector<std::string> words_without_redirections(const std::string& command) {
+    std::istringstream in(command);
+    std::vector<std::string> words;
+    for (std::string word; in >> word;) {
+        const auto arrow = word.find_first_of("<>");
+        if (word.find_first_not_of("0123456789") != arrow || arrow == std::string::npos)
+            words.push_back(word.substr(0, arrow));
+        if (word.ends_with('>') || word.ends_with('<')) in >> word;
+    }
+    return words;
+}
+
 std::vector<std::string> last_command_of(const std::vector<std::string>& command) {
     if (!is_shell_line(command)) return command;
     auto line = command.back().substr(0, command.back().find_last_not_of("; \t\n") + 1);
-    if (line.find("exit 0") != std::string::npos) return {};
-    // Its end may be quoted for another host: `ssh edge 'nginx -t && systemctl reload nginx.service'`.
-    if (line.ends_with('\'') || line.ends_with('"')) return {};
-    for (const auto* continuation : {"\\\n", "|\n"}) {
-        for (auto at = line.find(continuation); at != std::string::npos;
-             at = line.find(continuation))
-            line.replace(at, 2, " ");
+    if (may_exit_well(line)) return {};
+    // These do not end a command.
+    for (const auto& [joint, plain] :
+         {std::pair{"\\\n", " "}, {"|\n", "| "}, {">&", ">"}, {"&>", " >"}}) {
+        for (auto at = line.find(joint); at != std::string::npos; at = line.find(joint))
+            line.replace(at, 2, plain);
     }
-    std::istringstream last(line.substr(line.find_last_of(";&\n") + 1));
-    std::vector<std::string> words(std::istream_iterator<std::string>(last), {});
-    if (!words.empty() && words.front() == "exec") words.erase(words.begin());
+    const auto last = line.substr(line.find_last_of(";&\n") + 1);
+    // It may be quoted for another host: `ssh edge 'nginx -t && systemctl reload nginx.service'`.
+    const auto is_open = [&last](char quote) { return std::ranges::count(last, quote) % 2 != 0; };
+    if (is_open('\'') || is_open('"') || last.find('|') != std::string::npos ||
+        std::ranges::count(last, '(') != std::ranges::count(last, ')'))
+        return {};
+    auto words = words_without_redirections(last);
+    if (words.empty() || words.back().ends_with('\'') || words.back().ends_with('"')) return {};
+    if (words.front() == "exec") words.erase(words.begin());
     return words;
 }
 

@@ -48,6 +48,12 @@ TEST(ReloadedProgram, none_if_the_reload_may_start_no_worker_on_this_host) {
                              "nginx -s reload &",
                              "cmp a b || nginx -s reload",
                              "cmp a b && exit 0; nginx -s reload",
+                             "cmp a b && exit; nginx -s reload",
+                             "if cmp a b; then exit $?; fi; nginx -s reload",
+                             "nginx -s reload >/dev/null||true",
+                             "cmp a b || (nginx -t; nginx -s reload >/dev/null)",
+                             "ssh edge 'nginx -t; nginx -s reload 2>&1'",
+                             "ssh edge 'nginx -t; systemctl reload nginx.service' 2>&1",
                              "docker exec web nginx -s reload",
                              "ssh edge systemctl reload nginx",
                              "ssh edge 'nginx -t && nginx -s reload'",
@@ -60,6 +66,18 @@ TEST(ReloadedProgram, none_if_the_reload_may_start_no_worker_on_this_host) {
         EXPECT_FALSE(reloaded_by(line)) << line;
     EXPECT_FALSE(find_reloaded_program({"ssh", "edge", "nginx -t; nginx -s reload"}));
     EXPECT_FALSE(find_reloaded_program({}));
+}
+
+TEST(ReloadedProgram, redirections_do_not_count) {
+    for (const std::string end : {" 2>&1", ">/dev/null", " >> \"/a.log\" 2>&1", " &>/dev/null"}) {
+        EXPECT_EQ(reloaded_by("nginx -s reload" + end), ReloadedProgram{"nginx"}) << end;
+        EXPECT_TRUE(reloaded_by("systemctl reload nginx" + end)) << end;
+    }
+}
+
+TEST(ReloadedProgram, may_follow_an_exit_that_fails) {
+    for (const std::string start : {"nginx -t || exit;", "nginx -t || { echo no; exit 1; };"})
+        EXPECT_EQ(reloaded_by(start + " nginx -s reload"), ReloadedProgram{"nginx"}) << start;
 }
 
 }  // namespace
