@@ -9,10 +9,66 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <array>
 #include <csignal>
+#include <pwd.h>
+#include <unistd.h>
 #include <utility>
 
 namespace agent::jobs {
+namespace {
+
+// Returns the words that start a program as `user`, a name or a number; none for our own user.
+// Another user gets `variables` instead of our environment, which may hold secrets.
+Parsed<std::vector<std::string>>
+words_to_become(const std::string& user,
+                const std::vector<std::pair<std::string, std::string>>& variables) {
+    std::vector<std::string> words;
+    if (user.empty() || user == std::to_string(::geteuid())) return {words, {}};
+    ::passwd entry{};
+    ::passwd* found = nullptr;
+    std::array<char, 16384> texts{};
+    if (const auto number = net::parse_decimal(user); !number)
+        ::getpwnam_r(user.c_str(), &entry, texts.data(), texts.size(), &found);
+    else if (std::in_range<::uid_t>(*number))
+        ::getpwuid_r(static_cast<::uid_t>(*number), &entry, texts.data(), texts.size(), &found);
+    if (found == nullptr) return {{}, "the host has no user \"" + user + "\""};
+    if (entry.pw_uid == ::geteuid()) return {words, {}};
+    if (::geteuid() != 0)
+        return {{},
+                "without systemd, only an agent that runs as root can run it as \"" + user + "\""};
+    words = {"/usr/bin/env",
+             "-i",
+             "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+             std::string("HOME=") + entry.pw_dir,
+             std::string("USER=") + entry.pw_name,
+             std::string("LOGNAME=") + entry.pw_name};
+    for (const auto& [name, value] : variables) words.push_back(name + "=" + value);
+    words.insert(words.end(),
+                 {"setpriv",
+                  "--reuid=" + std::to_string(entry.pw_uid),
+                  "--regid=" + std::to_string(entry.pw_gid),
+                  "--init-groups",
+                  "--"});
+    return {words, {}};
+}
+
+// Reads the configuration and the users of the host. The result's `run` changes the user itself.
+Parsed<config::CommandConfig> prepare_child(const std::filesystem::path& config,
+                                            const RunRequest& request,
+                                            const std::string& api) {
+    const auto trusted = host::read_trusted_config(config);
+    if (!trusted.value) return {{}, trusted.error};
+    auto command = allow_command(trusted.value->commands, request);
+    if (!command.value) return command;
+    const auto become = words_to_become(command.value->user, environment_of(request, api));
+    if (!become.value) return {{}, become.error};
+    auto& run = command.value->run;
+    run.insert(run.begin(), become.value->begin(), become.value->end());
+    return command;
+}
+
+}  // namespace
 
 struct ChildLauncher::Run : std::enable_shared_from_this<Run> {
     Run(boost::asio::io_context& io, host::ChildOptions options)
@@ -79,9 +135,10 @@ coord::Task<RunStatus> ChildLauncher::call(RunRequest request) {
     RunStatus status{RunState::missing};
     const auto found = runs_.find(request.id);
     if (request.verb == RunVerb::check || request.verb == RunVerb::start) {
-        auto trusted =
-            co_await coord::on_disk(disk_, [this] { return host::read_trusted_config(config_); });
-        status = start(request, std::move(trusted));
+        const auto api = find_api_();
+        auto command =
+            co_await coord::on_disk(disk_, [&] { return prepare_child(config_, request, api); });
+        status = start(request, std::move(command));
     } else if (found != runs_.end()) {
         const auto run = found->second;
         if (request.verb != RunVerb::look) run->stop();
@@ -92,9 +149,7 @@ coord::Task<RunStatus> ChildLauncher::call(RunRequest request) {
     co_return status;
 }
 
-RunStatus ChildLauncher::start(const RunRequest& request, Parsed<config::Config> trusted) {
-    if (!trusted.value) return {RunState::refused, std::move(trusted.error)};
-    auto command = allow_command(trusted.value->commands, request);
+RunStatus ChildLauncher::start(const RunRequest& request, Parsed<config::CommandConfig> command) {
     if (!command.value) return {RunState::refused, std::move(command.error)};
     if (runs_.contains(request.id)) return {RunState::refused, "it has been started before"};
     if (request.verb == RunVerb::check) return {RunState::missing};

@@ -2,11 +2,11 @@
 // Runs allowed commands as children of the agent, where no systemd runs.
 //
 // Thread:  agent.
-// Holds:   a command runs as the agent's user, and has no limits but its timeout. It ends with the
-//          agent, and so does everything in its process group. Once it has ended, the processes
+// Holds:   a command runs as its user or is refused, and has no limits but its timeout. It ends with
+//          the agent, and so does everything in its process group. Once it has ended, the processes
 //          that it has left behind go on.
 
-#include "agent/base/config/config_fwd.hpp"
+#include "agent/base/config/settings/commands.hpp"
 #include "agent/fleet/jobs/launcher.hpp"
 
 #include <boost/asio/thread_pool.hpp>
@@ -33,7 +33,7 @@ public:
 private:
     struct Run;
 
-    RunStatus start(const RunRequest& request, Parsed<config::Config> trusted);
+    RunStatus start(const RunRequest& request, Parsed<config::CommandConfig> command);
 
     boost::asio::io_context& io_;
     boost::asio::thread_pool& disk_;

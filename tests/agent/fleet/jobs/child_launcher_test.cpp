@@ -6,6 +6,8 @@
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <pwd.h>
+#include <unistd.h>
 
 namespace agent::jobs {
 namespace {
@@ -15,6 +17,11 @@ protected:
     RunStatus run_script(const std::string& script, const std::string& timeout = "10m") {
         std::ofstream(config) << "[[command]]\nname = 'x'\ntimeout = '" << timeout
                               << "'\nrun = ['/bin/sh', '-c', '''" << script << "''']";
+        return run_again();
+    }
+    RunStatus run_as(const std::string& user) {
+        std::ofstream(config) << "[[command]]\nname = 'x'\nuser = '" << user
+                              << "'\nrun = ['/bin/sh', '-c', 'echo $(id -u) $ROSTER_JOB']";
         return run_again();
     }
     RunStatus run_again() {
@@ -62,6 +69,17 @@ TEST_F(ChildLauncherTest, a_file_that_others_can_write_allows_nothing) {
         config, std::filesystem::perms::others_write, std::filesystem::perm_options::add);
 
     EXPECT_EQ(run_again().state, RunState::refused);
+}
+
+TEST_F(ChildLauncherTest, a_command_runs_as_its_user_or_not_at_all) {
+    const auto own = std::to_string(::geteuid());
+    EXPECT_EQ(run_as(own).output, own + " 7\n");
+    EXPECT_EQ(run_as("no-such-user").state, RunState::refused);
+
+    if (::geteuid() == 0)
+        EXPECT_EQ(run_as("nobody").output, std::to_string(::getpwnam("nobody")->pw_uid) + " 7\n");
+    else
+        EXPECT_EQ(run_as("root").state, RunState::refused);
 }
 
 }  // namespace
