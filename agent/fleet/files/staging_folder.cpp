@@ -116,8 +116,7 @@ Manifest make_manifest(const Label& label, const Into& into, const Files& files)
 
 // Finds at the vote what would stop the switch.
 void check_target(const std::string& name, const fs::path& target, const Files& files) {
-    const auto first = files.lower_bound(name);
-    if (first == files.end() || !is_within(first->first, name))
+    if (!has_entry(files, name))
         throw std::runtime_error("the version lacks " + name + ", which goes to " +
                                  target.string());
     if (::faccessat(AT_FDCWD, target.parent_path().c_str(), W_OK, AT_EACCESS) != 0)

@@ -48,6 +48,11 @@ bool is_within(std::string_view name, std::string_view entry) {
     return entry.ends_with('/') ? name.starts_with(entry) : name == entry;
 }
 
+bool has_entry(const Files& files, const std::string& entry) {
+    const auto first = files.lower_bound(entry);
+    return first != files.end() && is_within(first->first, entry);
+}
+
 Files combine(Files files, Files others) {
     for (const auto& [name, file] : files) {
         auto replaced = others.lower_bound(name);

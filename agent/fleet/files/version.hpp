@@ -51,6 +51,8 @@ coord::Fallible check_files(const Files& files);
 
 // Whether `name` is `entry`, or lies below it if that ends with a slash.
 bool is_within(std::string_view name, std::string_view entry);
+// Whether one of the files is within `entry`.
+bool has_entry(const Files& files, const std::string& entry);
 // Adds the `others` that `files` does not replace: the entry of a folder replaces all that is below
 // it. In the result, only empty folders have an entry.
 Files combine(Files files, Files others = {});

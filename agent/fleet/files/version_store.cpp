@@ -218,6 +218,21 @@ struct VersionStore::State : std::enable_shared_from_this<State> {
         return name_ignored(files, offers);
     }
 
+    // Asks what the voting hosts offer. In a real push, each host decides for itself.
+    coord::Fallible predict_vote(const jobs::Job& job, const Files& files) const {
+        const auto offers = find_offers(job.name);
+        for (const auto& host : job.hosts) {
+            const auto offer = offers.find(host);
+            if (offer == offers.end() || std::ranges::count(job.away, host) != 0) continue;
+            for (const auto& entry : offer->second->params) {
+                if (!has_entry(files, entry.first))
+                    return coord::failure(host + " would refuse it: the version lacks " +
+                                          entry.first);
+            }
+        }
+        return {};
+    }
+
     // Returns the version whose other files a push keeps.
     coord::Task<StoredVersion> read_kept(const PushRequest& request,
                                          const Decision& decision,
@@ -277,6 +292,10 @@ struct VersionStore::State : std::enable_shared_from_this<State> {
                 Refusal::invalid,
                 "no chosen host takes " + ignored +
                     ": a name must be in \"into\" of [[files]], or below a folder there"};
+        if (request.targets.is_dry_run) {
+            if (const auto vote = predict_vote(chosen.job, gathered.files); vote.failed())
+                co_return JobAnswer{Refusal::invalid, vote.why()};
+        }
         auto job_request = make_job_request(request, *records.value, gathered.files);
         if (!ignored.empty()) job_request.job.params[ignored_param] = ignored;
         co_return co_await engine.submit(std::move(job_request));

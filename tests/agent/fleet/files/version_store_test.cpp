@@ -129,5 +129,15 @@ TEST_F(FilesVersionStore, versions_go_with_their_last_push) {
     EXPECT_EQ(read(2).files, files_with("1"));
 }
 
+TEST_F(FilesVersionStore, a_dry_run_refuses_a_version_that_lacks_what_a_host_needs) {
+    PushRequest request{
+        .set = "web", .files = {{"main.conf", {"two"}}}, .targets = {.is_dry_run = true}};
+    ASSERT_EQ(push("one"), Outcome::activated);
+
+    EXPECT_EQ(submit(request).refusal, Refusal::invalid);
+    request.keeps = true;
+    EXPECT_EQ(submit(request).refusal, Refusal::none);
+}
+
 }  // namespace
 }  // namespace agent::files
