@@ -2,6 +2,7 @@
 #include "agent/base/config/coord.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
 #include "agent/discovery/sinks/root_sink.hpp"
+#include "agent/discovery/sinks/template_sink.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/main/agent.hpp"
 #include "coord/base/log.hpp"
@@ -21,6 +22,20 @@ namespace asio = boost::asio;
 
 // EX_TEMPFAIL: the unit restarts the agent.
 constexpr int start_again_code = 75;
+
+// Returns a line for each sink whose template cannot work.
+std::string list_template_faults(const std::vector<config::SinkConfig>& configs) {
+    std::string lines;
+    for (const auto& sink : configs) {
+        const auto fault = sinks::find_template_fault(sink);
+        if (!fault) continue;
+        if (sink.as_root && fault->kind == sinks::TemplateFault::Kind::forbidden)
+            coord::logger("agent").warn("{}", fault->text);
+        else
+            lines += "reloaded, but this cannot work: " + fault->text + "\n";
+    }
+    return lines;
+}
 
 }  // namespace
 
@@ -87,6 +102,9 @@ coord::Task<std::string> Agent::reload() {
         auto next = std::get<config::Config>(configured);
         config::complete(next);
         failure = co_await take(next);
+        const auto faults =
+            co_await coord::on_disk(disk_, [&next] { return list_template_faults(next.sinks); });
+        failure += faults;
     }
     status_.reloaded();
     co_return failure;

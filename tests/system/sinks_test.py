@@ -359,6 +359,17 @@ class Nginx(SinkTest):
         self.assertEqual(self.drain(self.agent, first.port, "30s")[0], 0)
         self.assertEqual(request.result(), str(first.port))
 
+    def test_a_reload_fails_for_a_malformed_or_missing_template(self):
+        def reload():
+            done = subprocess.run([BINARY, "reload", "--http-addr", f"http://127.0.0.1:{self.agent.http_port}"], capture_output=True, text=True)
+            return done.returncode, f"{self.template}:" in done.stderr
+
+        self.assertEqual(reload(), (0, False))
+        self.template.write_text("{{#services}}")
+        self.assertEqual(reload(), (1, True))
+        self.template.unlink()
+        self.assertEqual(reload(), (1, True))
+
     def test_a_broken_template_does_not_replace_the_last_valid_file(self):
         first, second = self.instances(2)
         self.register(first)

@@ -1,6 +1,7 @@
 #include "agent/base/config/config.hpp"
 #include "agent/base/config/repairs.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/discovery/sinks/template_sink.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -37,6 +38,21 @@ void add_faults(const config::FindFaults& find_faults,
     std::vector<config::ConfigError> errors;
     for (auto& fault : find_faults(*config)) errors.push_back({file, 0, std::move(fault)});
     if (!errors.empty()) configured = std::move(errors);
+}
+
+// Only warns of a template that is missing or forbidden: the agent may have another machine or user.
+std::vector<std::string>
+check_templates(const Console& console, const std::string& file, const config::Config& config) {
+    std::vector<std::string> errors;
+    for (const auto& sink : config.sinks) {
+        const auto fault = sinks::find_template_fault(sink);
+        if (!fault) continue;
+        if (fault->kind == sinks::TemplateFault::Kind::wrong)
+            errors.push_back(fault->text);
+        else
+            console.err << printable(file) << ": warning: " << printable(fault->text) << "\n";
+    }
+    return errors;
 }
 
 // Reports problems that are not errors yet.
@@ -198,6 +214,9 @@ bool validate_whole(const Choice& choice, const fs::path& file) {
     auto read = config::load_config(file);
     add_faults(choice.find_faults, file.string(), read);
     print_warnings(console, file.string(), read);
+    add_faults([&](const auto& config) { return check_templates(console, file.string(), config); },
+               file.string(),
+               read);
     std::error_code reported;
     for (const auto& part : sorted_entries(file.parent_path() / "roster.d", reported)) {
         if (is_part_file(part) || is_hidden_file(part)) continue;

@@ -1,11 +1,13 @@
 #include "agent/discovery/sinks/template.hpp"
 
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/net/decimal.hpp"
 #include "agent/discovery/sinks/template_text.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <kainjow/mustache.hpp>
 #include <set>
 #include <string_view>
@@ -17,6 +19,8 @@ namespace {
 
 namespace json = boost::json;
 namespace mustache = kainjow::mustache;
+
+constexpr const char* malformed_template = "the template is malformed: ";
 
 mustache::data to_mustache(const json::value& value);
 
@@ -136,7 +140,7 @@ Parsed<std::string> fill_in(const std::string& text, const json::object& data) {
     auto spelled = spell_out(text, data);
     if (!spelled.value) return spelled;
     mustache::mustache parsed(*spelled.value);
-    if (!parsed.is_valid()) return {{}, "the template is malformed: " + parsed.error_message()};
+    if (!parsed.is_valid()) return {{}, malformed_template + parsed.error_message()};
     parsed.set_custom_escape(
         [](const std::string& value) { return coord::percent_encode(value, is_harmless); });
     const auto values = to_mustache(data);
@@ -148,6 +152,24 @@ Parsed<std::string> fill_in(const std::string& text, const json::object& data) {
                     "\" after changing the delimiters: include it before that"};
     if (!names.unknown().empty()) return {{}, complain_of(names.unknown(), data)};
     return {std::move(filled), {}};
+}
+
+std::optional<std::size_t> find_error_line(const std::string& text, const std::string& error) {
+    const auto line_at = [&text](std::size_t offset) {
+        return 1 + static_cast<std::size_t>(std::ranges::count(text.substr(0, offset), '\n'));
+    };
+    if (error.starts_with(malformed_template)) {
+        const auto why = mustache::mustache(text).error_message();  // "Unclosed tag at 17"
+        const auto offset = net::parse_decimal(why.substr(why.rfind(' ') + 1));
+        if (!offset) return std::nullopt;
+        return line_at(static_cast<std::size_t>(*offset));
+    }
+    // The other errors begin by quoting the name of a tag.
+    const auto begin = error.find('"') + 1;
+    const auto name = error.substr(begin, error.find('"', begin) - begin);
+    for (const auto& tag : find_tags(text))
+        if (tag.name == name) return line_at(tag.begin);
+    return std::nullopt;
 }
 
 }  // namespace agent::sinks

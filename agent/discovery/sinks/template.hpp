@@ -11,11 +11,16 @@
 
 #include <boost/json/object.hpp>
 
+#include <cstddef>
+#include <optional>
 #include <string>
 
 namespace agent::sinks {
 
 // Each object in a list also has the name `last`, which is true for the last one.
 Parsed<std::string> fill_in(const std::string& text, const boost::json::object& data);
+
+// Returns the first line that an error of fill_in() can mean. `text` may be one of the included files.
+std::optional<std::size_t> find_error_line(const std::string& text, const std::string& error);
 
 }  // namespace agent::sinks

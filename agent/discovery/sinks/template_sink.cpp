@@ -1,10 +1,14 @@
 #include "agent/discovery/sinks/template_sink.hpp"
 
 #include "agent/base/config/settings/sinks.hpp"
+#include "agent/base/config/texts.hpp"
 #include "agent/discovery/sinks/template.hpp"
 #include "agent/discovery/sinks/template_text.hpp"
 
 #include <boost/json.hpp>
+
+#include <cerrno>
+#include <unistd.h>
 
 namespace agent::sinks {
 namespace {
@@ -28,6 +32,36 @@ Parsed<std::string> fill_in_file(const std::filesystem::path& source, const Desi
 }
 
 }  // namespace
+
+std::optional<TemplateFault> find_template_fault(const config::SinkConfig& sink) {
+    using Kind = TemplateFault::Kind;
+    if (sink.source.empty()) return std::nullopt;
+    const auto fault = [&sink](Kind kind, const std::string& why) {
+        return TemplateFault{kind, "sink \"" + sink.name + "\": " + why};
+    };
+    std::vector<std::filesystem::path> files;
+    const auto read = read_template(sink.source, [&files](const std::filesystem::path& file) {
+        files.push_back(file);
+        return coord::Fallible();
+    });
+    if (!read.value) {
+        const int error = files.empty() || ::access(files.back().c_str(), R_OK) == 0 ? 0 : errno;
+        const auto why = "the template was not read: " + read.error;
+        if (error == EACCES) return fault(Kind::forbidden, why);
+        return fault(error == ENOENT && files.size() == 1 ? Kind::missing : Kind::wrong, why);
+    }
+    const auto filled = fill_in(*read.value, to_json(example_set()));
+    if (filled.value) return std::nullopt;
+    for (const auto& file : files) {
+        const auto alone = config::read_text(file);
+        const auto* found = std::get_if<config::ConfigText>(&alone);
+        if (found == nullptr) continue;
+        if (const auto line = find_error_line(found->text, filled.error))
+            return fault(Kind::wrong,
+                         file.string() + ":" + std::to_string(*line) + ": " + filled.error);
+    }
+    return fault(Kind::wrong, sink.source.string() + ": " + filled.error);
+}
 
 TemplateSink::TemplateSink(boost::asio::io_context& io,
                            boost::asio::thread_pool& disk,

@@ -10,8 +10,21 @@
 #include "agent/discovery/sinks/sink.hpp"
 
 #include <filesystem>
+#include <optional>
+#include <string>
 
 namespace agent::sinks {
+
+struct TemplateFault {
+    // `missing` and `forbidden`: another machine or user may be able to read it.
+    enum class Kind { wrong, missing, forbidden };
+
+    Kind kind = Kind::wrong;
+    std::string text;  // names the sink, the file and, if it is known, the line
+};
+
+// Reads the sink's template, if it has one, and tries it out. Any thread that may wait for a disk.
+[[nodiscard]] std::optional<TemplateFault> find_template_fault(const config::SinkConfig& sink);
 
 class TemplateSink : public Sink {
 public:

@@ -205,4 +205,27 @@ TEST_F(ValidateCommand, a_folder_may_hold_the_main_file_and_must_hold_some) {
     EXPECT_NE(ran.err.find(empty), std::string::npos) << ran.err;
 }
 
+TEST_F(ValidateCommand, a_missing_template_is_named_and_a_wrong_one_is_an_error_with_its_line) {
+    const auto source = (folder_ / "main.mustache").string();
+    const auto file = write("roster.toml",
+                            "[[sink]]\nname = 'a'\nkind = 'template'\nservices = ['web']\n"
+                            "into = '/a'\ntemplate = '" +
+                                source + "'\n");
+    const auto missing = tests::run_command({"validate", file});
+    EXPECT_EQ(missing.code, agent::cli::exit_ok);
+    EXPECT_NE(missing.err.find(source), std::string::npos) << missing.err;
+
+    write("main.mustache", "a\nb\n{{> part}}\n");
+    EXPECT_EQ(tests::run_command({"validate", file}).code, agent::cli::exit_failed);
+    for (const std::string wrong : {"{{#services}}", "{{/services}}", "{{name", "{{nmae}}"}) {
+        const auto part = write("part.mustache", "a\n" + wrong + "\n");
+        const auto ran = tests::run_command({"validate", file});
+        EXPECT_EQ(ran.code, agent::cli::exit_failed) << wrong;
+        EXPECT_NE(ran.err.find(part + ":2: "), std::string::npos) << ran.err;
+    }
+
+    write("part.mustache", "{{#services}}{{name}}{{/services}}\n");
+    EXPECT_EQ(tests::run_command({"validate", file}).code, agent::cli::exit_ok);
+}
+
 }  // namespace
