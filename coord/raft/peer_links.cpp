@@ -388,11 +388,13 @@ void PeerLinks::Parts::handle_hello(const Hello& from, const std::string& asked,
 }
 
 // Lists servers without a cluster, and removed members: those can be added again with their data.
+// A restart forgets who was removed, so every unknown server of this cluster is listed. It is not
+// logged, because it may be a new member of which this server has not heard yet.
 void PeerLinks::Parts::note_waiting(const Hello& from) {
-    const bool may_wait = from.cluster == ClusterId{0} || register_->is_removed(from.id);
-    if (!may_wait || register_->is_member(from.id)) return;
     const bool is_new = from.cluster == ClusterId{0};
-    if (waiting.add(from.id, from.address, Clock::now(), is_new)) {
+    const bool is_certain = is_new || register_->is_removed(from.id);
+    if (!(is_certain || register_->is_peer(from)) || register_->is_member(from.id)) return;
+    if (waiting.add(from.id, from.address, Clock::now(), is_new) && is_certain) {
         logger("coord.peers")
             .info("server is waiting to be added id={:016x} address={}",
                   number(from.id),
@@ -486,6 +488,7 @@ void PeerLinks::Parts::adopt(const StreamPtr& stream, MemberId peer) {
     stream->clear_deadline();
     const auto link = std::make_shared<PeerLink>(host_, stream, peer);
     links_.emplace(peer, link);
+    waiting.set_linked(peer, true);
     if (std::exchange(is_removed_, false)) update_state();
     const auto place = parse_peer_address(register_->address_of(peer));
     if (place && !stream->comes_from(place->host)) unproven.insert(peer);
@@ -502,6 +505,7 @@ void PeerLinks::Parts::ended(PeerLink& link, std::string_view why) {
     if (stopped_ || found == links_.end() || found->second.get() != &link) return;
     const auto peer = link.peer();
     links_.erase(found);
+    waiting.set_linked(peer, false);
     unproven.erase(peer);
     counters.disconnected.add();
     counters.links.set(links_.size());

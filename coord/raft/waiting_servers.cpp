@@ -18,8 +18,7 @@ std::string_view host_of(std::string_view address) { return address.substr(0, ad
 
 bool WaitingServers::add(MemberId id, const std::string& address, Time now, bool is_new) {
     const std::lock_guard lock(mutex_);
-    std::erase_if(servers_,
-                  [now](const auto& one) { return now - one.second.heard > forgotten_after; });
+    std::erase_if(servers_, [&](const auto& one) { return is_gone(one.second, now); });
     const auto before = servers_.find(address);
     if (before == servers_.end()) {
         const auto is_on_host = [&](const auto& one) {
@@ -31,6 +30,19 @@ bool WaitingServers::add(MemberId id, const std::string& address, Time now, bool
     const bool is_unknown = before == servers_.end() || before->second.id != id;
     servers_[address] = {id, is_new, now};
     return is_unknown;
+}
+
+void WaitingServers::set_linked(MemberId id, bool is_linked) {
+    const std::lock_guard lock(mutex_);
+    if (is_linked) {
+        linked_.insert(id);
+    } else {
+        linked_.erase(id);
+    }
+}
+
+bool WaitingServers::is_gone(const Waiting& server, Time now) const {
+    return now - server.heard > forgotten_after && !linked_.contains(server.id);
 }
 
 void WaitingServers::forget(const std::vector<Member>& members) {
@@ -45,7 +57,7 @@ std::vector<Member> WaitingServers::list(Time now, Wanted is_wanted) const {
     const std::lock_guard lock(mutex_);
     std::vector<Member> all;
     for (const auto& [address, server] : servers_) {
-        if (now - server.heard > forgotten_after || !is_wanted(server)) continue;
+        if (is_gone(server, now) || !is_wanted(server)) continue;
         all.push_back({server.id, address, MemberRole::spare});
     }
     return all;

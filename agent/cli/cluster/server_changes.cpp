@@ -246,7 +246,7 @@ std::string why_not_waiting(const ChangeOptions& options) {
         return "\"" + name + "\" is a server already";
     return "server \"" + name +
            "\" has not asked to be added: start its agent; 'roster servers' lists the servers that "
-           "wait";
+           "wait: give the address of one whose name is unknown";
 }
 
 int add(const Console& console, ChangeOptions options) {

@@ -126,6 +126,20 @@ TEST_F(PeerLinksTest, removed_members_are_disconnected) {
     EXPECT_TRUE(b->waiting().empty());
 }
 
+TEST_F(PeerLinksTest, a_member_that_was_removed_before_a_restart_waits_to_be_added) {
+    Peer restarted(io, 1);
+    Peer removed(io, 2);
+    const ClusterIdentity identity{ClusterId{77}, {restarted.member()}};
+
+    restarted.join(identity);
+    removed.join(identity);
+
+    await([&] { return !restarted->waiting().empty(); });
+    EXPECT_THAT(restarted->waiting(),
+                ElementsAre(Member{removed.id(), removed->address(), MemberRole::spare}));
+    EXPECT_TRUE(restarted->newcomers().empty()) << "only an operator adds it";
+}
+
 TEST_F(PeerLinksTest, a_peer_that_does_not_read_is_disconnected) {
     Peer a(io, 1, {.queue_bytes_max = std::size_t{1} << 20U});
     Peer b(io, 2);

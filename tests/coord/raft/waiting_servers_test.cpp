@@ -45,6 +45,18 @@ TEST(WaitingServers, a_silent_server_is_removed) {
     EXPECT_TRUE(servers.add(MemberId{1}, "a:1", start + 11s));
 }
 
+TEST(WaitingServers, a_silent_server_stays_while_it_has_a_link) {
+    WaitingServers servers;
+    servers.add(MemberId{1}, "a:1", start, false);
+    servers.set_linked(MemberId{1}, true);
+
+    servers.add(MemberId{2}, "b:1", start + 11s);
+    EXPECT_THAT(servers.list(start + 11s), SizeIs(2));
+
+    servers.set_linked(MemberId{1}, false);
+    EXPECT_THAT(servers.list(start + 11s), SizeIs(1));
+}
+
 TEST(WaitingServers, a_new_member_is_removed_from_the_list) {
     WaitingServers servers;
     servers.add(MemberId{1}, "a:1", start);
