@@ -47,7 +47,8 @@ Agent::End Agent::run() {
          [this] { return core_.member(); },
          [this](const auto& why) { start_again(why); },
          [this] { return clock_.now_ms(); },
-         [this](std::string node) { return registry::retire_host(client_, std::move(node)); }});
+         [this](std::string node) { return registry::retire_host(client_, std::move(node)); },
+         [this] { return core_.list_servers(); }});
     parts_.start();
     config_files_.keep();
     status_.start();

@@ -215,6 +215,11 @@ MembershipAnswer MemberOrders::check_new(const MembershipOrder& order, MemberCha
         if (member.address != order.address) continue;
         const bool is_new = order.member != 0 && order.member != number(member.id);
         if (!is_new && waiting_at(order.address) == MemberId{0}) return listing();
+        if (connected) {
+            return say(Verdict::refused,
+                       name_of(member) +
+                           " is running: the server that waits needs another address");
+        }
         return say(
             Verdict::refused,
             fmt::format(

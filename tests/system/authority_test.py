@@ -46,9 +46,9 @@ class ReplacingTheAuthority(BareHosts):
         for host in (revoked, sleeper, absent):
             host.stop()
 
-        removal = f"servers remove {revoked.address}:2888"
-        self.assertIn(removal, first.refusal("members", "revoke", revoked.name))
+        removal = first.refusal("members", "revoke", revoked.name).split("'")[1].removeprefix("roster ")
         first.roster(*removal.split())
+        self.assertNotIn(f"{revoked.address}:2888", first.servers())
         first.roster("members", "revoke", revoked.name)
 
         wait_until("only the stopped hosts still need a new certificate", lambda: f": {sleeper.name}, {absent.name}." in

@@ -180,6 +180,39 @@ class Joining(BareHosts):
         second.roster("join", "--discard", first.invite("--server"))
         wait_until("both are servers again", lambda: len(first.servers()) == 2, 30)
 
+    def test_a_removed_server_comes_back_after_the_others_have_restarted(self):
+        first, second = (host.start() for host in self.hosts[:2])
+        second.roster("join", first.invite("--server"))
+        wait_until("both are there", lambda: first.members() == [first.name, second.name])
+        first.roster("servers", "remove", second.name)
+        first.stop()
+        first.start()
+
+        first.roster("servers", "add", second.address)
+
+        wait_until("it writes again", lambda: second.roster("kv", "put", "a", "b", fails=None).returncode == 0, 30)
+
+    def test_a_server_that_failed_to_join_is_revoked_while_another_has_its_address(self):
+        first, second, third = (host.start() for host in self.hosts[:3])
+        taken = subprocess.Popen([*third.inside, sys.executable, "-m", "http.server", "2888"], stdout=subprocess.DEVNULL,
+                                 stderr=subprocess.DEVNULL)
+        self.addCleanup(taken.wait, 10)
+        self.addCleanup(taken.kill)
+        wait_until("the port is taken", lambda: third.run("curl", "-s", "http://127.0.0.1:2888").returncode == 0)
+        third.refusal("join", first.invite("--server"))
+        self.assertIn(f"'roster members revoke {third.name}'", third.refusal("join", first.invite("--server")))
+        third.move(33)
+        second.stop()
+        second.move(3)
+        second.start().roster("join", first.invite("--server"))
+        wait_until("both are servers", lambda: len(first.servers()) == 2)
+
+        first.roster("members", "revoke", third.name)
+
+        wait_until("it invites again", lambda: first.roster("invite", fails=None).returncode == 0, 30)
+        wait_until("the other server stays", lambda: f"{second.address}:2888" in first.servers(), 30)
+        third.roster("join", first.invite())
+
     def test_a_renamed_host_is_listed_once(self):
         first, second = self.hosts[:2]
         token = first.start().invite()

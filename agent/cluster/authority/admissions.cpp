@@ -145,7 +145,8 @@ coord::Task<std::variant<std::monostate, Refusal>> Admissions::found(CertifiedHo
     if (made->first_error() != Errc::node_exists) co_return std::monostate();
     const auto known = co_await client_.get_data(path("keys/" + key));
     const auto before = known ? Listed::decode(known->data) : listed;
-    if (before.authority != authority || before.host.addresses != listed.host.addresses)
+    if (before.authority != authority || before.host.addresses != listed.host.addresses ||
+        before.host.member != listed.host.member)
         static_cast<void>(
             co_await client_.set_data(path("keys/" + key), listed.encode(), known->stat.version));
     co_return std::monostate();
@@ -293,7 +294,7 @@ coord::Task<std::string> Admissions::enter(Listed listed, std::string key, coord
     if (made && made->first_error() == Errc::node_exists) {
         co_return "the cluster has a host named " + host.node +
             ": set another \"node\" in this host's roster.toml, or run 'roster members revoke " +
-            host.node + "' there if it is gone";
+            host.node + "' there if it is gone, and join with a new token";
     }
     if (!made || made->first_error() != Errc::ok) co_return std::string(no_answer);
     coord::logger("agent.authority")
@@ -331,6 +332,12 @@ coord::Task<JoinAnswer> Admissions::admit(JoinRequest request, std::string key, 
         const auto& node = Listed::decode(known->data).host.node;
         if (node != request.node)
             co_return refuse_host("this host has been admitted under the name " + node);
+    } else if (known) {
+        co_return refuse_host(fmt::format(
+            "an earlier 'roster join' of this host has taken the name {0}: repeat it with the same "
+            "token, or run 'roster members revoke {0}' on a server, and then 'roster invite' for a "
+            "new token",
+            Listed::decode(known->data).host.node));
     } else {
         if (++invitation.used == invitation.hosts) invitation.key = key;
         coord::SetDataOp use{where, encode(invitation), found->stat.version};
@@ -400,7 +407,8 @@ coord::Task<std::variant<HostRole, Refusal>> Admissions::remove(const Listed& ho
     co_return host.host.role;
 }
 
-coord::Task<std::variant<HostRole, Refusal>> Admissions::revoke(std::string node, Replace replace) {
+coord::Task<std::variant<HostRole, Refusal>>
+Admissions::revoke(std::string node, coord::MembershipAnswer core, Replace replace) {
     const auto found = co_await find(node);
     if (const auto* refusal = std::get_if<Refusal>(&found)) co_return *refusal;
     const auto& host = std::get<Listed>(found);
@@ -408,12 +416,16 @@ coord::Task<std::variant<HostRole, Refusal>> Admissions::revoke(std::string node
     if (host.host.role == HostRole::agent) co_return co_await remove(host, std::move(ops));
     if (host.key == key_of(credentials_.certificate))
         co_return Refusal{"this is " + node + " itself: run the command on another server"};
-    const auto& members = credentials_.servers;
-    if (std::find(members.begin(), members.end(), host.host.addresses.front()) != members.end()) {
-        co_return Refusal{
-            fmt::format("{} is still a server of the core: run 'roster servers remove {}' first",
-                        node,
-                        net::format(net::HostPort{host.host.addresses.front(), peer_tls_port}))};
+    if (core.servers.empty()) co_return Refusal{std::string(no_answer)};
+    // Only the id names the host's server: another host may have the same address.
+    const auto is_its = [&host](const coord::ListedServer& one) {
+        return one.member == host.host.member && one.role != coord::ListedServer::Role::waiting;
+    };
+    if (std::any_of(core.servers.begin(), core.servers.end(), is_its)) {
+        co_return Refusal{fmt::format(
+            "{} is still a server of the core: run 'roster servers remove {:016x}' first",
+            node,
+            host.host.member)};
     }
     auto next = co_await begin_change(std::move(replace), host.key);
     if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;

@@ -16,6 +16,7 @@
 #include "agent/cluster/authority/join_token.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/membership.hpp"
 #include "coord/base/tls_peer.hpp"
 #include "coord/client/client.hpp"
 
@@ -73,9 +74,10 @@ public:
     coord::Task<std::string> answer(std::string request, std::string from);
     // Removes the host from the list; the core then disconnects it. A revoked server has known the
     // authority's key. So the cluster gets a new authority from `replace`, with the keys of the
-    // other servers.
+    // other servers. A server is refused while `core` lists its id as a member.
     using Replace = std::function<CertificateAuthority(std::vector<std::string> servers)>;
-    coord::Task<std::variant<HostRole, Refusal>> revoke(std::string node, Replace replace);
+    coord::Task<std::variant<HostRole, Refusal>>
+    revoke(std::string node, coord::MembershipAnswer core, Replace replace);
     // Replaces the authority without revoking a server.
     coord::Task<std::variant<std::monostate, Refusal>> replace_authority(Replace replace);
 

@@ -104,6 +104,7 @@ void HostMembership::start(Surroundings surroundings) {
         restart(std::move(why));
     };
     retire_ = std::move(surroundings.retire);
+    list_servers_ = std::move(surroundings.list_servers);
     here_.emplace(ThisHost{io_,
                            surroundings.client,
                            node_,
@@ -329,7 +330,8 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
     // The server may have been removed a moment ago.
     static_cast<void>(co_await here_->client.sync(members_path));
     co_await follow_servers();
-    const auto done = co_await admissions_->revoke(node, replace);
+    auto core = co_await list_servers_();
+    const auto done = co_await admissions_->revoke(node, std::move(core), replace);
     if (const auto* refusal = std::get_if<Refusal>(&done))
         co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
     co_await retire_(std::move(node));

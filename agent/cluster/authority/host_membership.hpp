@@ -41,6 +41,7 @@ public:
         std::function<std::int64_t()> clock_ms;  // the cluster's: all servers judge invitations
         // Removes the instances of a revoked host from all answers.
         std::function<coord::Task<void>(std::string node)> retire;
+        std::function<coord::Task<coord::MembershipAnswer>()> list_servers;  // on a server only
     };
 
     struct Options {
@@ -91,6 +92,7 @@ private:
     const bool has_tls_;         // roster.toml has a TLS port for the core's clients
     std::optional<Credentials> credentials_;
     decltype(Surroundings::retire) retire_;
+    decltype(Surroundings::list_servers) list_servers_;
     std::optional<ThisHost> here_;  // once the agent runs, as are the next two
     std::optional<Founding> founding_;
     std::optional<Joining> joining_;

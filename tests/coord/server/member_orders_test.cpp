@@ -114,6 +114,16 @@ TEST_F(MemberOrdersTest, a_server_without_its_data_is_added_only_after_the_old_m
     EXPECT_NE(refused.why.find("servers remove 0000000000000002"), std::string::npos);
 }
 
+TEST_F(MemberOrdersTest, nobody_is_told_to_remove_a_running_member_for_its_address) {
+    leader.members = {status(1), status(2), status(3)};
+    leader.waiting = {{MemberId{9}, "10.0.0.2:2888", MemberRole::voter}};
+
+    const auto refused = ask(Kind::add, 0, "10.0.0.2:2888");
+
+    EXPECT_EQ(refused.verdict, Verdict::refused);
+    EXPECT_EQ(refused.why.find("servers remove"), std::string::npos);
+}
+
 TEST_F(MemberOrdersTest, a_stand_by_is_promoted_only_once_it_has_caught_up) {
     leader.members = {status(1), status(2, MemberRole::standby, true, 100)};
     EXPECT_EQ(ask(Kind::promote, 2).verdict, Verdict::refused);

@@ -88,7 +88,7 @@ TEST_F(AdmissionsTest, an_invited_host_gets_a_certificate_and_can_connect_until_
     EXPECT_TRUE(is_key_of(answer.certificate, key));
     EXPECT_TRUE(connects(answer.certificate, key));
 
-    const auto revoked = coord::run_task(io, admissions.revoke("web-1", {}));
+    const auto revoked = coord::run_task(io, admissions.revoke("web-1", {}, {}));
 
     EXPECT_EQ(std::get<HostRole>(revoked), HostRole::agent);
     EXPECT_FALSE(connects(answer.certificate, key));
@@ -144,6 +144,21 @@ TEST_F(AdmissionsTest, a_name_belongs_to_one_host) {
                 HasSubstr("name"));
 }
 
+TEST_F(AdmissionsTest, a_host_whose_join_has_failed_is_told_both_ways_to_go_on) {
+    const auto first = invite();
+    ASSERT_THAT(join(first, "web-1", key).refusal, IsEmpty());
+
+    for (const auto* name : {"web-1", "renamed"}) {
+        const auto why = join(invite(), name, key).refusal;
+        EXPECT_THAT(why, HasSubstr("same token"));
+        EXPECT_THAT(why, HasSubstr("'roster members revoke web-1'"));
+    }
+
+    EXPECT_THAT(join(first, "web-1", key).refusal, IsEmpty());
+    coord::run_task(io, admissions.revoke("web-1", {}, {}));
+    EXPECT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
+}
+
 TEST_F(AdmissionsTest, a_certificate_is_renewed_up_to_90_days_after_it_has_expired) {
     const auto token = invite(HostRole::server);
     ASSERT_EQ(join(token, "db-1", key).role, HostRole::server);
@@ -175,16 +190,19 @@ TEST_F(AdmissionsTest, a_revoked_server_leaves_a_new_authority_which_all_hosts_f
     ASSERT_THAT(join(invite(HostRole::server), "db-1", key).refusal, IsEmpty());
     ASSERT_THAT(join(invite(HostRole::server), "db-2", other).refusal, IsEmpty());
     ASSERT_THAT(join(invite(), "web-1", make_private_key()).refusal, IsEmpty());
-    const auto revoke = [this](const std::string& node) {
-        return coord::run_task(io, admissions.revoke(node, [this](auto servers) {
+    coord::MembershipAnswer members;
+    const auto revoke = [&](const std::string& node) {
+        return coord::run_task(io, admissions.revoke(node, members, [this](auto servers) {
             credentials.authority = replace_authority(credentials.authority, servers, now_ms);
             return credentials.authority;
         }));
     };
     const auto refusal = [](const auto& said) { return std::get<Refusal>(said).why; };
     EXPECT_THAT(refusal(revoke("first")), HasSubstr("on another server"));
-    EXPECT_THAT(refusal(revoke("db-1")), HasSubstr("roster servers remove 127.0.0.1:2888"));
-    credentials.servers = {"10.0.0.1"};
+    EXPECT_THAT(refusal(revoke("db-1")), HasSubstr("try again")) << "the members are unknown";
+    members.servers = {{1, "127.0.0.1:2888"}, {7, "10.0.0.7:2888"}};
+    EXPECT_THAT(refusal(revoke("db-1")), HasSubstr("roster servers remove 0000000000000007"));
+    members.servers[1].role = coord::ListedServer::Role::waiting;  // Another has its address.
 
     EXPECT_EQ(std::get<HostRole>(revoke("db-1")), HostRole::server);
     EXPECT_THAT(
