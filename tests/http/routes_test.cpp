@@ -136,7 +136,8 @@ std::set<std::string> list_inputs(const boost::json::object& operation,
     if (!operation.contains("parameters")) return all;
     for (const auto& given : operation.at("parameters").as_array()) {
         const auto* link = given.as_object().if_contains("$ref");
-        const auto& parameter = link ? document.at_pointer(link->as_string().subview(1)) : given;
+        const auto& parameter =
+            link != nullptr ? document.at_pointer(link->as_string().subview(1)) : given;
         if (parameter.at("in") != "query") continue;
         const auto& type = parameter.at("schema").at("type");
         const auto* kind = type == "boolean" ? "flag " : type == "array" ? "list " : "value ";
@@ -169,7 +170,8 @@ InputsByOperation read_own_operations() {
                                     std::pair("put ", route.put),
                                     std::pair("delete ", route.remove)}) {
             if (lenient.contains(route.pattern)) method.inputs = lenient.at(route.pattern);
-            if (method.handler && (method.inputs || route.pattern.starts_with("/v1/roster/")))
+            if (method.handler != nullptr &&
+                (method.inputs || route.pattern.starts_with("/v1/roster/")))
                 all[name + std::string(route.pattern)] =
                     list_inputs(method.inputs.value_or(Inputs()));
         }

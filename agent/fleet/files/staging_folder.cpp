@@ -168,7 +168,8 @@ void inherit(int staged, fs::path real, const fs::path& top, ::mode_t mode) {
     struct ::stat old {};
     bool is_found = ::stat(real.c_str(), &old) == 0;
     const bool was_folder = S_ISDIR(old.st_mode);
-    if (is_found && was_folder == S_ISDIR(own.st_mode)) {
+    const bool is_folder = S_ISDIR(own.st_mode);
+    if (is_found && was_folder == is_folder) {
         const bool gains_x = !was_folder && (mode & ~old.st_mode & S_IXUSR) != 0;
         mode = (old.st_mode & 0777U) | (gains_x ? (old.st_mode & 0444U) >> 2U : 0U);
     }
