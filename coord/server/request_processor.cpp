@@ -431,14 +431,18 @@ void RequestProcessor::apply_commands(const std::vector<Command>& commands,
             }
             complete(*claim->from, command, outcome);
         }
-        for (const auto id : outcome.closed_sessions) {
-            const auto open = attached_.find(id);
-            if (open != attached_.end()) end(*open->second);
-        }
+        end_closed_sessions(outcome);
         if (claim != nullptr) ++ticket;
         pass_barriers();
     }
     assert(ticket == tickets.end());
+}
+
+void RequestProcessor::end_closed_sessions(const Outcome& outcome) {
+    for (const auto id : outcome.closed_sessions) {
+        const auto open = attached_.find(id);
+        if (open != attached_.end()) end(*open->second);
+    }
 }
 
 void RequestProcessor::settle_sessions(const Command& command,

@@ -197,6 +197,7 @@ private:
     void answer_waiting(Conversation& to);
     void apply_commands(const std::vector<Command>& commands, const std::vector<Ticket>& tickets);
     void settle_sessions(const Command& command, const Outcome& outcome, const Ticket* ticket);
+    void end_closed_sessions(const Outcome& outcome);
     void complete(Conversation& to, const Command& command, const Outcome& outcome);
     void complete_joining(Conversation& to, const Command& command, const Outcome& outcome);
     void complete_sync(Conversation& to);
