@@ -390,10 +390,13 @@ class TwoHosts(BareHosts, Covering):
         api.expect(200, "DELETE", f"cluster/invitations/{invitation}")
         api.expect(404, "DELETE", f"cluster/invitations/{invitation}")
 
+        def repeat_until(status, target):  # A change of the voters may change the leader.
+            wait_until(f"{target} gives {status}", lambda: api.send("PUT", target).status == status)
+
         for verb in ("promote", "demote"):
-            wait_until(f"it can {verb}", lambda verb=verb: api.send("PUT", f"/v1/operator/raft/{verb}?id=host2").status == 200)
-            api.expect(404, "PUT", f"/v1/operator/raft/{verb}?id=nobody")
-        api.expect(200, "PUT", "servers/finish-upgrade")
+            repeat_until(200, f"/v1/operator/raft/{verb}?id=host2")
+            repeat_until(404, f"/v1/operator/raft/{verb}?id=nobody")
+        repeat_until(200, "servers/finish-upgrade")
 
         api.expect(409, "PUT", "cluster/authority")
         self.restart(api, "cluster/authority?replace")
