@@ -2,7 +2,7 @@
 // Writes the objects of Consul's API as JSON, and maps a Rejection to its HTTP status.
 //
 // Fed by:  agent's values and views.
-// Read by: all of http/api; Filter, which looks at the same objects that are sent.
+// Read by: all handlers; Filter, which looks at the same objects that are sent.
 // Thread:  any; pure functions.
 // Holds:   names are Consul's. Empty lists are [] and not null. A check's Definition omits zero
 //          values.

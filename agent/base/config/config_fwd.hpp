@@ -1,8 +1,9 @@
 #pragma once
-// Declares Config, for headers that only name it.
+// Declares settings, for headers that only name them.
 
 namespace agent::config {
 
 struct Config;
+struct DnsConfig;
 
 }  // namespace agent::config

@@ -117,7 +117,7 @@ Workers find_workers_of_service(const std::string& program, const fs::path& cont
                 found.all.push_back({process, age_of(process)});
         }
     }
-    if (found.all.size() == 1) found.all.clear();  // A single process is no worker.
+    if (found.all.size() == 1) found.all.clear();  // A single process is not a worker.
     return found;
 }
 

@@ -15,7 +15,7 @@
 //   dns-ttl = "30s"            TTL of answers with this instance; the lowest counts
 //   dns-addresses = "1"        addresses in an answer, drawn by weight; the lowest counts; "0": all
 
-#include "agent/base/config/settings/dns.hpp"
+#include "agent/base/config/config_fwd.hpp"
 #include "agent/discovery/catalog/views.hpp"
 
 #include <chrono>

@@ -1,5 +1,5 @@
 #pragma once
-// What a file of services.d declares.
+// The services and checks of a file in services.d.
 
 #include "agent/base/config/settings/repair.hpp"
 #include "agent/base/model/service.hpp"

@@ -1,6 +1,7 @@
 #include "agent/discovery/catalog/selection.hpp"
 
 #include "agent/base/config/file.hpp"
+#include "agent/base/config/settings/dns.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
