@@ -74,7 +74,8 @@ TEST_F(CatalogKeeperTest, the_log_has_a_reason_for_each_catalog_that_is_set_asid
         testing::internal::CaptureStderr();
         EXPECT_FALSE(load("zk1:2181"));
         const auto log = testing::internal::GetCapturedStderr();
-        return log.find("catalog.refused why=") != log.npos && log.find("why=\"\"") == log.npos;
+        return log.find("catalog.refused why=") != std::string::npos &&
+               log.find("why=\"\"") == std::string::npos;
     };
     EXPECT_FALSE(logs_a_reason()) << "there is no file";
 
