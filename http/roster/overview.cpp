@@ -82,6 +82,7 @@ json::object encode(const overview::Overview& all) {
             {"Wrong", encode_lines(all.wrong)},
             {"OnPurpose", encode_lines(all.on_purpose)},
             {"Soon", encode_lines(all.soon)},
+            {"Notices", encode_lines(all.notices)},
             {"Core", encode_core(all.core)},
             {"Master", text(all.master)},
             {"LeftOut", all.left_out}};

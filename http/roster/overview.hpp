@@ -14,7 +14,8 @@
 
 namespace http {
 
-// {"Well", "Text", "Services", "Hosts", "Wrong", "OnPurpose", "Soon", "Core", "Master", "LeftOut"}.
+// {"Well", "Text", "Services", "Hosts", "Wrong", "OnPurpose", "Soon", "Notices", "Core", "Master",
+// "LeftOut"}.
 // Blocks like every read. Also answers before the agent has read the catalog, and without the core.
 coord::Task<Response> get_overview(StatusApi& api, const Request& request);
 

@@ -66,6 +66,7 @@ Overview read_overview(const Console& console, const JsonReader& in) {
     overview.text += format_lines(console, in, "Wrong", "WRONG");
     overview.text += format_lines(console, in, "OnPurpose", "ON PURPOSE");
     overview.text += format_lines(console, in, "Soon", "SOON");
+    overview.text += format_lines(console, in, "Notices", "NOTICE");
     if (const auto more = in.number("LeftOut"); more > 0)
         overview.text += "\n" + std::to_string(more) + " more are not shown.\n";
     return overview;

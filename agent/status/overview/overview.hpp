@@ -65,6 +65,7 @@ struct Overview {
     std::vector<Line> wrong;       // the worst first, then the oldest
     std::vector<Line> on_purpose;  // out of service
     std::vector<Line> soon;        // expected problems
+    std::vector<Line> notices;     // worth a look, but no client is harmed
     std::size_t left_out = 0;
     Core core;
     std::string master;

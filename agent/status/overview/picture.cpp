@@ -269,9 +269,8 @@ Overview Picture::look(const Reader& reader) {
     add_core(reader, overview);
     add_findings(reader, overview);
     if (reader.sees_core) add_advice(overview);
-    std::sort(overview.wrong.begin(), overview.wrong.end(), comes_first);
-    std::sort(overview.soon.begin(), overview.soon.end(), comes_first);
-    std::sort(overview.on_purpose.begin(), overview.on_purpose.end(), comes_first);
+    for (auto* list : {&overview.wrong, &overview.on_purpose, &overview.soon, &overview.notices})
+        std::sort(list->begin(), list->end(), comes_first);
     overview.text = headline(overview);
     return overview;
 }
