@@ -20,6 +20,7 @@
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
+#include "agent/discovery/gate/planned_work.hpp"
 #include "agent/status/journal/journal.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
@@ -118,6 +119,7 @@ private:
                                     Readers<keys::KvPublication>,
                                     Readers<consul::ConsulPublication>,
                                     Readers<dns_updates::DynamicPublication>,
+                                    Readers<gate::PlannedWork>,
                                     Readers<journal::News>,
                                     Readers<bulletins::Bulletins>,
                                     Readers<rights::AclTable>>;
