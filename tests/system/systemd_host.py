@@ -12,7 +12,7 @@ import time
 import unittest
 
 import needs
-from roster import BINARY, PATIENCE, wait_until
+from roster import BINARY, PATIENCE, ROOT, wait_until
 
 # Give these to enter(): a systemd host has the programs and users of the private host around it.
 SYSTEMD = ("systemd", "dbus", "polkitd", "cmake")
@@ -94,7 +94,19 @@ class SystemdHost:
 def install(folder):
     """Installs the agent there, once for any number of hosts."""
     build = pathlib.Path(BINARY).resolve().parent
-    subprocess.run(["cmake", "--install", str(build)], check=True, capture_output=True, env={**os.environ, "DESTDIR": str(folder)})
+    if (build / "cmake_install.cmake").exists():
+        subprocess.run(["cmake", "--install", str(build)], check=True, capture_output=True, env={**os.environ, "DESTDIR": str(folder)})
+        return
+    # A program without its build folder, such as an older release, gets the other files from this checkout.
+    packaging, local = ROOT / "packaging", folder / "usr/local"
+    for source, target in {BINARY: local / "bin/roster", packaging / "roster.toml": folder / "etc/roster/roster.toml",
+                           packaging / "roster.sysusers": local / "lib/sysusers.d/roster.conf"}.items():
+        target.parent.mkdir(parents=True)
+        shutil.copy(source, target)
+    shutil.copytree(packaging / "templates", local / "share/roster/templates")
+    (local / "lib/systemd/system").mkdir(parents=True)
+    for name in ("roster.service", "roster-host.service", "roster-host.socket"):
+        (local / "lib/systemd/system" / name).write_text((packaging / name).read_text().replace("/usr/bin/", "/usr/local/bin/"))
 
 
 def settle(host, share):
