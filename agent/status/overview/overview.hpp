@@ -36,6 +36,8 @@ struct Line {
     std::int64_t since_ms = 0;
     std::int64_t until_ms = 0;  // when it ends by itself, or when it begins; 0: not known
     std::string next = {};      // the command that shows more or ends it
+    std::string problem = {};   // if a part of an agent reports it: Problem::name
+    std::string about = {};     // Problem::about. With `host`, these two identify such a line.
 };
 
 struct Core {
