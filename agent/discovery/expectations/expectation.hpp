@@ -1,0 +1,81 @@
+#pragma once
+// What the cluster remembers of a service: how many instances should serve, and whether it is missed.
+//
+// Fed by:  `roster expect`, with a number; the master, with all the rest.
+// Read by: Picture, through publications; the gate, from the znode.
+// Thread:  any; values and pure functions.
+// Holds:   only servers write /roster/expected/<service>.
+// Fails:   decoding returns an error message for a malformed record.
+
+#include "agent/base/model/fields.hpp"
+#include "coord/base/change.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::expectations {
+
+inline constexpr std::string_view expectations_root = "/roster/expected";
+
+// The content of /roster/expected/<service>.
+struct Expectation {
+    std::optional<std::uint16_t> commanded = {};  // by `roster expect`
+    std::optional<std::uint16_t> declared = {};   // the largest `expect` of its definitions
+    std::string declared_on = {};                 // the host of that definition
+    std::int64_t since_ms = 0;                    // when its first instance came; 0: none has
+    bool is_established = false;                  // it has lived for ten minutes
+    std::string host = {};      // of one instance, or of the last; empty: that has no agent
+    std::int64_t ended_ms = 0;  // since when it has no instance; 0: it has one
+    std::string loss = {};      // how the last one went; empty: it was deregistered
+    std::string sink = {};      // while it has no instance: a sink that has its very name
+
+    // The number in force: so many instances should serve. 0: the service may be gone.
+    [[nodiscard]] std::optional<std::uint16_t> number() const {
+        return commanded ? commanded : declared;
+    }
+    // Whether a service without instances is missed.
+    [[nodiscard]] bool is_missed() const {
+        return number() ? *number() > 0 : !loss.empty() || !sink.empty();
+    }
+    // Whether that is only a notice.
+    [[nodiscard]] bool is_notice() const { return !number() && sink.empty() && !is_established; }
+
+    bool operator==(const Expectation&) const = default;
+};
+
+constexpr auto fields_of(const Expectation*) {
+    return std::tuple{
+        Field{&Expectation::commanded, {.znode = "commanded"}},
+        Field{&Expectation::declared, {.znode = "declared"}},
+        Field{&Expectation::declared_on, {.znode = "declaredOn"}},
+        Field{&Expectation::since_ms, {.znode = "since"}},
+        Field{&Expectation::is_established, {.znode = "established"}},
+        Field{&Expectation::host, {.znode = "host"}},
+        Field{&Expectation::ended_ms, {.znode = "ended"}},
+        Field{&Expectation::loss, {.znode = "loss"}},
+        Field{&Expectation::sink, {.znode = "sink"}},
+    };
+}
+
+std::string expectation_path(std::string_view service);
+std::string encode(const Expectation& expectation);
+Parsed<Expectation> decode_expectation(std::string_view json);
+
+// A record as it stands in the tree.
+struct StoredExpectation {
+    std::string service;
+    Expectation expectation = {};
+    std::int32_t version = 0;     // of its znode
+    std::int64_t written_at = 0;  // the transaction that wrote it
+    std::int64_t written_ms = 0;
+};
+
+// The publication: what has changed since the last one. The first has all records.
+struct Expectations {
+    std::vector<coord::Change<StoredExpectation>> changes;  // by service
+};
+
+}  // namespace agent::expectations
