@@ -31,7 +31,8 @@ struct OpenFault {
     std::map<std::string, unsigned> tried = {};
     std::string error = {};  // of the last attempt
     bool is_given_up = false;
-    std::set<std::string> told = {};  // since the last attempt
+    bool is_restarted_by_others = false;  // after the last attempt had not helped
+    std::set<std::string> told = {};      // since the last attempt
 };
 
 struct RepairTarget {
@@ -93,7 +94,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
             look_at(one);
         }
         for (auto& [key, one] : targets)
-            if (!one.is_listed && !one.is_in_repair) end_fault(one, Condition::left);
+            if (!one.is_listed && !one.is_in_repair) end_fault(one);
         std::erase_if(targets, [this](const auto& entry) {
             const auto& one = entry.second;
             return !one.is_listed && !one.is_in_repair &&
@@ -106,7 +107,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
     void look_at(RepairTarget& one) {
         const auto condition = assessment_of(one).condition;
         if (condition == Condition::busy) one.fault.finding.reset();
-        if (condition == Condition::well || condition == Condition::left) end_fault(one, condition);
+        if (condition == Condition::well || condition == Condition::left) end_fault(one);
         if (condition != Condition::ill || Clock::now() < one.next_look) return;
         if (in_repair >= in_repair_max) return postponed.add();
         ++in_repair;
@@ -118,9 +119,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         return assess(one.repairable, hooks.read(one.repairable));
     }
 
-    void end_fault(RepairTarget& one, Condition condition) const {
-        const bool was_attempted = !one.fault.tried.empty() || one.fault.is_given_up;
-        if (was_attempted && condition == Condition::well) note(one, "repaired", one.cause);
+    static void end_fault(RepairTarget& one) {
         one.fault = {};
         one.next_look = {};
     }
@@ -235,18 +234,21 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         started.add();
         ++one.fault.tried[action];
         one.fault.told.clear();
+        one.fault.is_restarted_by_others = false;
         const auto acted = co_await hooks.act(one.repairable, action);
         one.fault.error = valid_utf8(acted.why(), error_bytes_max);
         if (!is_running) co_return;
         // This also makes the host look at its disks again.
         if (action != config::restart_action) co_await hooks.examine(one.repairable);
         auto condition = Condition::ill;
-        if (!acted.failed()) condition = co_await await_recovery(one);
+        if (!acted.failed()) condition = co_await await_recovery(one, action);
         if (!is_running) co_return;
         one.attempts.add(Clock::now(), condition == Condition::well);
         if (one.fault.is_given_up) one.tried = describe_tried(one);
-        if (condition == Condition::well || condition == Condition::left)
-            co_return end_fault(one, condition);
+        // Only an attempt that has just helped gets the credit. A later recovery may be a person's.
+        if (condition == Condition::well && !one.fault.is_restarted_by_others)
+            note(one, "repaired", one.cause);
+        if (condition == Condition::well || condition == Condition::left) co_return end_fault(one);
         if (acted.failed())
             co_return note(one, "still ill", action + " has failed: " + one.fault.error);
         const auto saw = co_await hooks.examine(one.repairable);
@@ -257,13 +259,17 @@ struct Repairer::State : std::enable_shared_from_this<State> {
 
     // A condition counts once it has lasted from one regular look to the next. systemd has its own
     // timeouts for a unit that starts or stops.
-    coord::Task<Condition> await_recovery(const RepairTarget& one) {
+    coord::Task<Condition> await_recovery(RepairTarget& one, const std::string& action) {
         boost::asio::steady_timer pause(client.io());
         const auto begun = Clock::now();
         auto since = begun;
         for (auto last = Condition::ill; is_running;) {
             const auto now = Clock::now();
             const auto assessment = assessment_of(one);
+            const bool was_in_vain = last == Condition::ill && now - since >= hooks.look_every;
+            if (action == config::restart_action && was_in_vain &&
+                assessment.condition == Condition::busy)
+                one.fault.is_restarted_by_others = true;
             if (std::exchange(last, assessment.condition) != assessment.condition) since = now;
             auto patience = hooks.look_every;
             if (last == Condition::busy) patience = budget.window;

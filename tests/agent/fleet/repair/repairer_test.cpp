@@ -130,6 +130,24 @@ TEST_F(Repairers, a_restart_that_makes_it_worse_spares_the_other_instances) {
     first.set("active", Health::passing);
     await(second, "repaired");
     EXPECT_EQ(first.repairer.find_tried("web"), "");
+    EXPECT_FALSE(first.has("repaired")) << "a person has mended it";
+}
+
+TEST_F(Repairers, a_restart_by_a_person_during_an_attempt_is_not_credited) {
+    connect(first);
+    first.after_restart = "activating";
+    first.set("failed", Health::critical);
+    await(first, "repair started");
+    first.repairer.configure({.pause = std::chrono::minutes(1)});
+    first.set("active", Health::critical);
+    let_it_look(first);
+
+    first.set("activating", Health::critical);
+    let_it_look(first);
+    first.set("active", Health::passing);
+    let_it_look(first);
+
+    EXPECT_THAT(first.steps, ElementsAre("repair started"));
 }
 
 TEST_F(Repairers, an_instance_that_fails_again_and_again_is_given_up) {
