@@ -438,6 +438,7 @@ http::ServerOptions Agent::http_options() {
     if (dns_) options.dns_listen = dns_listen();
     options.sockets = sockets_.get();
     options.servers = servers();
+    options.terminal = {node_.name, core_.is_embedded(), observation_.asks_hosts()};
     options.coord_status = [this] { return core_.status(status_.is_connected()); };
     options.core_access = agent::main::client_options(config_);
     options.core_access.connect = core_.address();

@@ -54,6 +54,9 @@ class Observation {
 public:
     explicit Observation(Surroundings surroundings);
 
+    // Whether it can ask other hosts for their facts.
+    [[nodiscard]] bool asks_hosts() { return questions_options().certificate.has_value(); }
+
     void start();
     void stop();
     void on_session_state(coord::SessionState state);

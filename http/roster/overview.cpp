@@ -1,6 +1,7 @@
 #include "http/roster/overview.hpp"
 
 #include "agent/discovery/following/following.hpp"
+#include "agent/status/overview/advice.hpp"
 #include "agent/status/overview/host_watch.hpp"
 #include "agent/status/overview/majority.hpp"
 #include "agent/status/overview/picture.hpp"
@@ -117,6 +118,13 @@ overview::Reader within(const agent::following::Coverage& coverage, overview::Re
     return reader;
 }
 
+// A caller on another host, such as an agent that has passed the request on, runs commands there.
+overview::Terminal terminal_of(const Api& api, const Who& who) {
+    auto terminal = api.options.terminal;
+    if (!who->caller.user) terminal = {.asks_hosts = terminal.asks_hosts};
+    return terminal;
+}
+
 overview::Overview look(Api& api, const Who& who) {
     auto reader = reader_of(who);
     if (api.stores.following != nullptr)
@@ -132,6 +140,7 @@ overview::Overview look(Api& api, const Who& who) {
     for (auto& line : known.wrong)
         if (line.subject == overview::Subject::core && line.since_ms == 0 && silence.count() > 0)
             line.since_ms = api.options.clock_ms() - silence.count();
+    overview::fit_advice(terminal_of(api, who), known);
     return known;
 }
 
@@ -164,7 +173,7 @@ coord::Task<Response> get_overview(StatusApi& api, const Request& request) {
 }
 
 std::shared_ptr<const std::string> share_overview(Api& api, const Who& who) {
-    return api.events.overview(who->view(),
+    return api.events.overview((who->caller.user ? "here " : "there ") + who->view(),
                                [&] { return json::serialize(encode(look(api, who))); });
 }
 

@@ -12,6 +12,7 @@
 #include "agent/base/net/servers.hpp"
 #include "agent/cluster/rights/permissions.hpp"
 #include "agent/discovery/catalog/selection.hpp"
+#include "agent/status/overview/advice.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 
@@ -82,6 +83,7 @@ struct ServerOptions {
     std::function<std::int64_t()> clock_ms;  // milliseconds since 1970; any thread
     ServerLimits limits;
     agent::net::Servers servers = {};            // that answer what this agent does not follow
+    agent::overview::Terminal terminal = {};     // this host, for the advice of the overview
     agent::net::KeptSockets* sockets = nullptr;  // null: opens new ones; for the constructor only
 };
 

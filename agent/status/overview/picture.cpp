@@ -209,7 +209,7 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
         Line line{.subject = Subject::core, .name = "core", .level = Level::down};
         line.why = "it refuses this agent's writes: the disk of a server is full";
         line.since_ms = *own_.refused_since_ms;
-        line.next = "roster members SERVER";  // It shows the host's disks.
+        line.next = "roster servers";
         put(to.wrong, std::move(line), to.left_out);
     }
     if (!reader.sees_core) return;
@@ -219,8 +219,11 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
     to.core.may_fail = count_majority(to.core.servers).may_fail;
     for (const auto& server : to.core.servers) {
         const auto host = hosts_.find(server.node);
-        if (server.is_stuck && host != hosts_.end() && sees(reader.sees_host, server.node))
-            put(to.wrong, line_of(*host->second, std::string(bulletins::stuck_cause)), to.left_out);
+        if (!server.is_stuck || host == hosts_.end() || !sees(reader.sees_host, server.node))
+            continue;
+        auto line = line_of(*host->second, std::string(bulletins::stuck_cause));
+        line.next = "roster servers";  // Its agent gets no questions.
+        put(to.wrong, std::move(line), to.left_out);
     }
 }
 
@@ -255,8 +258,9 @@ void Picture::add_advice(Overview& to) const {
     if (followers <= followers_max && instances <= instances_max) return;
     Line line{.subject = Subject::core, .name = "core"};
     line.why = std::to_string(followers) + " agents each follow all " + std::to_string(instances) +
-               " instances, which costs their memory and the servers' time";
-    line.next = R"(in their roster.toml: [catalog] follow = "asked")";
+               " instances, which costs their memory and the servers' time: " +
+               R"(set [catalog] follow = "asked" in their roster.toml)";
+    line.next = "roster members";
     put(to.soon, std::move(line), to.left_out);
 }
 

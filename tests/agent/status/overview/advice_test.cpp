@@ -1,0 +1,37 @@
+#include "agent/status/overview/advice.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+bool keeps_advice(const std::string& next, const Terminal& terminal, const Core& core) {
+    Overview overview;
+    overview.core = core;
+    overview.soon = {{.subject = Subject::host, .name = "host2", .host = "host2", .next = next}};
+    fit_advice(terminal, overview);
+    return overview.soon.front().next == next;
+}
+
+TEST(Advice, only_servers_are_told_to_list_the_servers) {
+    EXPECT_TRUE(keeps_advice("roster servers", {.has_server = true}, {}));
+    EXPECT_FALSE(keeps_advice("roster servers", {}, {.is_reachable = true}));
+    EXPECT_TRUE(keeps_advice("roster services web", {}, {}));
+}
+
+TEST(Advice, another_host_can_be_asked_only_with_an_authority_and_writes) {
+    const std::string ask = "roster members host2";
+    EXPECT_TRUE(keeps_advice(ask, {.host = "host2"}, {}));
+    EXPECT_TRUE(keeps_advice(ask, {.asks_hosts = true}, {.is_reachable = true}));
+    EXPECT_FALSE(keeps_advice(ask, {.host = "host1"}, {.is_reachable = true}));
+    EXPECT_FALSE(
+        keeps_advice(ask, {.asks_hosts = true}, {.is_reachable = true, .refuses_writes = true}));
+}
+
+TEST(Advice, a_drain_cannot_be_ended_without_the_core) {
+    EXPECT_TRUE(keeps_advice("roster undrain --node host2", {}, {.is_reachable = true}));
+    EXPECT_FALSE(keeps_advice("roster undrain --node host2", {}, {}));
+}
+
+}  // namespace
+}  // namespace agent::overview
