@@ -121,13 +121,18 @@ void Observation::look_at_process(const std::string& service_id, diagnosis::Sigh
     const auto& services = around_.registrar.services();
     const auto service = services.find(service_id);
     if (service == services.end()) return;
-    auto unit = service->second.definition.unit;
+    const auto& definition = service->second.definition;
+    std::vector<std::string> checked_units;
     for (const auto& [id, check] : around_.registrar.checks()) {
         if (check.definition.service_id != service_id) continue;
-        if (!check.definition.systemd.empty()) unit = check.definition.systemd;
-        const bool is_failed = check.status.health == Health::critical;
-        saw.is_late = saw.is_late || (is_failed && around_.runner.timed_out(id));
+        if (!check.definition.systemd.empty()) checked_units.push_back(check.definition.systemd);
+        if (check.status.health != Health::critical) continue;
+        saw.is_late = saw.is_late || around_.runner.timed_out(id);
+        diagnosis::look_at(check.definition, definition.port, saw);
     }
+    // A service may check the units of others, too. Their end is not its own.
+    const bool is_implied = definition.unit.empty() && checked_units.size() == 1;
+    const auto& unit = is_implied ? checked_units.front() : definition.unit;
     if (const auto* found = around_.declared.find_unit(unit)) diagnosis::look_at(*found, saw);
 }
 

@@ -86,12 +86,12 @@ class Findings(ThreeMachines):
         return [(alert["state"], alert["service"], alert["kind"])
                 for alert in map(json.loads, self.told.read_text().splitlines()) if alert["instance"] == self._testMethodName]
 
-    def test_a_killed_process_has_ended_and_a_person_is_told_once(self):
+    def test_a_killed_process_without_a_unit_fails_its_check_and_a_person_is_told_once(self):
         self.web.kill()
-        line = self.await_finding("web", "process_ended")
-        self.assertIn(f"port {PORT} refuses connections", [evidence["Says"] for evidence in line["Evidence"]])
-        self.await_finding("web", "process_ended", at=1)
-        wait_until("a person is told", lambda: self.alerts() == [("found", "web", "process_ended")])
+        line = self.await_finding("web", "check_failed")
+        self.assertIn(f"TCP port {PORT} refuses connections", [evidence["Says"] for evidence in line["Evidence"]])
+        self.await_finding("web", "check_failed", at=1)
+        wait_until("a person is told", lambda: self.alerts() == [("found", "web", "check_failed")])
 
         self.start_web()
         wait_until("web works", lambda: self.status()["Well"], 30)

@@ -129,8 +129,8 @@ class Monitoring(unittest.TestCase):
                                                      "Check": {"TCP": f"127.0.0.1:{port}", "Interval": "1s"}})
 
             fired, = wait_until("the alert fires", lambda: alertmanager.sent[:1], 60)
-            self.assertEqual([fired["status"], *map(fired["labels"].get, ("kind", "service", "host"))], ["firing", "process_ended", "web", "host1"])
-            self.assertIn("process ended", fired["annotations"]["summary"])
+            self.assertEqual([fired["status"], *map(fired["labels"].get, ("kind", "service", "host"))], ["firing", "check_failed", "web", "host1"])
+            self.assertIn("check failed", fired["annotations"]["summary"])
             self.assertIn("roster status", fired["annotations"]["action"])
 
             service.listen(1000)

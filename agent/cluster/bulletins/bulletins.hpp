@@ -37,7 +37,7 @@ struct CoreServer {
 };
 
 inline constexpr std::string_view stuck_cause =
-    "its server of the core runs, but stores nothing: its disk is full or does not answer";
+    "its server of the core is connected, but stores nothing: check its disk";
 
 // The core as its leader sees it.
 struct CoreBulletin {

@@ -229,7 +229,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     [[nodiscard]] std::string why_not(const CheckDefinition& check) const {
         if (options.quarantine != nullptr && options.quarantine->holds(check.id)) {
             return "Not run: the agent crashed " + std::to_string(Quarantine::crashes_max) +
-                   " times while it ran this check; `roster quarantine restore` lets it run again";
+                   " times while it ran this check; it is in quarantine on its host";
         }
         const bool is_local = check.source != Source::api;
         if (check.kind == CheckKind::script &&

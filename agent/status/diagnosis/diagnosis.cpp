@@ -2,69 +2,91 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "agent/base/net/endpoint.hpp"
+#include "agent/base/net/url.hpp"
 
+#include <algorithm>
 #include <csignal>
 
 namespace agent::diagnosis {
 namespace {
 
-// The findings of all other hosts together.
+// The other hosts, by what they saw of the port: "host2, host3".
 struct Outside {
-    bool open = false;
-    bool refused = false;
-    bool silent = false;
-
-    [[nodiscard]] bool is_closed() const { return refused || silent; }
+    std::string open;
+    std::string refused;
+    std::string silent;
 };
+
+std::string join_texts(std::string first, std::string_view between, std::string_view second) {
+    if (!first.empty() && !second.empty()) first += between;
+    return first.append(second);
+}
 
 Outside sum_up(const std::vector<Testimony>& others) {
     Outside sum;
     for (const auto& [by, saw] : others) {
-        sum.open = sum.open || saw.port == Port::open;
-        sum.refused = sum.refused || saw.port == Port::refused;
-        sum.silent = sum.silent || saw.port == Port::silent;
+        if (saw.port == Port::open) sum.open = join_texts(sum.open, ", ", by);
+        if (saw.port == Port::refused) sum.refused = join_texts(sum.refused, ", ", by);
+        if (saw.port == Port::silent) sum.silent = join_texts(sum.silent, ", ", by);
     }
     return sum;
 }
 
-std::string name_port(const Sighting& saw) { return "port " + std::to_string(saw.asked); }
+std::string name_port(const Sighting& saw) { return "TCP port " + std::to_string(saw.asked); }
 
-Cause name_end(const Sighting& own) {
-    return {bulletins::FindingKind::process_ended,
-            own.end.empty() ? "its process has ended" : "its process has ended: " + own.end};
+std::string describe_port(const Sighting& saw) {
+    if (saw.port == Port::untried) return {};
+    if (saw.port == Port::silent) return name_port(saw) + " cannot be reached";
+    return name_port(saw) + (saw.port == Port::open ? " accepts" : " refuses") + " connections";
 }
 
-// For a process that runs, as far as is known, and whose port does not refuse its own host.
+// For a process that is not known to have ended. The check's own words stay, unless it only waited.
 Cause diagnose_reach(const Sighting& own, const Outside& outside, const std::string& check) {
-    const bool answers_nothing = own.has_queue || (own.is_late && own.port != Port::silent);
-    const bool is_there = own.has_queue || own.port == Port::open || own.process == Process::runs;
-    if (answers_nothing && is_there)
-        return {bulletins::FindingKind::hung, "its process runs, but does not answer"};
+    using enum bulletins::FindingKind;
+    const auto saw = [&](const std::string& more) { return join_texts(check, "; ", more); };
+    const bool runs = own.process == Process::runs;
+    if (own.port == Port::refused && runs)
+        return {port_blocked, saw("its process runs, but " + describe_port(own))};
+    if (own.port == Port::refused) return {check_failed, check};
+    if (own.has_queue) return {hung, name_port(own) + " is open, but connections are not accepted"};
     if (own.port == Port::silent)
-        return {bulletins::FindingKind::port_blocked,
-                name_port(own) + " is open, but a firewall blocks it"};
-    if (own.port == Port::open && outside.is_closed() && outside.open)
-        return {bulletins::FindingKind::network_part,
-                name_port(own) + " answers some hosts only: a part of the network has failed"};
-    if (own.port == Port::open && outside.is_closed())
-        return {bulletins::FindingKind::port_blocked,
-                name_port(own) + " answers on its own host only: it listens on another address, or "
-                                 "a firewall blocks it"};
-    return {bulletins::FindingKind::check_failed, check};
+        return {port_blocked, saw(describe_port(own) + " from its own host")};
+    if (own.is_late && runs) return {hung, "its process runs, but its check times out"};
+    if (own.port != Port::open) return {check_failed, check};
+    if (own.is_late) return {hung, describe_port(own) + ", but its check times out"};
+    const auto closed = join_texts(outside.refused, ", ", outside.silent);
+    if (closed.empty()) return {check_failed, check};
+    return {outside.open.empty() ? port_blocked : network_part,
+            saw(name_port(own) + " can be reached from " +
+                join_texts("its own host", " and ", outside.open) + ", but not from " + closed)};
 }
 
+// A full disk may or may not be why an instance fails, so the text has both.
 Cause diagnose_fault(const IllCase& ill) {
     const auto& own = *ill.own;
-    if (own.process == Process::killed) return name_end(own);
-    if (!own.full_disk.empty()) return {bulletins::FindingKind::disk_full, own.full_disk};
-    if (own.process == Process::ended) return name_end(own);
-    if (own.port == Port::refused && own.process == Process::runs)
-        return {bulletins::FindingKind::port_blocked,
-                "its process runs, but nothing listens on " + name_port(own)};
-    if (own.port == Port::refused)
-        return {bulletins::FindingKind::process_ended,
-                "its process has ended: nothing listens on " + name_port(own)};
-    return diagnose_reach(own, sum_up(ill.others), ill.check);
+    auto cause = own.process >= Process::ended
+                     ? Cause{bulletins::FindingKind::process_ended,
+                             join_texts("its process has ended", ": ", own.end)}
+                     : diagnose_reach(own, sum_up(ill.others), ill.check);
+    if (own.full_disk.empty() || own.process == Process::killed) return cause;
+    return {bulletins::FindingKind::disk_full,
+            join_texts(own.full_disk, "; ", own.service.empty() ? "" : cause.text)};
+}
+
+// Returns 0 unless the check connects to a TCP port.
+std::uint16_t port_of_check(const CheckDefinition& check) {
+    if (check.kind == CheckKind::tcp)
+        return net::parse_host_port(check.tcp).value_or(net::HostPort{}).port;
+    const auto url = check.kind == CheckKind::http ? net::parse_url(check.http) : std::nullopt;
+    if (!url || url->scheme == net::Url::Scheme::unix_socket) return 0;
+    return url->port;
+}
+
+bool is_crash(const host::Unit& unit) {
+    constexpr std::array crashes{SIGSEGV, SIGABRT, SIGBUS, SIGFPE, SIGILL};
+    return unit.result == "core-dump" ||
+           std::find(crashes.begin(), crashes.end(), unit.exit_status) != crashes.end();
 }
 
 }  // namespace
@@ -85,11 +107,18 @@ Parsed<Report> decode_report(std::string_view json) {
 void look_at(const host::Unit& unit, Sighting& saw) {
     const auto status = std::to_string(unit.exit_status);
     const bool has_failed = !unit.result.empty() && unit.result != "success";
-    if (unit.active_state == "active" || !has_failed) {
+    const bool is_active = unit.active_state == "active";
+    if (is_active || !has_failed) {
         const bool is_off = unit.active_state == "inactive" || unit.active_state == "failed";
-        saw.process = is_off || unit.awaits_restart ? Process::ended : Process::runs;
+        // A unit that starts or stops, or an active one of Type=oneshot, may have no process.
+        const bool runs = is_active && unit.type != "oneshot";
+        saw.process = runs ? Process::runs : Process::unknown;
+        if (is_off || unit.awaits_restart) saw.process = Process::ended;
         return;
     }
+    saw.process = Process::unknown;
+    const bool is_being_killed = unit.result == "timeout" || unit.result == "watchdog";
+    if (unit.active_state == "deactivating" && is_being_killed) return;
     saw.process = Process::ended;
     if (unit.result == "oom-kill") {
         saw.process = Process::killed;
@@ -101,12 +130,16 @@ void look_at(const host::Unit& unit, Sighting& saw) {
     } else if (unit.result == "signal" || unit.result == "core-dump") {
         const bool is_killed = unit.exit_status == SIGKILL || unit.exit_status == SIGTERM;
         saw.process = is_killed ? Process::killed : Process::ended;
-        saw.end = (is_killed ? "killed by signal " : "crashed with signal ") + status;
+        saw.end = (is_crash(unit) ? "crashed with signal " : "killed by signal ") + status;
     } else if (unit.result == "start-limit-hit") {
-        saw.end = "it ended so often that systemd no longer starts it";
+        saw.end = "it was started so often that systemd no longer starts it";
     } else {
         saw.end = "systemd says " + unit.result;
     }
+}
+
+void look_at(const CheckDefinition& failed, std::uint16_t port, Sighting& saw) {
+    saw.is_port_checked = saw.is_port_checked || (port != 0 && port_of_check(failed) == port);
 }
 
 Cause diagnose(const IllCase& ill) {
@@ -125,31 +158,30 @@ std::string describe_failure(const std::string& cause, const std::string& tried)
 }
 
 Cause diagnose_lost(const std::vector<Testimony>& others) {
+    using enum bulletins::FindingKind;
+    const std::string lost = "its agent has lost contact";
     const auto outside = sum_up(others);
-    if (outside.silent && (outside.open || outside.refused))
-        return {bulletins::FindingKind::network_part,
-                "only some hosts reach it: a part of the network has failed"};
-    if (outside.open)
-        return {bulletins::FindingKind::agent_gone,
-                "its agent has ended or cannot reach the core, but its services still answer"};
-    if (outside.refused)
-        return {bulletins::FindingKind::agent_gone,
-                "the host is up, but its agent and services have ended"};
-    if (outside.silent)
-        return {bulletins::FindingKind::host_unreachable,
-                "the host is off, or cut off from the network"};
-    return {bulletins::FindingKind::host_unreachable,
-            "its agent has lost contact, and no service of it could be tried"};
+    const auto reaching = join_texts(outside.open, ", ", outside.refused);
+    if (!outside.silent.empty() && !reaching.empty())
+        return {network_part,
+                lost + "; the host can be reached from " + reaching + ", but not from " +
+                    outside.silent};
+    for (const auto port : {Port::open, Port::refused, Port::silent}) {
+        const auto found = std::find_if(
+            others.begin(), others.end(), [&](const auto& one) { return one.saw.port == port; });
+        if (found != others.end())
+            return {port == Port::silent ? host_unreachable : agent_gone,
+                    lost + "; " + describe_port(found->saw)};
+    }
+    return {host_unreachable, lost + ", and no service of it could be tried"};
 }
 
 std::string describe(const Sighting& saw) {
     std::string text;
-    const auto add = [&](const std::string& more) { text += (text.empty() ? "" : ", ") + more; };
+    const auto add = [&](const std::string& more) { text = join_texts(text, ", ", more); };
     if (saw.process == Process::runs) add("the process runs");
     if (saw.process >= Process::ended) add(saw.end.empty() ? "the process has ended" : saw.end);
-    if (saw.port == Port::open) add(name_port(saw) + " accepts connections");
-    if (saw.port == Port::refused) add(name_port(saw) + " refuses connections");
-    if (saw.port == Port::silent) add(name_port(saw) + " does not answer");
+    add(describe_port(saw));
     if (!saw.full_disk.empty()) add(saw.full_disk);
     if (saw.has_queue) add("connections wait for the process");
     if (saw.is_late) add("the check timed out");

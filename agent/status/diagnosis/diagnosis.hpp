@@ -4,10 +4,13 @@
 //
 // Fed by:  Investigation, with the reports of all witnesses.
 // Thread:  any; pure functions.
-// Holds:   without evidence for a better cause, the check's own words remain. If half of the hosts
-//          disappear, nothing is concluded about them: the network of this side may have failed.
+// Holds:   a cause says only what was seen: a process has ended only if systemd says so, and nobody
+//          sees why a port cannot be reached. Without evidence for a better cause, the check's own
+//          words remain. If half of the hosts disappear, nothing is concluded about them: the
+//          network of this side may have failed.
 
 #include "agent/base/host/units.hpp"
+#include "agent/base/model/check.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 
 #include <array>
@@ -45,6 +48,9 @@ struct Sighting {
     bool is_late = false;        // its check timed out
     std::uint32_t asked = 0;     // the port that was tried; 0: none is registered
     std::string tried = {};      // by repair, in vain: "restart 3 times"
+    // Not reported to other hosts:
+    bool is_port_checked = false;  // a failed check connects to the registered port
+    bool is_port_unused = false;   // it refuses connections, and no TCP or UDP socket here has it
 
     bool operator==(const Sighting&) const = default;
 };
@@ -88,6 +94,8 @@ struct Testimony {
 
 // Sets `process` and `end` as systemd reports them.
 void look_at(const host::Unit& unit, Sighting& saw);
+// Sets `is_port_checked` if this check connects to the instance's port.
+void look_at(const CheckDefinition& failed, std::uint16_t port, Sighting& saw);
 
 struct Cause {
     bulletins::FindingKind kind{};
@@ -114,7 +122,7 @@ constexpr bool is_own_network(std::size_t lost, std::size_t known) {
     return lost >= 2 && 2 * lost >= known;
 }
 
-// A witness's findings, for people: "port 8080 refused the connection".
+// A witness's findings, for people: "TCP port 8080 refuses connections".
 std::string describe(const Sighting& saw);
 
 }  // namespace agent::diagnosis

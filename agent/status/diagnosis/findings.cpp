@@ -132,7 +132,7 @@ void join_lost(std::vector<bulletins::Finding>& findings) {
             joined.push_back(&finding);
     for (auto* finding : joined) {
         finding->kind = bulletins::FindingKind::network_part;
-        finding->cause = "several hosts were lost together: a part of the network has failed";
+        finding->cause = "several hosts were lost together, and no other host has reached them";
     }
 }
 
@@ -210,9 +210,7 @@ void Findings::conclude_lost(const Inquiry& inquiry,
     if (is_stuck_server(inquiry, host))
         cause = {bulletins::FindingKind::disk_full, std::string(bulletins::stuck_cause)};
     if (is_removed_server(inquiry, host))
-        cause = {bulletins::FindingKind::agent_gone,
-                 "its server was removed from the core: 'roster servers add' brings it back, "
-                 "'roster members forget' takes it off the list"};
+        cause = {bulletins::FindingKind::agent_gone, "its server was removed from the core"};
     to.push_back({.id = host.node,
                   .kind = cause.kind,
                   .host = host.node,

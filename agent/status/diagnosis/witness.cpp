@@ -195,15 +195,19 @@ struct Witness::State : std::enable_shared_from_this<State> {
         if (options.look_at_process && !patient.id.empty())
             options.look_at_process(patient.id, saw);
         const auto tried = co_await connect(io, at);
-        saw.port = tried.port;
         if (tried.port == Port::untried) co_return;
-        saw.asked = at.port;
-        if (tried.port == Port::refused) co_return;
         if (tried.port == Port::open) {
             asio::steady_timer moment(io, accepted_within);
             co_await moment.async_wait(coord::use_tuple);
         }
-        saw.has_queue = host::waiting_connections(at.port) > 0;
+        if (tried.port == Port::refused)
+            saw.is_port_unused = !host::open_ports().contains(at.port);
+        else
+            saw.has_queue = host::waiting_connections(at.port) > 0;
+        // The service may use UDP. So a closed TCP port counts only if a failed check uses it.
+        if (tried.port != Port::open && !saw.has_queue && !saw.is_port_checked) co_return;
+        saw.port = tried.port;
+        saw.asked = at.port;
     }
 
     asio::io_context& io;

@@ -54,6 +54,14 @@ TEST(ChosenAction, a_rule_of_a_check_acts_when_that_check_fails) {
     EXPECT_EQ(action_for(web_with({{"web", "ttl", "restart"}}), FindingKind::check_failed), "");
 }
 
+TEST(ChosenAction, an_instance_whose_port_nobody_has_is_repaired_like_an_ended_one) {
+    const auto web = web_with({{"web", "", "start"}});
+
+    EXPECT_EQ(choose_action(web, {}, FindingKind::check_failed, {.is_port_unused = true}).action,
+              "start");
+    EXPECT_EQ(choose_action(web, {}, FindingKind::check_failed, {}).action, "");
+}
+
 TEST(ChosenAction, a_timeout_alone_does_not_prove_that_a_process_hangs) {
     const auto web = web_with({{"web", "", "restart"}});
 

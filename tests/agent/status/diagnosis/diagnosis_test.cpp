@@ -32,7 +32,7 @@ TEST(Diagnosis, names_each_cause) {
     EXPECT_EQ(kind_of({.process = Process::ended, .end = "exit code 1"}, refused), process_ended);
     EXPECT_EQ(kind_of({.process = Process::ended, .end = "exit code 1"}, refused, "full"),
               disk_full);
-    EXPECT_EQ(kind_of({.port = Port::refused, .asked = 80}, refused), process_ended);
+    EXPECT_EQ(kind_of({.port = Port::refused, .asked = 80}, refused), check_failed);
     EXPECT_EQ(kind_of({.port = Port::refused, .process = Process::runs}, refused), port_blocked);
     EXPECT_EQ(kind_of({.port = Port::open}, refused), port_blocked);
     EXPECT_EQ(kind_of({.port = Port::open}, {Port::silent}), port_blocked);
@@ -66,8 +66,7 @@ TEST(Diagnosis, follows_its_rules_for_every_combination) {
                         if (is_full) continue;
                         const bool has_ended = process >= Process::ended;
                         const bool refuses = port == Port::refused;
-                        EXPECT_EQ(kind == process_ended,
-                                  has_ended || (refuses && process == Process::unknown));
+                        EXPECT_EQ(kind == process_ended, has_ended);
                         if (has_ended || refuses) continue;
                         const bool some = one == Port::open || other == Port::open;
                         const bool lacks = one >= Port::refused || other >= Port::refused;
@@ -91,6 +90,33 @@ TEST(Diagnosis, follows_its_rules_for_every_combination) {
 TEST(Diagnosis, keeps_the_checks_words_if_the_hosts_agent_says_nothing) {
     EXPECT_EQ(diagnose({.check = "HTTP 500", .others = heard({Port::refused})}),
               (Cause{check_failed, "HTTP 500"}));
+}
+
+TEST(Diagnosis, keeps_the_checks_words_beside_what_was_seen_of_the_port_or_the_disk) {
+    const std::string check = "no route to host";
+    for (const auto port : ports) {
+        for (const auto* disk : {"", "full"}) {
+            const Sighting own{.service = "db", .port = port, .full_disk = disk, .asked = 80};
+            EXPECT_NE(diagnose({check, &own, heard({Port::silent})}).text.find(check),
+                      std::string::npos);
+        }
+    }
+}
+
+TEST(Diagnosis, knows_which_checks_connect_to_the_registered_port) {
+    const auto connects = [](CheckKind kind, const std::string& target) {
+        CheckDefinition check;
+        check.kind = kind;
+        check.tcp = check.http = target;
+        Sighting saw;
+        look_at(check, 80, saw);
+        return saw.is_port_checked;
+    };
+    EXPECT_TRUE(connects(CheckKind::tcp, "localhost:80"));
+    EXPECT_TRUE(connects(CheckKind::http, "http://localhost/health"));
+    EXPECT_FALSE(connects(CheckKind::http, "http://localhost:8080/health"));
+    EXPECT_FALSE(connects(CheckKind::http, "unix:/run/web.sock"));
+    EXPECT_FALSE(connects(CheckKind::ttl, ""));
 }
 
 TEST(Diagnosis, tells_a_lost_agent_from_a_lost_host) {
@@ -123,7 +149,8 @@ TEST(Diagnosis, knows_from_systemd_how_a_process_ended) {
         return std::pair(saw.process, saw.end);
     };
     EXPECT_EQ(look("active", "success", 0), std::pair(Process::runs, std::string()));
-    EXPECT_EQ(look("activating", "success", 0), std::pair(Process::runs, std::string()));
+    EXPECT_EQ(look("activating", "success", 0), std::pair(Process::unknown, std::string()));
+    EXPECT_EQ(look("deactivating", "timeout", 0), std::pair(Process::unknown, std::string()));
     EXPECT_EQ(look("inactive", "success", 0), std::pair(Process::ended, std::string()));
     EXPECT_EQ(look("failed", "exit-code", 3),
               std::pair(Process::ended, std::string("exit code 3")));
@@ -157,9 +184,9 @@ TEST(Diagnosis, reads_the_reports_that_it_writes) {
 }
 
 TEST(Diagnosis, says_what_a_witness_saw) {
-    EXPECT_EQ(describe({.port = Port::refused, .asked = 80}), "port 80 refuses connections");
+    EXPECT_EQ(describe({.port = Port::refused, .asked = 80}), "TCP port 80 refuses connections");
     EXPECT_EQ(describe({.port = Port::open, .process = Process::runs, .is_late = true, .asked = 5}),
-              "the process runs, port 5 accepts connections, the check timed out");
+              "the process runs, TCP port 5 accepts connections, the check timed out");
     EXPECT_EQ(describe({.process = Process::killed, .end = "killed for memory"}),
               "killed for memory");
     EXPECT_EQ(describe({}), "");

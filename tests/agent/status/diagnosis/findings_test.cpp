@@ -81,11 +81,11 @@ TEST_F(FindingsTest, waits_for_all_witnesses) {
     EXPECT_FALSE(findings.is_waiting());
     ASSERT_EQ(found.size(), 1U);
     EXPECT_EQ(found[0].id, "web/web-1@host1");
-    EXPECT_EQ(found[0].kind, process_ended);
+    EXPECT_EQ(found[0].kind, check_failed);
     EXPECT_EQ(found[0].since_ms, today_ms - 5);
     EXPECT_EQ(found[0].evidence.size(), 3U);
     EXPECT_EQ(found[0].evidence[0],
-              (bulletins::Evidence{"host1", "port 8080 refuses connections"}));
+              (bulletins::Evidence{"host1", "TCP port 8080 refuses connections"}));
 }
 
 TEST_F(FindingsTest, goes_on_without_a_witness_that_says_nothing) {

@@ -31,6 +31,31 @@ TEST(TryPort, tells_open_ports_from_closed_ones) {
     EXPECT_EQ(look("127.0.0.1", 0, "127.0.0.1"), Port::untried);
 }
 
+TEST(Witness, concludes_nothing_from_a_closed_tcp_port_that_no_check_uses) {
+    using boost::asio::ip::udp;
+    boost::asio::io_context io;
+    coord::Client client(io, {.connect = "127.0.0.1:1", .resume = {}});  // It is never started.
+    tcp::socket reserved(io, on_loopback());                             // It does not listen.
+    const auto port = reserved.local_endpoint().port();
+    const IllList ill;
+    bool is_checked = false;
+    Witness witness(
+        client,
+        ill,
+        {.node = "host1",
+         .address = "127.0.0.1",
+         .look_at_process = [&](const auto&, auto& saw) { saw.is_port_checked = is_checked; },
+         .find_full_disk = {}});
+    const auto look = [&] { return run_task(io, witness.examine("dns", {"127.0.0.1", port})); };
+    {
+        const udp::socket service(io, {boost::asio::ip::address_v4::loopback(), port});
+        EXPECT_EQ(look(), Sighting{});
+    }
+    EXPECT_EQ(look(), Sighting{.is_port_unused = true});
+    is_checked = true;
+    EXPECT_EQ(look().port, Port::refused);
+}
+
 // An agent on host1 with an ill instance, whose process accepts no connection.
 TEST(Witness, reports_what_it_sees_of_its_own_host) {
     coord::RunningCore core(quick_core());
