@@ -4,6 +4,7 @@
 #include "tests/support/running_agent.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/udp.hpp>
 #include <gtest/gtest.h>
 
 namespace agent::diagnosis {
