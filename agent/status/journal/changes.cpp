@@ -1,5 +1,6 @@
 #include "agent/status/journal/changes.hpp"
 
+#include "agent/base/model/field_json.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/selection.hpp"
 
@@ -19,6 +20,7 @@ constexpr std::string_view deregistered = "deregistered";
 constexpr std::string_view held = "held";
 constexpr std::string_view no_longer_held = "no longer held";
 constexpr std::string_view while_away = "while this agent was away";
+constexpr std::size_t version_bytes_max = 64;
 
 std::uint64_t number(CatalogIndex index) { return static_cast<std::uint64_t>(index); }
 
@@ -104,6 +106,22 @@ bool are_defined_alike(const std::vector<Check>& before, const std::vector<Check
     return std::equal(before.begin(), before.end(), after.begin(), after.end(), is_alike);
 }
 
+// Takes the version out of the metadata; empty: it has none.
+std::string take_version(std::map<std::string, std::string>& meta) {
+    auto found = meta.extract("version");
+    return found.empty() ? "" : valid_utf8(found.mapped(), version_bytes_max);
+}
+
+std::string find_version(const InstanceView& instance) {
+    auto meta = instance.record.meta();
+    return take_version(meta);
+}
+
+std::string describe_release(const std::string& before, const std::string& after) {
+    if (after.empty()) return "version " + before + " -> none";
+    return "version " + (before.empty() || before == after ? "" : before + " -> ") + after;
+}
+
 // Returns the names of the fields that differ, as users know them.
 std::string differences(const InstanceView& before, const InstanceView& after) {
     std::string names;
@@ -116,7 +134,14 @@ std::string differences(const InstanceView& before, const InstanceView& after) {
     differs(before.address() != after.address(), "address");
     differs(is_new && a.port() != b.port(), "port");
     differs(is_new && a.tags() != b.tags(), "tags");
-    differs(is_new && a.meta() != b.meta(), "meta");
+    if (is_new && a.meta() != b.meta()) {
+        auto had = a.meta();
+        auto has = b.meta();
+        const auto old_version = take_version(had);
+        const auto version = take_version(has);
+        differs(old_version != version, describe_release(old_version, version));
+        differs(old_version == version || had != has, "meta");
+    }
     differs(is_new && a.tagged_addresses() != b.tagged_addresses(), "tagged addresses");
     differs(is_new && a.weights() != b.weights(), "weights");
     differs(before.zone() != after.zone(), "zone");
@@ -142,6 +167,7 @@ struct Changes::Step {
     const Publication& publication;
     std::int64_t now_ms;
     bool is_away;
+    GoneVersions& gone_versions;
     std::vector<Entry> entries = {};
     std::size_t left_out = 0;
 
@@ -235,7 +261,7 @@ struct Changes::Step {
         entry.origin = number(instance.create_index);
         entry.to = state_of(instance);
         entry.why = is_held ? catalog::explain({.instance = &instance, .rule = catalog::Rule::held})
-                            : why_registered(instance);
+                            : why_registered(instance) + name_release(entry, instance);
         entry.at = place_of(instance);
         add(std::move(entry));
     }
@@ -248,7 +274,22 @@ struct Changes::Step {
         entry.from = state_of(instance);
         entry.why = was_held ? "" : why_gone(instance, publication);
         entry.at = place_of(instance);
+        if (!was_held) remember_version(entry, instance);
         add(std::move(entry));
+    }
+    // Most releases stop an instance and start it again.
+    void remember_version(const Entry& entry, const InstanceView& instance) {
+        auto version = entries.size() == changes_at_once_max ? "" : find_version(instance);
+        if (version.empty()) return;
+        if (gone_versions.size() == gone_versions_max) gone_versions.clear();
+        gone_versions[std::hash<std::string>()(name_of(entry))] = std::move(version);
+    }
+    std::string name_release(const Entry& entry, const InstanceView& instance) {
+        if (entries.size() == changes_at_once_max) return {};
+        const auto known = gone_versions.extract(std::hash<std::string>()(name_of(entry)));
+        const auto version = find_version(instance);
+        if (version.empty()) return {};
+        return ", " + describe_release(known.empty() ? "" : known.mapped(), version);
     }
     void
     compare(const ServiceView& service, const InstanceView& before, const InstanceView& after) {
@@ -275,7 +316,7 @@ struct Changes::Step {
 };
 
 std::vector<Entry> Changes::of(const catalog::Publication& publication, std::int64_t now_ms) {
-    Step step{publication, now_ms, is_away_};
+    Step step{publication, now_ms, is_away_, gone_versions_};
     if (begun_)
         for (const auto& node : publication.nodes) step.compare(node);
     for (const auto& [before, after] : publication.services) {

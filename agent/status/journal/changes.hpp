@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,8 @@ namespace agent::journal {
 
 // Changes of one publication. Above this, an entry says how many are left out.
 inline constexpr std::size_t changes_at_once_max = 20'000;
+// Instances whose last version is remembered, to name it when they come back with another.
+inline constexpr std::size_t gone_versions_max = 10'000;
 
 class Changes {
 public:
@@ -29,9 +32,11 @@ public:
 
 private:
     struct Step;
+    using GoneVersions = std::map<std::size_t, std::string>;  // by the hash of the instance's name
 
     bool begun_ = false;  // the first full read has no changes
     bool is_away_ = false;
+    GoneVersions gone_versions_;
 };
 
 // Corrects an entry that says that an instance of this host was deregistered: its session ended, as

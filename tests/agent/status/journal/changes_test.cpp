@@ -208,6 +208,24 @@ TEST_F(ChangesTest, names_what_was_changed_but_no_outputs) {
     EXPECT_EQ(told(), Lines{"a@host1 changed: port, tags"});
 }
 
+TEST_F(ChangesTest, names_the_old_and_the_new_version_also_across_a_restart) {
+    const auto release = [&](const std::string& version) {
+        auto one = instance("a", host1_);
+        change_record(one, [&](auto& record) { record.service.meta = {{"version", version}}; });
+        return one;
+    };
+    publish({release("1")}, {host1_});
+
+    publish({release("2")});
+    publish({});
+    publish({release("3")});
+
+    EXPECT_EQ(told(),
+              (Lines{"a@host1 changed: version 1 -> 2",
+                     "a@host1 gone: deregistered",
+                     "a@host1 registered: by node host1, version 2 -> 3"}));
+}
+
 TEST_F(ChangesTest, notes_the_instances_of_a_service_that_goes_as_a_whole) {
     publish({instance("a", host1_)}, {host1_});
     Publication last;
