@@ -1,5 +1,6 @@
 #include "http/page/hosts.hpp"
 
+#include "agent/discovery/sinks/desired_set.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/picture.hpp"
@@ -152,10 +153,16 @@ coord::Task<Response> get_balancers(SinkApi& api, const Request& request) {
     const auto reports = co_await api.agent.run<Reports>(std::move(work), agent_patience);
     if (!reports || !*reports) co_return refuse_late();
     const auto& who = *request.principal;
+    const auto service = request.query("service");
+    const bool is_hidden = who.is_hidden(agent::rights::Resource::service, service);
     Ranked<BalancerRow> rows(listing.offset);
     for (const auto& [host, sinks] : **reports) {
         if (who.is_hidden(agent::rights::Resource::node, host)) continue;
-        for (const auto& sink : sinks) rows.add(0, {&host, &sink});
+        for (const auto& sink : sinks) {
+            if (service.empty() ||
+                (!is_hidden && agent::sinks::follows(sink.second.services, service)))
+                rows.add(0, {&host, &sink});
+        }
     }
     co_return reply(request, rows.encode([&](const auto& row) { return encode_row(row, who); }));
 }

@@ -10,6 +10,8 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 namespace http::page {
 namespace {
@@ -95,6 +97,7 @@ json::array encode_checks(const catalog::InstanceView& instance) {
         if (out.size() == checks_shown_max) break;
         out.push_back(
             json::object{{"ID", short_text(check.definition.id)},
+                         {"Name", short_text(check.definition.name)},
                          {"Status", agent::format(check.status.health)},
                          {"Output", agent::valid_utf8(check.status.output, output_bytes_max)}});
     }
@@ -114,6 +117,42 @@ void add_details(const Api& api,
     row["Answered"] = catalog::is_in(choice.rule);
     row["AnsweredWhy"] = short_text(catalog::explain(choice));
 }
+
+// The versions and checks of a service. They are slow to read, so only of its first instances.
+class Makeup {
+public:
+    void add(const catalog::InstanceView& instance) {
+        if (++seen_ > instances_max) return;
+        auto version = version_of(instance);
+        const bool fits = versions_.size() < names_max || versions_.contains(version);
+        if (fits && !version.empty()) ++versions_[std::move(version)];
+        for (const auto& check : instance.record.checks()) {
+            const auto& given = check.definition;
+            if (checks_.size() < names_max)
+                checks_.emplace(given.name.empty() ? given.id : given.name, given.kind);
+        }
+    }
+
+    void encode(json::object& to) const {
+        json::array versions;
+        for (const auto& [name, count] : versions_)
+            versions.push_back(json::object{{"Name", short_text(name)}, {"Count", count}});
+        json::array checks;
+        for (const auto& [name, kind] : checks_)
+            checks.push_back(
+                json::object{{"Name", short_text(name)}, {"Kind", agent::format(kind)}});
+        to["Versions"] = seen_ > instances_max ? json::array() : std::move(versions);
+        to["Checks"] = std::move(checks);
+    }
+
+private:
+    static constexpr std::size_t instances_max = 2000;
+    static constexpr std::size_t names_max = 12;
+
+    std::size_t seen_ = 0;
+    std::map<std::string, std::size_t> versions_;
+    std::set<std::pair<std::string, agent::CheckKind>> checks_;
+};
 
 Views services_in(const Api& api, const Principal& who, const Scope& scope) {
     if (scope.service.empty()) return visible_services(api, who);
@@ -135,10 +174,13 @@ coord::Task<Response> get_instances(Api& api, const Request& request) {
     const auto services = services_in(api, *who, scope);
     const bool has_census = !scope.service.empty() || !scope.host.empty();
     Census census(listing.from_ms);
+    const bool is_of_service = !scope.service.empty() && scope.host.empty();
+    Makeup makeup;
     Ranked<const catalog::InstanceView*> rows(listing.offset);
     const Visit add = [&](const catalog::InstanceView& instance) {
         if (!scope.has(instance)) return;
         if (has_census) census.add(instance);
+        if (is_of_service) makeup.add(instance);
         const auto state = state_of(instance);
         if (listing.only_trouble && state == State::passing) return;
         if (is_found(instance, scope, listing.search))
@@ -151,6 +193,10 @@ coord::Task<Response> get_instances(Api& api, const Request& request) {
         return row;
     });
     if (has_census) out["Census"] = encode_census(census, Census::Compared::everything);
+    if (is_of_service) {
+        makeup.encode(out);
+        out["HasDnsName"] = api.options.has_dns_name(scope.service);
+    }
     co_return co_await reply_with_drains(api, request, std::move(out));
 }
 

@@ -49,6 +49,8 @@ coord::Task<Response> get_pulse(Api& api, const Request& request) {
     const auto who = co_await api.gate.complete(request.principal);
     const json::object out{{"Node", text(options.node)},
                            {"Datacenter", text(options.datacenter)},
+                           {"Domain", text(options.domain)},
+                           {"Dns", text(options.dns_listen.empty() ? "" : options.dns_listen[0])},
                            {"Version", options.version},
                            {"NowMs", options.clock_ms ? options.clock_ms() : 0},
                            {"Caller", text(who->describe())}};

@@ -2,15 +2,18 @@
 """The web page in a real Chromium: every view during an incident, drains, keys and screens, and what it says when it does not know."""
 
 import os
+import pathlib
 import re
+import shlex
 import signal
 import subprocess
+import tempfile
 import unittest
 
 import cases
 from browser import ARROW_DOWN, ARROW_UP, ENTER, ESCAPE, TAB, Browser
 from roster import BINARY, Agent, wait_until
-from shop import Shop, register
+from shop import Shop, register, report
 
 NAMES = "main tbody th[scope=row]"
 VIEWS = {"overview": "ledger", "services": "payments", "services/web": "4.18.0", "hosts": "app-3", "hosts/app-1": "Memory",
@@ -32,6 +35,12 @@ return [...document.querySelectorAll('body *')].filter(one => [...one.childNodes
   const ratio = light(pixel(getComputedStyle(one).color)) / light(ground(one));
   return Math.max(ratio, 1 / ratio) < 4.5;
 }).map(one => one.textContent);
+"""
+
+# Returns the heights of the bars for lost instances in a service's row.
+LOST_BARS = """
+const row = [...document.querySelectorAll('tbody tr')].find(one => one.textContent.startsWith(arguments[0]));
+return [...row?.querySelectorAll('.bar.lost') ?? []].map(bar => parseInt(bar.getAttribute('height')));
 """
 
 
@@ -88,6 +97,7 @@ class DuringAnIncident(PageTest):
         browser.wait_for("the host is named", lambda: "intranet" in self.cells("host app-1"))
         self.assertEqual(browser.texts(".first a"), ["web"])
         browser.wait_texts(".before a", ["web"])
+        browser.wait_text(".before", "three of six instances were changed (version 4.17.2 → 4.18.0)")
         browser.wait_for("the release is named", lambda: "version 4.18.0" in self.cells("web"))
         self.assertIn("3 of 6", self.cells("web"))
         self.assertIn("on host app-2", self.cells("checkout"))
@@ -101,6 +111,15 @@ class DuringAnIncident(PageTest):
         self.show("overview")
 
         browser.wait_for("its instances are counted", lambda: "3 of 3" in self.cells("images"))
+
+    def test_a_service_has_its_names_checks_versions_and_balancers(self):
+        self.show("services/web")
+
+        browser.wait_text(".about", "edge on app-1")
+        about = browser.text(".about")
+        self.assertNotIn("intranet", about)
+        for part in ("public.web.service.roster.internal", "Service 'web' check", "4.17.2 on 3", "4.18.0 on 3"):
+            self.assertIn(part, about)
 
     def test_a_job_lists_the_host_that_failed_first_with_its_output_as_text(self):
         self.show("jobs", "warm-cache")
@@ -247,6 +266,83 @@ class DuringAnIncident(PageTest):
         browser.find("[aria-label='Drain host app-2']")
 
 
+class OneAgent(PageTest):
+    def start(self, **options):
+        self.agent = self.enterContext(Agent("--node", "host1", **options))
+        self.url = f"http://127.0.0.1:{self.agent.http_port}/ui/"
+
+    def tearDown(self):
+        self.assertEqual(browser.console(), [])
+
+    def type_in_shell(self, command):
+        return subprocess.run([BINARY, *shlex.split(command)[1:]], check=True, capture_output=True, text=True, timeout=60,
+                              env={"ROSTER_HTTP_ADDR": f"127.0.0.1:{self.agent.http_port}"}).stdout
+
+    def test_an_empty_agent_says_how_to_begin_and_the_lookup_of_the_first_service_works(self):
+        self.start()
+        browser.open(self.url)
+        browser.find(".steps")
+
+        self.type_in_shell(browser.texts(".steps .command")[0])
+
+        browser.wait_texts(".steps", [])
+        browser.open(f"{self.url}#/services/web")
+        browser.click(".about .copyable button")
+        self.assertIn("8080", self.type_in_shell(browser.run("return getSelection().toString()")))
+
+    def test_a_missed_service_has_a_row_and_a_view_that_says_how_to_forget_it(self):
+        self.start()
+        self.type_in_shell("roster expect billing 2")
+        register(self.agent, "api.v2", "api")
+        browser.open(self.url)
+        browser.wait_for("it is missed", lambda: "0 of 2" in self.cells("billing"))
+        browser.wait_text("tbody:has(.mark.notice)", "api.v2")
+        self.assertEqual(browser.run(LOST_BARS, "api.v2"), [])
+
+        browser.click(f"{NAMES} a", "billing")
+
+        browser.find("h1 .mark.failing")
+        browser.wait_text(".about", "billing.service.roster.internal")
+        self.type_in_shell(browser.text(".title .command"))
+        browser.find("h1 .mark.unknown")
+
+    def test_an_incident_that_is_older_than_the_axis_keeps_its_beginning(self):
+        library = f"{self.enterContext(tempfile.TemporaryDirectory())}/clock.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("wrong_clock.c")], check=True)
+        self.start(env={"LD_PRELOAD": library, "CLOCK_AHEAD": "-1200"})
+        for version in ("1", "2"):
+            register(self.agent, "db", "db", Meta={"version": version})
+        report(self.agent, "db", "critical", "no space")
+        self.agent.kill()
+        self.agent.env["CLOCK_AHEAD"] = "0"
+        self.agent.start()
+        register(self.agent, "web", "web", "critical", "no database")
+
+        browser.open(f"http://127.0.0.1:{self.agent.http_port}/ui/")
+
+        browser.wait_texts(".first a", ["db"])
+        browser.wait_text(".before", "version 1 → 2")
+
+    def test_long_values_push_no_button_out_of_sight(self):
+        long = "w" * 250
+        self.start()
+        register(self.agent, long, long, "critical", long * 4, Address=f"{long[:60]}.{long[:60]}.localhost", Tags=[long], Meta={"version": long})
+        hidden = """return [...document.querySelectorAll(arguments[0])].filter(one => {
+            const {left, right, bottom} = one.getBoundingClientRect();
+            return left < 0 || right > (one.closest('.card') ?? document.documentElement).getBoundingClientRect().right ||
+                (one.closest('dialog') && bottom > innerHeight);
+        }).map(one => one.textContent)"""
+        for width in (1400, 900, 390):
+            browser.emulate(width, 600)
+            for view in ("hosts", "hosts/host1", "instances", f"services/{long}"):
+                browser.open(f"{self.url}#/{view}")
+                browser.find("td .drain")
+                self.assertEqual(browser.run(hidden, "header button, main button"), [], (width, view))
+            browser.click("td .drain")
+            self.assertEqual(browser.run(hidden, "dialog button"), [], width)
+            browser.press(ESCAPE)
+
+
 class WhenThingsGo(PageTest):
     def expect_unknown(self, state):
         browser.wait_for(f"the page is {state}", lambda: self.state() == state, 30)
@@ -273,6 +369,8 @@ class WhenThingsGo(PageTest):
             host.kill()
         browser.wait_for("the hosts are named", lambda: all(self.cells(f"host {name}") for name in ("app-3", "worker-1", "worker-2")), 30)
         browser.find(".verdict.failing")
+        browser.wait_for("the lost instance is drawn", lambda: browser.run(LOST_BARS, "payments") == [33])
+        self.show("services/payments", "one of three instances is gone")
         self.show("services/mail", "2 held")
         self.show("hosts/app-3", "It ran")
         self.show("core", "unreachable")

@@ -1,12 +1,13 @@
 // Draws the journal on a time axis: the height of a bar is the share of instances that were out.
 
 import {h} from './dom.js';
-import {SPANS, spanMinutes} from './journal.js';
+import {SPANS, detailOf, spanMinutes} from './journal.js';
+import {findLosses} from './losses.js';
 import {choices, mark} from './parts.js';
 import {clock, minuteOf, now} from './words.js';
 
 const COLUMNS = 150;
-const TONES = ['failing', 'warning', 'drained']; // from the bottom up
+const TONES = ['failing', 'warning', 'drained', 'lost']; // from the bottom up
 const TONE_OF_STATE = {critical: 0, warning: 1, draining: 2, maintenance: 2};
 
 export const isRelease = entry => entry.Kind === 'instance' && ['changed', 'registered'].includes(entry.Change);
@@ -22,11 +23,11 @@ function transition(entry) {
 
 const columnOf = (ms, journal) => Math.min(COLUMNS - 1, Math.floor((COLUMNS * (ms - journal.fromMs)) / (now() - journal.fromMs)));
 const percent = column => `${((100 * column) / COLUMNS).toFixed(2)}%`;
-const sum = counts => counts[0] + counts[1] + counts[2];
+const sum = counts => counts.reduce((a, b) => a + b);
 
 // Returns for each column the counts of its worst moment. `steady`: instances that did not change.
-function replay(entries, steady, journal) {
-  const counts = steady ? [steady.failing + steady.held, steady.warning, steady.drained] : [0, 0, 0];
+function replay(entries, steady, losses, journal) {
+  const counts = steady ? [steady.failing + steady.held, steady.warning, steady.drained, 0] : [0, 0, 0, 0];
   const tones = new Map();
   const steps = [];
   for (const entry of entries) {
@@ -34,17 +35,23 @@ function replay(entries, steady, journal) {
     if (!change) continue;
     const {instance} = entry;
     if (!tones.has(instance) && change[0] !== undefined) counts[change[0]]++;
-    steps.push([columnOf(entry.TimeMs, journal), tones.has(instance) ? tones.get(instance) : change[0], change[1]]);
+    steps.push([entry.TimeMs, tones.has(instance) ? tones.get(instance) : change[0], change[1]]);
     tones.set(instance, change[1]);
   }
+  for (const {fromMs, toMs, wasDrained} of losses) {
+    const tone = TONES.indexOf(wasDrained ? 'drained' : 'lost');
+    if (toMs > fromMs) steps.push([fromMs, undefined, tone], ...(toMs < Infinity ? [[toMs, tone, undefined]] : []));
+  }
+  steps.sort(([a], [b]) => a - b);
   const columns = [];
   for (let column = 0, next = 0; column < COLUMNS; column++) {
     let worst = null;
-    for (; next < steps.length && steps[next][0] <= column; next++) {
-      const [at, before, after] = steps[next];
+    for (; next < steps.length && columnOf(steps[next][0], journal) <= column; next++) {
+      const [ms, before, after] = steps[next];
       if (before !== undefined) counts[before]--;
       if (after !== undefined) counts[after]++;
-      if (at === column && (!worst || sum(counts) >= sum(worst))) worst = [...counts];
+      if (steps[next + 1]?.[0] === ms) continue; // An instance that is lost and held at once counts once.
+      if (columnOf(ms, journal) === column && (!worst || sum(counts) >= sum(worst))) worst = [...counts];
     }
     columns.push(worst ?? [...counts]);
   }
@@ -72,7 +79,7 @@ function bar(tone, begin, end, top = 0, height = 100) {
 }
 
 function flag(column, entry) {
-  const what = entry.Change === 'changed' ? `changed: ${entry.Reason}` : 'registered';
+  const what = entry.Change === 'changed' ? `changed: ${detailOf(entry)}` : `registered ${detailOf(entry)}`;
   return h('svg.flag', {x: percent(column + 0.5)}, h('title', `${clock(entry.TimeMs)} ${entry.ServiceID} ${what}`),
     h('line', {y2: '100%'}), h('path', {d: 'M0-1l4 4-4 4-4-4z'}));
 }
@@ -92,10 +99,12 @@ function frame(journal, label, shapes) {
   return h('svg.lane', {role: 'img', 'aria-label': label}, lines, shapes);
 }
 
-// `entries`: those of the journal about one service or host, which has `total` instances.
-export function lane(journal, entries, steady, total) {
+// `entries`: those of the journal about one service or host, which has `present` instances and lacks `missing`.
+export function lane(journal, entries, steady, present, missing = 0) {
+  const losses = findLosses(entries, missing);
+  const total = present + losses.filter(({toMs}) => toMs === Infinity).length;
   const first = journal.isRead ? Math.max(0, columnOf(journal.knownFromMs, journal)) : COLUMNS;
-  const columns = replay(entries, steady, journal);
+  const columns = replay(entries, steady, losses, journal);
   const releases = entries.filter(entry => isRelease(entry) && entry.TimeMs >= journal.fromMs);
   const flags = new Map(releases.map(entry => [columnOf(entry.TimeMs, journal), entry]));
   const label = `At most ${Math.max(...columns.map(sum))} of ${total} instances were not well` +
@@ -130,8 +139,8 @@ export function legend() {
 }
 
 // The axis of one service or host.
-export function timeline(journal, census) {
+export function timeline(journal, census, missing) {
   const total = Object.values(census.Counts).reduce((a, b) => a + b);
   return h('section.card.timeline', {key: 'timeline', 'aria-label': 'Time axis'},
-    scale(journal), lane(journal, journal.all, census.Steady, total), h('div.below', legend(), spanChoices()));
+    scale(journal), lane(journal, journal.all, census.Steady, total, missing), h('div.below', legend(), spanChoices()));
 }

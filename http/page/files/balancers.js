@@ -1,12 +1,13 @@
 // The view of the balancers: do they follow the catalog?
 
-import {query} from './address.js';
+import {addressOf, query} from './address.js';
 import {h} from './dom.js';
 import {live} from './live.js';
 import {empty, joined, link, listed, loaded, marked, offset, quiet, section, since, status, table, title} from './parts.js';
 import {read} from './reads.js';
-import {clock, count} from './words.js';
+import {clock, count, number} from './words.js';
 
+const FOLLOWERS_MAX = 6; // in the view of a service
 const FAILING = 'sinks fail: '; // how a host names them in the overview
 
 // Returns "host name" of each failing balancer.
@@ -45,6 +46,16 @@ function clusterTable(sinks) {
     return [`${Host} ${Name}`, marked(fails ? 'failing' : 'none', h('bdi', Name)), link('hosts', Host), followed(Services),
       fails && ['It fails. ', h('code', 'roster sinks'), ' on its host says why.']];
   });
+}
+
+// Returns the balancers that follow the service, in words; nothing while they are unknown.
+export function followersOf(service) {
+  const list = read('balancers', `page/balancers${query({service})}`, {everyMs: 10000}).value;
+  if (!list) return null;
+  const failing = failingBalancers();
+  const named = list.Rows.slice(0, FOLLOWERS_MAX).map(({Host, Name}) =>
+    [h('bdi', Name), quiet(' on ', link('hosts', Host)), failing.includes(`${Host} ${Name}`) && [' ', status('failing', 'fails')]]);
+  return list.Total > named.length ? [...named, h('a', {href: addressOf('balancers')}, `${number(list.Total - named.length)} more`)] : named;
 }
 
 export function balancersView() {

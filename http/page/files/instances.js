@@ -25,7 +25,8 @@ function details({Service, Host, ID}) {
       Metadata: Object.keys(instance.Meta).length > 0 && tags(Object.entries(instance.Meta).map(pair => pair.join(' = '))),
     }),
     instance.Checks.length ? instance.Checks.map(check => h('div.check', {key: check.ID},
-      status(TONE_OF_CHECK[check.Status], check.Status), ' ', h('bdi', check.ID), check.Output && h('pre', {tabindex: 0}, check.Output)))
+      status(TONE_OF_CHECK[check.Status], check.Status), ' ', h('bdi', check.Name || check.ID),
+      check.Name && check.Name !== check.ID && [' ', quiet(h('bdi', check.ID))], check.Output && h('pre', {tabindex: 0}, check.Output)))
       : h('p.quiet', 'It has no checks.'),
   ]));
 }

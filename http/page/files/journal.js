@@ -6,6 +6,7 @@ import {read} from './reads.js';
 import {now} from './words.js';
 
 const KEPT_MAX = 10000;
+const PAST_MAX = 2000;
 const CORE_SERVICE = 'consul'; // It stands for the core's servers, for Consul's clients.
 
 export const SPANS = {5: '5 min', 15: '15 min', 60: '1 hour', 360: '6 hours', 1440: '1 day', 10080: '1 week'};
@@ -18,7 +19,13 @@ export function spanMinutes() {
 // entries: the oldest first. knownFromMs: no later entry is missing.
 let kept = {};
 
-const isSameName = (a, b) => a.toLowerCase() === b.toLowerCase();
+// What an entry says beyond its verb: "version 1.2 → 1.3".
+export function detailOf({Kind, Change, Reason}) {
+  if (Kind !== 'instance' || !['registered', 'changed'].includes(Change)) return Reason;
+  return (Change === 'changed' ? Reason : /, (version .*)/s.exec(Reason)?.[1] ?? '').replace(' -> ', ' → ');
+}
+
+export const isSameName = (a, b) => a.toLowerCase() === b.toLowerCase();
 
 function concerns(entry, {service, name}) {
   if (service) return isSameName(entry.Service, service);
@@ -26,12 +33,16 @@ function concerns(entry, {service, name}) {
   return isSameName(entry.Service, name) || isSameName(entry.Node, name) || entry.ServiceID === name || entry.Key === name;
 }
 
-function add(entry) {
+function identified(entry) {
   const instance = JSON.stringify([entry.Service, entry.ServiceID, entry.Node]);
-  const id = [entry.TimeMs, instance, entry.Key, entry.Change, entry.To, entry.Request].join();
-  if (entry.Service === CORE_SERVICE || kept.ids.has(id)) return;
-  kept.ids.add(id);
-  kept.entries.push({...entry, instance, id});
+  return {...entry, instance, id: [entry.TimeMs, instance, entry.Key, entry.Change, entry.To, entry.Request].join()};
+}
+
+function add(given) {
+  const entry = identified(given);
+  if (entry.Service === CORE_SERVICE || kept.ids.has(entry.id)) return;
+  kept.ids.add(entry.id);
+  kept.entries.push(entry);
   kept.isSorted = false;
 }
 
@@ -58,6 +69,7 @@ export function readJournal(about = {}) {
   putInOrder();
   const fromMs = now() - spanMinutes() * 60000;
   return {
+    about,
     all: kept.entries,
     entries: kept.entries.filter(entry => entry.TimeMs >= fromMs),
     fromMs,
@@ -65,6 +77,13 @@ export function readJournal(about = {}) {
     isRead: Boolean(slot.value),
     error: slot.error,
   };
+}
+
+// The entries of a time that may lie before the time axis.
+export function readPast(journal, fromMs, toMs) {
+  if (fromMs >= journal.knownFromMs) return journal.all;
+  const slot = read('past', `journal${query({from: fromMs, to: toMs, limit: PAST_MAX})}`);
+  return (slot.value ?? []).filter(entry => entry.Service !== CORE_SERVICE).map(identified);
 }
 
 listen((name, entry) => {

@@ -3,18 +3,21 @@
 import {addressOf, here, query, varied} from './address.js';
 import {token} from './agent.js';
 import {isRelease, lane, laneSince, legend, scale, spanChoices} from './axis.js';
-import {inWords, recentChanges, verbOf} from './changes.js';
+import {beginning} from './beginning.js';
+import {countInstances, group as groupChanges, inWords, recentChanges, verbOf} from './changes.js';
 import {h} from './dom.js';
-import {readJournal} from './journal.js';
-import {isCurrent, listen, live} from './live.js';
+import {detailOf, readJournal, readPast} from './journal.js';
+import {isCurrent, live} from './live.js';
+import {findLosses, missingOf} from './losses.js';
 import {TONE_OF_LEVEL, command, inCommon, link, marked, quiet, reason, row, share, since, title} from './parts.js';
 import {catalogChanges, read} from './reads.js';
+import {readSizes} from './sizes.js';
 import {clock, count, duration, number} from './words.js';
 
 const COLUMNS = ['Name.name', 'In service.number', 'Time axis.axis', 'Why.why', 'Since.when'];
 const LINES_MAX = 40; // of a group, until somebody asks for all
 const RECOVERED_MAX = 8;
-const SIZES_MAX = 10000;
+const INCIDENT_GAP_MS = 3600000; // Problems that begin further apart are separate incidents.
 const JUST_BEFORE_MS = 10 * 60000;
 const AT_ONCE_MS = 1000; // The journal may note a release a moment after the failure that it caused.
 
@@ -42,23 +45,36 @@ function nameOf({Kind, Name}) {
 const isDeed = entry => isRelease(entry) || entry.Kind === 'files' || entry.Kind === 'job' || (entry.Kind === 'key' && entry.By) ||
   (entry.Change === 'state' && ['draining', 'maintenance'].includes(entry.To));
 
-// Names what failed first within the time axis, and the last thing that people did before that.
+// Returns the lines of the newest incident in which something fails, or else of the newest one; the oldest line first.
+function findIncident(wrong) {
+  const incidents = [];
+  for (const line of wrong.filter(({SinceMs}) => SinceMs > 0).sort((a, b) => a.SinceMs - b.SinceMs)) {
+    if (!incidents.length || line.SinceMs - incidents.at(-1).at(-1).SinceMs > INCIDENT_GAP_MS) incidents.push([]);
+    incidents.at(-1).push(line);
+  }
+  return incidents.findLast(lines => lines.some(({Level}) => TONE_OF_LEVEL[Level] === 'failing')) ?? incidents.at(-1);
+}
+
+// Names what failed first, and the last thing that people did before that. Both may be older than the time axis.
 function story(overview, journal) {
-  const recent = overview.Wrong.filter(line => line.SinceMs >= journal.fromMs);
-  if (!recent.length) return null;
-  const first = recent.reduce((a, b) => (b.SinceMs < a.SinceMs ? b : a));
+  const incident = findIncident(overview.Wrong);
+  if (!incident) return null;
+  const [first] = incident;
   const endOf = entry => first.SinceMs + (entry.Change === 'changed' && entry.Service === first.Name ? AT_ONCE_MS : 0);
-  const before = journal.all.filter(entry => isDeed(entry) && entry.TimeMs < endOf(entry) && entry.TimeMs > first.SinceMs - JUST_BEFORE_MS);
+  const before = readPast(journal, first.SinceMs - JUST_BEFORE_MS, first.SinceMs + AT_ONCE_MS)
+    .filter(entry => isDeed(entry) && entry.TimeMs < endOf(entry) && entry.TimeMs > first.SinceMs - JUST_BEFORE_MS);
   // The drain of a host also drains its instances: name the host.
   const last = before.findLast(entry => entry.Kind === 'host' && entry.TimeMs > before.at(-1).TimeMs - AT_ONCE_MS) ?? before.at(-1);
-  const own = before.findLast(entry => entry.Service === first.Name && entry.Change === 'changed');
-  const deeds = [...new Set([last, own])].filter(Boolean).map(deed => {
-    const gap = first.SinceMs - deed.TimeMs;
-    const detail = deed.Change !== 'registered' && deed.Reason;
-    return h('div', inWords(deed), detail && [' (', h('bdi', detail), ')'], gap < AT_ONCE_MS ? ', at the same time' : `, ${duration(gap)} earlier`);
+  const own = before.findLast(entry => entry.Service === first.Name && (entry.Change === 'changed' || detailOf(entry).includes('→')));
+  const named = groupChanges(before).filter(entries => entries.includes(last) || entries.includes(own));
+  const countOf = countInstances('sizes of deeds', journal, named.flat());
+  const deeds = named.map(entries => {
+    const gap = first.SinceMs - entries[0].TimeMs;
+    const detail = detailOf(entries[0]);
+    return h('div', inWords(entries, countOf), detail && [' (', h('bdi', detail), ')'], gap < AT_ONCE_MS ? ', at the same time' : `, ${duration(gap)} earlier`);
   });
   return [
-    h('li.first', h('b', recent.length > 1 ? 'First' : 'Began'),
+    h('li.first', h('b', incident.length > 1 ? 'First' : 'Began'),
       h('span', nameOf(first), ` at ${clock(first.SinceMs)}`, first.Why && [': ', reason(first.Why)])),
     deeds.length > 0 && h('li.before', h('b', 'Just before'), h('div', deeds)),
   ];
@@ -78,10 +94,12 @@ function why(line, census) {
 function lineRow(line, tone, {journal, censuses, entriesOf}) {
   const isService = line.Kind === 'service';
   const census = isService && censuses.get(line.Name);
+  const all = Math.max(line.Of, line.Expected ?? 0);
+  const missing = line.Level === 'well' ? 0 : missingOf(line);
   return row(COLUMNS, `${line.Kind} ${line.Name}`, [
     marked(tone, nameOf(line)),
-    isService && share(line.Serving, line.Of, tone === 'failing' ? tone : 'plain'),
-    isService ? lane(journal, entriesOf.get(line.Name) ?? [], census?.Steady, line.Of) : laneSince(journal, tone, line.SinceMs),
+    isService && (all ? share(line.Serving, all, tone === 'failing' ? tone : 'plain') : quiet('none')),
+    isService ? lane(journal, entriesOf.get(line.Name) ?? [], census?.Steady, line.Of, missing) : laneSince(journal, tone, line.SinceMs),
     why(line, census),
     since(line.SinceMs),
   ]);
@@ -100,38 +118,25 @@ function lineGroup(heading, lines, toneOf, context) {
   return group(heading, rows);
 }
 
-// The stream tells the size of each service that changes. Only the others have to be read.
-const sizes = new Map();
-
-listen((name, line) => {
-  if (name === 'reset' || name === 'forget' || sizes.size > SIZES_MAX) sizes.clear();
-  if (name === 'service') sizes.set(line.Name, line);
-});
-
-function readSizes(names) {
-  const missing = new URLSearchParams(names.filter(name => !sizes.has(name)).map(name => ['service', name]));
-  const rows = missing.size ? read('sizes', `page/services?${missing}`).value?.Rows : [];
-  return name => sizes.get(name) ?? rows?.find(service => service.Name === name) ?? {};
-}
-
 // Services that have changed and are well: a release or a short failure may explain the others.
 function recovered(overview, {journal, entriesOf}) {
   if (overview.LeftOut > 0 || !isCurrent()) return null; // Any service may be ill then.
-  const listed = new Set([...overview.Wrong, ...overview.OnPurpose].map(line => line.Name));
+  const listed = new Set([...overview.Wrong, ...overview.OnPurpose, ...overview.Notices ?? []].map(line => line.Name));
   const isNews = entry => entry.TimeMs >= journal.fromMs && !['draining', 'maintenance'].includes(entry.To);
   const changed = [...entriesOf].filter(([name, entries]) => name && !listed.has(name) && isNews(entries.at(-1)));
   changed.sort(([, a], [, b]) => b.at(-1).TimeMs - a.at(-1).TimeMs);
   const newest = changed.slice(0, RECOVERED_MAX);
-  const sizeOf = readSizes(newest.map(([name]) => name));
+  const sizeOf = readSizes('sizes', newest.map(([name]) => name));
   return group('Changed lately', newest.map(([name, entries]) => {
-    const {Serving, Of = 0} = sizeOf(name);
+    const {Serving, Of = 0} = sizeOf(name) ?? {};
+    const lost = findLosses(entries).filter(({toMs}) => toMs === Infinity).length;
     const last = entries.at(-1);
     const [tone, words] = verbOf(last);
     return row(COLUMNS, name, [
       marked(last.Change === 'gone' ? tone : 'none', link('services', name)),
-      Of > 0 && share(Serving, Of, 'plain'),
+      Of > 0 && share(Serving, Of + lost, 'plain'),
       lane(journal, entries, null, Of),
-      quiet(h('bdi', last.ServiceID), ' ', words),
+      quiet(h('bdi', last.ServiceID), ' ', words, isRelease(last) && detailOf(last) && [': ', h('bdi', detailOf(last))]),
       since(last.TimeMs),
     ]);
   }));
@@ -141,6 +146,7 @@ function board(overview, context) {
   const groups = [
     lineGroup('What is wrong', overview.Wrong, line => TONE_OF_LEVEL[line.Level], context),
     lineGroup('Will go wrong', overview.Soon, () => 'warning', context),
+    lineGroup('Notices', overview.Notices ?? [], () => 'notice', context),
     lineGroup('Out of service on purpose', overview.OnPurpose, () => 'drained', context),
     recovered(overview, context),
   ].filter(Boolean);
@@ -171,6 +177,7 @@ export function overviewView() {
     h(`div.verdict.${tone}`, {key: 'verdict'}, title(tone, text,
       h('p', rest, isCurrent() && token.get() && 'This counts only what your token may read.'),
       findings.length > 0 && h('ul.story', findings))),
+    beginning(),
     board(overview, context),
     recentChanges(journal),
   ];

@@ -1,7 +1,7 @@
 // The elements that all views are made of.
 
 import {addressOf, here, replaceAddress, varied} from './address.js';
-import {h} from './dom.js';
+import {h, repaint} from './dom.js';
 import {live} from './live.js';
 import {showsPart} from './reads.js';
 import {clock, count, duration, now, number} from './words.js';
@@ -17,9 +17,11 @@ const SHAPES = {
   running: 'M4 2l10 6-10 6z',
   release: 'M8 3l5 5-5 5-5-5z',
   unknown: 'M8 2a6 6 0 100 12A6 6 0 008 2zm0 2a4 4 0 110 8 4 4 0 010-8z',
+  notice: 'M6.5 2h3v3h-3zM6.5 6.5h3V14h-3z',
   none: '',
 };
-const NAMES = {failing: 'failing', warning: 'warning', drained: 'out of service', well: 'well', running: 'running', unknown: 'unknown'};
+const NAMES = {failing: 'failing', warning: 'warning', drained: 'out of service', well: 'well', running: 'running', unknown: 'unknown',
+  notice: 'notice'};
 
 export const TONE_OF_LEVEL = {down: 'failing', few: 'failing', trouble: 'warning', off: 'drained', well: 'well'};
 export const TONE_OF_STATE = {failing: 'failing', held: 'failing', warning: 'warning', drained: 'drained', passing: 'well'};
@@ -40,6 +42,18 @@ export const empty = (...content) => h('p.empty', content);
 export const none = text => empty(showsPart() ? 'There is nothing here that you may read.' : text);
 export const note = (tone, ...content) => h(`p.note.${tone}`, mark(tone), h('span', content));
 export const joined = (items, separator = ', ') => items.flatMap((item, place) => (place ? [separator, item] : [item]));
+
+let copied = '';
+
+// A command with a button that copies it. Without TLS a browser may have no clipboard: then the button selects it.
+export function copyable(text) {
+  const onclick = async event => {
+    getSelection().selectAllChildren(event.target.previousSibling);
+    copied = await navigator.clipboard?.writeText(text).then(() => text, () => '');
+    repaint();
+  };
+  return h('span.copyable', command(text), h('button', {type: 'button', 'aria-label': `Copy ${text}`, onclick}, copied === text ? 'Copied' : 'Copy'));
+}
 
 // A check's output says more than its id, so the id moves into the tooltip.
 export function reason(text) {

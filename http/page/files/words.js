@@ -15,6 +15,7 @@ const twoDigits = value => String(value).padStart(2, '0');
 
 export const number = value => numbers.format(value);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
+export const spelled = value => ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'][value] ?? number(value);
 export const sentence = text => text.charAt(0).toUpperCase() + text.slice(1);
 
 export function minuteOf(ms) {

@@ -33,6 +33,18 @@ TEST(PageInstances, has_the_details_of_one) {
     EXPECT_EQ(face.get("/v1/roster/page/instances?id=web-2").status, 400);
 }
 
+TEST(PageInstances, sums_up_the_versions_and_checks_of_a_service) {
+    Face face;
+    face.publish(shop_publication());
+
+    const auto web = read_list(face, "instances?service=web&q=host1");
+
+    EXPECT_EQ(web.at("Versions").as_array().size(), 2U) << "whatever the filter is";
+    EXPECT_EQ(web.at_pointer("/Versions/1/Name"), "2");
+    EXPECT_EQ(web.at_pointer("/Versions/1/Count"), 1);
+    EXPECT_EQ(web.at("HasDnsName"), true);
+}
+
 TEST(PageInstances, sends_one_page_of_a_large_service_with_the_failing_one_first) {
     std::vector<support::Instance> many(12'000, {.node = support::make_node("host1", "10.0.0.1")});
     many.back().health = agent::Health::critical;
