@@ -83,7 +83,8 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
                  [this](const auto& check, const auto& status) {
                      runner_.reported(check, status);
                      repairer_.wake();
-                 }}),
+                 },
+                 [this](const auto& id, auto since) { reach_.unit_started(id, since); }}),
       sink_options_{.clock_ms = wall_clock_ms, .report = [this](const auto& sink, auto report) {
                         sink_reports_.put(sink, std::move(report));
                     }} {
@@ -168,6 +169,8 @@ void Agent::list_parts() {
     parts_.add(runner_);
     parts_.add(core_);
     parts_.add(membership_);
+    parts_.add(address_);
+    parts_.add(reach_);
     parts_.make<registry::ShutdownDrain>(
         io_, registrar_, [this](const auto& service) { return longest_ttl(service); });
     parts_.add(declared_);

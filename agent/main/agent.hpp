@@ -24,6 +24,7 @@
 #include "agent/discovery/catalog/catalog_keeper.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
+#include "agent/discovery/checks/reach_watch.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/following/following.hpp"
@@ -127,6 +128,7 @@ private:
     host::DataDir data_;
     boost::asio::io_context io_{1};
     authority::HostMembership membership_;  // completes config_
+    authority::AddressWatch address_{io_, membership_.address_options(config_.address)};
     NodeRecord node_;
     boost::asio::thread_pool disk_{1};      // for writes that must not block the agent's thread
     std::set<std::string> stored_sockets_;  // names of the sockets that systemd keeps
@@ -155,9 +157,11 @@ private:
     std::optional<dns::Server> dns_;
     std::shared_ptr<const catalog::Publication> restored_ = answer_from_file();
 
-    registry::Registrar registrar_{io_, client_, registrar_options(config_, know_core())};
+    registry::Registrar registrar_{
+        io_, client_, registrar_options(config_, know_core(), address_.moved_from())};
     checks::Quarantine quarantine_{config_.data_dir / "crashes"};
     checks::CheckRunner runner_{io_, runner_options(), check_reports()};
+    checks::ReachWatch reach_{io_, registrar_, runner_, {[this] { return address_.lost(); }}};
     sources::DeclaredServices declared_;
     journal::Journal journal_{
         io_, disk_, {config_.data_dir / "journal", [this] { return clock_.now_ms(); }}};

@@ -98,9 +98,11 @@ coord::ClientOptions client_options(const config::Config& config) {
     return options;
 }
 
-registry::RegistrarOptions registrar_options(const config::Config& config, const NodeRecord& node) {
+registry::RegistrarOptions
+registrar_options(const config::Config& config, const NodeRecord& node, std::string moved_from) {
     registry::RegistrarOptions options;
     options.node = node;
+    options.moved_from = std::move(moved_from);
     options.data_dir = config.data_dir;
     options.patience = config.coord.write_patience;
     options.clock_ms = wall_clock_ms;

@@ -37,7 +37,9 @@ coord::ServerOptions core_options(const config::Config& config);
 std::optional<coord::BackupOptions> backup_options(const config::Config& config);
 // For an existing ensemble. For the embedded core, add `connect` and `dial`.
 coord::ClientOptions client_options(const config::Config& config);
-registry::RegistrarOptions registrar_options(const config::Config& config, const NodeRecord& node);
+registry::RegistrarOptions registrar_options(const config::Config& config,
+                                             const NodeRecord& node,
+                                             std::string moved_from = {});
 checks::CheckRunnerOptions check_runner_options(const config::Config& config);
 dns::ServerOptions dns_options(const config::Config& config);
 nss::NameLinkOptions name_link_options(const config::Config& config);

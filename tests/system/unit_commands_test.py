@@ -15,7 +15,7 @@ class UnitCommands(InstalledAgent):
     def start(self, **service: str) -> None:
         lines = "".join(f"{key}={value}\n" for key, value in service.items())
         self.host.write("/etc/systemd/system/web.service",
-                        f"[Service]\nExecStart=/bin/sleep inf\n{lines}[X-Roster]\nPort=8080\nMeta=dns-ttl=30s\n")
+                        f"[Service]\nExecStart=/bin/sleep inf\n{lines}[X-Roster]\nPort=8080\nMeta=dns-ttl=30s check-listener=false\n")
         self.host.run("systemctl", "start", "roster", "web")
         wait_until("it is answered", lambda: self.answer() == "127.0.0.1\n", 20)
 

@@ -41,8 +41,9 @@ enum class Leave { unless_restarted, always, never };
 struct Config {
     std::string node;     // default: the hostname
     std::string node_id;  // uuid; default: generated and kept in the data directory
-    // Of the node. Default: of the first HTTP listener beyond loopback, else 127.0.0.1.
+    // Of the node. Default: of the first HTTP listener beyond loopback, else see authority/address_choice.
     std::string address;
+    bool finds_address = false;  // neither `address` nor http.listen names it
     std::map<std::string, std::string> meta;
     std::filesystem::path data_dir = "/var/lib/roster";
     std::string domain = "roster.internal";

@@ -2,14 +2,12 @@
 
 #include "agent/base/config/table_reader.hpp"
 #include "agent/base/net/endpoint.hpp"
+#include "agent/base/net/interfaces.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "coord/proto/four_letter_word.hpp"
 
 #include <algorithm>
 #include <chrono>
-#include <ifaddrs.h>
-#include <netdb.h>
-#include <netinet/in.h>
 #include <optional>
 
 namespace agent::config {
@@ -42,32 +40,6 @@ bool is_plain_and_exposed(const CoordConfig& coord) {
     };
     return is_exposed(coord.peer_listen) || is_exposed(coord.peer_address) ||
            std::any_of(coord.servers.begin(), coord.servers.end(), is_exposed);
-}
-
-std::vector<std::string> own_ip_addresses() {
-    std::vector<std::string> found;
-    ::ifaddrs* list = nullptr;
-    if (::getifaddrs(&list) != 0) return found;
-    for (const auto* at = list; at != nullptr; at = at->ifa_next) {
-        if (at->ifa_addr == nullptr) continue;
-        const auto family = at->ifa_addr->sa_family;
-        const auto size = family == AF_INET    ? sizeof(::sockaddr_in)
-                          : family == AF_INET6 ? sizeof(::sockaddr_in6)
-                                               : 0;
-        char text[NI_MAXHOST] = {};
-        if (size == 0 || ::getnameinfo(at->ifa_addr,
-                                       static_cast<::socklen_t>(size),
-                                       text,
-                                       sizeof(text),
-                                       nullptr,
-                                       0,
-                                       NI_NUMERICHOST) != 0) {
-            continue;
-        }
-        found.emplace_back(text);
-    }
-    ::freeifaddrs(list);
-    return found;
 }
 
 void take_path(TableReader& in, std::string_view key, std::filesystem::path& out) {
@@ -287,10 +259,10 @@ void complete_peer_address(CoordConfig& coord) {
         coord.peer_address = coord.peer_listen;
         return;
     }
-    const auto own = own_ip_addresses();
+    const auto own = net::list_own_addresses();
     for (const auto& server : coord.servers) {
         const auto place = net::parse_host_port(server);
-        const bool is_here = std::find(own.begin(), own.end(), place->host) != own.end();
+        const bool is_here = net::find_address(own, place->host) != nullptr;
         if (is_here && place->port == listen->port) coord.peer_address = server;
     }
 }

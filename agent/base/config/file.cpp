@@ -393,6 +393,7 @@ void complete(Config& config) {
         config.address = endpoint->host;
         return;
     }
+    config.finds_address = true;
 }
 
 Configured<Config> parse_config(const std::vector<ConfigText>& files) {

@@ -51,18 +51,21 @@ tcp::endpoint as_ipv4(const tcp::endpoint& endpoint) {
     return {ip::make_address_v4(ip::v4_mapped, address.to_v6()), endpoint.port()};
 }
 
-// Where the connection goes.
-tcp::endpoint peer_of(const ::inet_diag_msg& socket) {
+tcp::endpoint read_endpoint(int family, const ::__be32* address, ::__be16 port) {
     namespace ip = boost::asio::ip;
-    const auto port = ntohs(socket.id.idiag_dport);
-    if (socket.idiag_family == AF_INET) {
+    if (family == AF_INET) {
         ip::address_v4::bytes_type octets{};
-        std::memcpy(octets.data(), socket.id.idiag_dst, octets.size());
-        return {ip::address_v4(octets), port};
+        std::memcpy(octets.data(), address, octets.size());
+        return {ip::address_v4(octets), ntohs(port)};
     }
     ip::address_v6::bytes_type octets{};
-    std::memcpy(octets.data(), socket.id.idiag_dst, octets.size());
-    return as_ipv4({ip::address_v6(octets), port});
+    std::memcpy(octets.data(), address, octets.size());
+    return as_ipv4({ip::address_v6(octets), ntohs(port)});
+}
+
+// Where the connection goes.
+tcp::endpoint peer_of(const ::inet_diag_msg& socket) {
+    return read_endpoint(socket.idiag_family, socket.id.idiag_dst, socket.id.idiag_dport);
 }
 
 template <class T>
@@ -239,8 +242,8 @@ std::uint64_t id_of_group(const std::string& control_group) {
     return 0;
 }
 
-std::set<std::uint16_t> open_ports() {
-    std::set<std::uint16_t> ports;
+Listeners list_listeners() {
+    Listeners listeners;
     for (const int family : {AF_INET, AF_INET6}) {
         for (const bool is_tcp : {true, false}) {
             auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
@@ -248,11 +251,20 @@ std::set<std::uint16_t> open_ports() {
             // A UDP socket without a peer has the state of a closed connection.
             request.what.idiag_states = 1U << (is_tcp ? TCP_LISTEN : TCP_CLOSE);
             static_cast<void>(DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
-                ports.insert(ntohs(content_of<::inet_diag_msg>(message).id.idiag_sport));
+                const auto& id = content_of<::inet_diag_msg>(message).id;
+                const auto own = read_endpoint(family, id.idiag_src, id.idiag_sport);
+                const auto v6_only = attribute_of<std::uint8_t>(message, INET_DIAG_SKV6ONLY);
+                listeners[own.port()].push_back({own.address(), v6_only.value_or(0) != 0});
                 return true;
             }));
         }
     }
+    return listeners;
+}
+
+std::set<std::uint16_t> open_ports() {
+    std::set<std::uint16_t> ports;
+    for (const auto& [port, listeners] : list_listeners()) ports.insert(port);
     return ports;
 }
 

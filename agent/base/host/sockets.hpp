@@ -16,6 +16,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace agent::host {
 
@@ -31,7 +32,14 @@ coord::Result<void> close_connections(ConnectionCounts& counts);
 // The TCP ports on which the processes of a control group listen, such as "/system.slice/web.service".
 // The sockets that systemd has opened for them are not among these.
 std::set<std::uint16_t> listening_ports(const std::string& control_group);
-// The TCP and UDP ports that are open on this host.
+// A TCP socket that listens, or a UDP socket without a peer.
+struct Listener {
+    boost::asio::ip::address address;
+    bool is_v6_only = false;
+};
+using Listeners = std::map<std::uint16_t, std::vector<Listener>>;  // by port
+Listeners list_listeners();
+// The ports of those.
 std::set<std::uint16_t> open_ports();
 // How many connections to the TCP port wait until the process there accepts them. A process that is
 // stopped accepts none. 0 if no process listens.

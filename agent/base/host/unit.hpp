@@ -4,6 +4,7 @@
 // Fed by:  KnownUnits.
 // Read by: sources/systemd_units.
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -23,6 +24,7 @@ struct Unit {
     bool was_stopped = false;        // it has failed, but it was stopped on purpose
     bool awaits_restart = false;     // its process has ended, and RestartSec= runs
     bool may_restart = false;        // it has just ended; systemd has not yet said what follows
+    std::uint64_t started_us = 0;    // when its last start began, by the monotonic clock
 };
 
 struct UnitReports {

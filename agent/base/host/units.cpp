@@ -107,6 +107,8 @@ void read_properties(::sd_bus_message* in, Unit& unit) {
             read_text(in, unit.result);
         else if (name == "ExecMainStatus")
             read_number(in, unit.exit_status);
+        else if (name == "InactiveExitTimestampMonotonic")
+            ::sd_bus_message_read(in, "v", "t", &unit.started_us);
         else if (name == "ControlGroup")
             read_text(in, unit.control_group);
         else if (name == "Job")

@@ -53,6 +53,28 @@ void mend_addresses(NodeRecord& node) {
     for (auto& [tag, address] : node.tagged_addresses) mend(address);
 }
 
+void replace_address(ServiceDefinition& service, const std::string& from, const std::string& to) {
+    if (service.address == from) service.address = to;
+    for (auto& [tag, tagged] : service.tagged_addresses)
+        if (tagged.address == from) tagged.address = to;
+}
+
+void replace_address(CheckDefinition& check, const std::string& from, const std::string& to) {
+    const auto as_host = [](const std::string& address) {
+        return address.find(':') == std::string::npos ? address : "[" + address + "]";
+    };
+    const auto host = as_host(from);
+    const auto replace_at = [&](std::string& target, std::size_t begin) {
+        const auto end = begin + host.size();
+        if (target.compare(begin, host.size(), host) != 0) return;
+        if (end == target.size() || target.find_first_of(":/?", end) == end)
+            target.replace(begin, host.size(), as_host(to));
+    };
+    replace_at(check.tcp, 0);
+    if (const auto scheme = check.http.find("://"); scheme != std::string::npos)
+        replace_at(check.http, scheme + 3);
+}
+
 std::string find_address_fault(const ServiceDefinition& service) {
     auto fault = find_fault("service address", service.address);
     for (const auto& [tag, tagged] : service.tagged_addresses)

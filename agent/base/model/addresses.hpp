@@ -18,6 +18,10 @@ namespace agent {
 void mend_addresses(ServiceDefinition& service);
 void mend_addresses(NodeRecord& node);
 
+// For a host that has a new IP address.
+void replace_address(ServiceDefinition& service, const std::string& from, const std::string& to);
+void replace_address(CheckDefinition& check, const std::string& from, const std::string& to);
+
 std::string find_address_fault(const ServiceDefinition& service);
 std::string find_address_fault(const NodeRecord& node);
 

@@ -252,6 +252,9 @@ std::string fold_case(std::string_view name);
 // `operate` may add others.
 inline constexpr std::string_view servers_service = "consul";
 
+// With the service's id, the check of an instance that clients cannot reach: see checks/reach_watch.
+inline constexpr std::string_view reach_check_prefix = "_service_reachable:";
+
 // "<id>@<node>": the znode's name, and Curator's `id`.
 std::string instance_name(std::string_view id, std::string_view node);
 std::string service_path(std::string_view service);

@@ -22,6 +22,12 @@ namespace asio = boost::asio;
 constexpr const char* not_ready =
     "this server has not received the authority's key yet: try again in a moment";
 
+Routes read_routes() {
+    return {net::list_own_addresses(), [](const std::string& to) {
+                return to.empty() ? find_own_address() : find_own_address(to);
+            }};
+}
+
 }  // namespace
 
 // ---- at the start
@@ -34,7 +40,19 @@ HostMembership::HostMembership(asio::io_context& io, config::Config& config, Opt
       node_(config.node),
       connect_(config.coord.connect),
       peers_(config.coord.peer_address),
-      has_tls_(!config.coord.tls.listen.empty()) {
+      has_tls_(!config.coord.tls.listen.empty()),
+      finds_address_(config.finds_address) {
+    take_credentials(config);
+    if (credentials_) {
+        finds_address_ = finds_address_ && peers_.empty();
+    } else if (finds_address_) {
+        hints_ = find_address_hints(config);
+        config.address = choose_address(hints_, config.address, read_routes());
+        finds_address_ = hints_.is_open && hints_.named.empty();
+    }
+}
+
+void HostMembership::take_credentials(config::Config& config) {
     auto found = load_credentials(directory_);
     if (!found) return;
     const bool is_other = !peers_.empty() && found->role == HostRole::agent;
@@ -129,6 +147,30 @@ void HostMembership::start(Surroundings surroundings) {
     keeper_->start({client, here_->member, here_->restart, [this]() -> coord::Task<void> {
                         if (admissions_) co_await admissions_->end_change();
                     }});
+}
+
+// An agent with --dev would forget everything if it restarted.
+AddressWatchOptions HostMembership::address_options(const std::string& address) {
+    AddressWatchOptions options{address, data_dir_ / "address"};
+    if (!finds_address_ || !options_.is_lasting) return options;
+    options.choose = [this, address](const std::string& former) {
+        if (is_starting_again_) return address;
+        return credentials_ ? choose_address(*credentials_, former, read_routes())
+                            : choose_address(hints_, address, read_routes());
+    };
+    options.move = [this](const std::string& to) { move(to); };
+    return options;
+}
+
+// Certificates, listeners and the core's members have the address, too. A restart renews them all.
+void HostMembership::move(const std::string& address) {
+    if (credentials_) {
+        auto there = moved(*credentials_, address);
+        if (there.role == HostRole::server && !find_port_fault(address).empty()) return;
+        if (!is_saved([&] { save_place(directory_, there); })) return;
+        *credentials_ = std::move(there);
+    }
+    here_->restart("this host has a new address");
 }
 
 void HostMembership::stop() {

@@ -10,6 +10,8 @@
 // Fails:   the constructor throws std::runtime_error if the credentials are damaged.
 
 #include "agent/base/config/config_fwd.hpp"
+#include "agent/cluster/authority/address_choice.hpp"
+#include "agent/cluster/authority/address_watch.hpp"
 #include "agent/cluster/authority/admissions.hpp"
 #include "agent/cluster/authority/certificate_keeper.hpp"
 #include "agent/cluster/authority/cluster_door.hpp"
@@ -51,7 +53,7 @@ public:
         bool is_lasting = true;  // false with --dev
     };
 
-    // Completes `config` for the cluster that this host belongs to, if there is one.
+    // Completes `config` with the address, and for the cluster that this host belongs to.
     HostMembership(boost::asio::io_context& io, config::Config& config, Options options);
 
     // The cluster's name; empty: this host belongs to none.
@@ -64,8 +66,12 @@ public:
     void publish(const bulletins::Bulletins& bulletins);
 
     [[nodiscard]] ClusterDoor door();
+    // For the address in the completed configuration.
+    [[nodiscard]] AddressWatchOptions address_options(const std::string& address);
 
 private:
+    void take_credentials(config::Config& config);
+    void move(const std::string& address);
     [[nodiscard]] std::string find_hindrance() const;
     coord::Task<ClusterAnswer> create();
     coord::Task<ClusterAnswer> replace();
@@ -90,6 +96,8 @@ private:
     const std::string connect_;  // an existing ensemble, by roster.toml
     const std::string peers_;    // this core server's address in roster.toml; empty: none
     const bool has_tls_;         // roster.toml has a TLS port for the core's clients
+    AddressHints hints_;         // if it has no credentials
+    bool finds_address_;         // the published address may change
     std::optional<Credentials> credentials_;
     decltype(Surroundings::retire) retire_;
     decltype(Surroundings::list_servers) list_servers_;

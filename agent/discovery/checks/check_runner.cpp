@@ -172,11 +172,15 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         counters.waiting.set(waiting.size());
     }
 
-    bool confirm(const std::string& id, Clock::time_point since) {
+    [[nodiscard]] bool has_passed(const std::string& id, Clock::time_point since) const {
         const auto found = slots.find(id);
         if (found == slots.end() || !is_polled(found->second->definition.kind)) return true;
-        const auto slot = found->second;
-        if (slot->passed >= since) return true;
+        return found->second->passed >= since;
+    }
+
+    bool confirm(const std::string& id, Clock::time_point since) {
+        if (has_passed(id, since)) return true;
+        const auto slot = slots.at(id);
         const bool is_due =
             slot->started < since || Clock::now() - slot->started >= options.interval_min;
         // A check without a pending timer is running, or about to.
@@ -376,6 +380,10 @@ void CheckRunner::reported(const std::string& check_id, CheckStatus status) {
 bool CheckRunner::timed_out(const std::string& check_id) const {
     const auto found = state_->slots.find(check_id);
     return found != state_->slots.end() && found->second->has_timed_out;
+}
+
+bool CheckRunner::has_passed(const std::string& check_id, Clock::time_point since) const {
+    return state_->has_passed(check_id, since);
 }
 
 bool CheckRunner::confirm(const std::string& check_id, Clock::time_point since) {

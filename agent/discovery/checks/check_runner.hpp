@@ -63,8 +63,11 @@ public:
     void reported(const std::string& check_id, CheckStatus status = {Health::passing, {}});
     // Whether the last run of the check timed out, or its reports did not come in time.
     [[nodiscard]] bool timed_out(const std::string& check_id) const;
-    // Returns whether a run that began at `since` or later has found the check not critical. If not,
-    // the check runs now, but once a second at most. True for checks that are not run at intervals.
+    // Whether a run that began at `since` or later has found the check not critical. True for checks
+    // that are not run at intervals.
+    [[nodiscard]] bool has_passed(const std::string& check_id,
+                                  std::chrono::steady_clock::time_point since) const;
+    // The same. If not, the check runs now, but once a second at most.
     bool confirm(const std::string& check_id, std::chrono::steady_clock::time_point since);
     // Runs the check once more, outside its schedule; the result does not count. A check that is
     // not polled returns its last status, and an unknown one passes.

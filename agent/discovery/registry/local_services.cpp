@@ -44,10 +44,13 @@ std::string find_reason(const std::map<std::string, std::string>& reasons,
     return found == reasons.end() ? std::string() : found->second;
 }
 
-Check files_check(const std::string& service_id, std::string reason) {
+Check failed_check(std::string_view prefix,
+                   const char* name,
+                   const std::string& service_id,
+                   std::string reason) {
     Check check;
-    check.definition.id = "_service_files:" + service_id;
-    check.definition.name = "Files";
+    check.definition.id = std::string(prefix) + service_id;
+    check.definition.name = name;
     check.definition.service_id = service_id;
     check.status = {Health::critical, std::move(reason)};
     return check;
@@ -408,6 +411,31 @@ void Registrations::set_awaiting_files(std::map<std::string, std::string> reason
     awaiting_files_ = std::move(reasons);
 }
 
+void Registrations::set_unreachable(const std::string& id, std::string reason) {
+    const auto known = unreachable_.find(id);
+    if (known == unreachable_.end() ? reason.empty() : known->second == reason) return;
+    if (reason.empty())
+        unreachable_.erase(known);
+    else
+        unreachable_[id] = std::move(reason);
+    touch_owner(id);
+}
+
+void Registrations::move_from(const std::string& former) {
+    for (const auto& [id, local] : services_) {
+        if (local.source != Source::api) continue;
+        auto service = local.definition;
+        replace_address(service, former, node_.address);
+        store_service(std::move(service), Source::api, local.registered_ms);
+    }
+    for (const auto& [id, known] : checks_) {
+        if (known.definition.source != Source::api) continue;
+        auto check = known.definition;
+        replace_address(check, former, node_.address);
+        store_check(std::move(check), 0);  // The time is for TTL checks, which do not change.
+    }
+}
+
 void Registrations::drain_node() {
     const auto& drain = drained_.host ? drained_.host : shutdown_;
     if (std::exchange(node_.drain, drain) != drain) touch_node();
@@ -505,7 +533,11 @@ InstanceRecord Registrations::instance(const LocalService& service) const {
     record.drain = drained_.find(service.definition.id);
     for (const auto& id : checks_of(service.definition.id)) record.checks.push_back(checks_.at(id));
     if (auto reason = find_reason(awaiting_files_, service.definition); !reason.empty())
-        record.checks.push_back(files_check(service.definition.id, std::move(reason)));
+        record.checks.push_back(
+            failed_check("_service_files:", "Files", record.service.id, std::move(reason)));
+    if (const auto found = unreachable_.find(record.service.id); found != unreachable_.end())
+        record.checks.push_back(
+            failed_check(reach_check_prefix, "Reachable", found->first, found->second));
     return record;
 }
 

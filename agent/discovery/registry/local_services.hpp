@@ -96,6 +96,11 @@ public:
     // Services that wait for their files, by name or id, with the reason. They get a critical
     // check, also if they are registered later. A restart forgets them.
     void set_awaiting_files(std::map<std::string, std::string> reasons);
+    // Gives the service a critical check with this reason, also if it is registered later. An empty
+    // reason ends that, and so does a restart.
+    void set_unreachable(const std::string& id, std::string reason);
+    // Replaces the host's former address in the services and checks that the API has registered.
+    void move_from(const std::string& former);
     // Replaces everything that files declared before. A rejected entry stays as it was; the others
     // are applied.
     Verdict apply_config(std::vector<ServiceDefinition> services,
@@ -132,6 +137,7 @@ public:
 
     [[nodiscard]] const std::map<std::string, LocalService>& services() const { return services_; }
     [[nodiscard]] const std::map<std::string, Check>& checks() const { return checks_; }
+    [[nodiscard]] const std::set<std::string>& checks_of(const std::string& service_id) const;
     [[nodiscard]] const NodeRecord& node() const { return node_; }
     [[nodiscard]] const Drained& drained() const { return drained_; }
     [[nodiscard]] Health service_health(const std::string& id) const;
@@ -164,7 +170,6 @@ private:
     [[nodiscard]] InstanceRecord instance(const LocalService& service) const;
     template <class Record>
     [[nodiscard]] Record for_others(Record record) const;
-    [[nodiscard]] const std::set<std::string>& checks_of(const std::string& service_id) const;
     void shorten(std::string& output, std::size_t replaced) const;
     void forget_published(const std::string& check_id);
     void mark_published(const std::string& service_id);
@@ -178,6 +183,7 @@ private:
     bool has_recent_drains_ = false;  // lines that the line with all drains does not include
     std::optional<Drain> shutdown_;
     std::map<std::string, std::string> awaiting_files_;
+    std::map<std::string, std::string> unreachable_;  // reasons by service id
     std::size_t services_max_;
     std::size_t checks_max_;
     coord::EphemeralRoom room_;

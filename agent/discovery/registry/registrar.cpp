@@ -116,6 +116,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     bool stopped = false;
     std::function<void(const std::vector<Check>&)> checks_changed;
     std::function<void(std::string_view path)> writes;
+    std::function<void()> registered;
     std::function<void(const std::string&)> ttl_reported;
     coord::MetricSet metrics;
     coord::Gauge service_count{
@@ -342,6 +343,7 @@ void Registrar::start() {
         state.registrations.set_drained(change->after);
         state.drains.amend(std::move(*change));
     }
+    if (!state.options.moved_from.empty()) state.registrations.move_from(state.options.moved_from);
     state.write_lines(changes);
     state.apply();
     state.service_count.set(state.registrations.services().size());
@@ -402,6 +404,7 @@ coord::Task<Verdict> Registrar::register_service(ServiceDefinition service,
         refused = state->registrations.put_service(
             std::move(service), source, replace_checks, state->options.clock_ms());
     if (!refused) state->registrations.set_owner(id, std::move(owner));
+    if (state->registered) state->registered();
     co_return co_await state->commit(std::move(refused), path, what);
 }
 
@@ -510,6 +513,7 @@ coord::Task<Verdict> Registrar::apply_config(std::vector<ServiceDefinition> serv
     auto refused = state->registrations.apply_config(
         std::move(services), std::move(node_checks), state->options.clock_ms(), undeclared);
     if (refused) state->rejected.add();
+    if (state->registered) state->registered();
     state->apply();
     const auto failed = co_await state->keep();
     if (!refused && !state->registrations.fits_room()) {
@@ -586,6 +590,17 @@ void Registrar::set_conditions(std::map<std::string, std::string> conditions) {
 void Registrar::set_awaiting_files(std::map<std::string, std::string> reasons) {
     state_->registrations.set_awaiting_files(std::move(reasons));
     state_->apply();
+}
+
+void Registrar::set_unreachable(const std::string& id, std::string reason) {
+    state_->registrations.set_unreachable(id, std::move(reason));
+    state_->apply();
+}
+
+void Registrar::on_registered(std::function<void()> told) { state_->registered = std::move(told); }
+
+std::set<std::string> Registrar::checks_of(const std::string& service_id) const {
+    return state_->registrations.checks_of(service_id);
 }
 
 const std::map<std::string, LocalService>& Registrar::services() const {

@@ -30,6 +30,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,6 +47,7 @@ struct RegistrarOptions {
     std::chrono::milliseconds output_sync_interval{300'000};
     std::chrono::milliseconds patience{5'000};  // for the ensemble to take a write
     std::function<std::int64_t()> clock_ms;     // milliseconds since 1970
+    std::string moved_from = {};  // the host's address before this start, if it has lost that
 };
 
 class Registrar {
@@ -115,7 +117,11 @@ public:
     void set_conditions(std::map<std::string, std::string> conditions);
     // Replaces the services that are critical until they have their files: reasons by name or id.
     void set_awaiting_files(std::map<std::string, std::string> reasons);
+    // Makes the service critical with this reason; an empty one ends that.
+    void set_unreachable(const std::string& id, std::string reason);
 
+    // Called when services have been registered.
+    void on_registered(std::function<void()> told);
     // Set it before start(). Called with all checks after the set has changed, once for many
     // changes in a row.
     void on_checks_changed(std::function<void(const std::vector<Check>&)> told);
@@ -126,8 +132,9 @@ public:
     // Called before a znode of this host is written or removed.
     void on_write(std::function<void(std::string_view path)> told);
 
-    [[nodiscard]] const std::map<std::string, LocalService>& services() const;  // by id
-    [[nodiscard]] const std::map<std::string, Check>& checks() const;           // by id
+    [[nodiscard]] const std::map<std::string, LocalService>& services() const;           // by id
+    [[nodiscard]] const std::map<std::string, Check>& checks() const;                    // by id
+    [[nodiscard]] std::set<std::string> checks_of(const std::string& service_id) const;  // ids
     [[nodiscard]] const NodeRecord& node() const;
     [[nodiscard]] const Drained& drained() const;  // on this host
     // Whether anything is drained on that host, even while its agent is not running.

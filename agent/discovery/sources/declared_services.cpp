@@ -126,6 +126,10 @@ void DeclaredServices::check_unit_repairs() {
 
 void DeclaredServices::carry_out(const UnitOrders& orders) {
     check_unit_repairs();
+    for (const auto& [id, started_us] : orders.started) {
+        const std::chrono::microseconds since(started_us);
+        if (options_.started) options_.started(id, std::chrono::steady_clock::time_point(since));
+    }
     for (const auto& id : orders.to_deregister) {
         // It looks at the registrar only now, because an earlier order may still be waiting.
         coord::spawn(io_, "deregister unit", [this, id]() -> coord::Task<void> {

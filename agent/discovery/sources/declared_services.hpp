@@ -15,6 +15,7 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include <chrono>
 #include <filesystem>
 #include <functional>
 #include <set>
@@ -29,6 +30,9 @@ struct DeclaredServicesOptions {
     config::Scripts scripts = config::Scripts::allowed;
     // Called with the state of a unit that is a check.
     std::function<void(const std::string& check_id, const CheckStatus& status)> reported;
+    // Called when the unit of a service has become active, before its check passes.
+    std::function<void(const std::string& id, std::chrono::steady_clock::time_point since)>
+        started = {};
 };
 
 class DeclaredServices {

@@ -92,9 +92,12 @@ void FollowedUnits::set_rules(std::vector<ServiceDefinition> rules) {
 
 void FollowedUnits::set_checks(const std::vector<Check>& checks) {
     const auto before = std::exchange(checks_, {});
+    checked_.clear();
     for (const auto& [definition, status] : checks) {
-        if (definition.kind == CheckKind::systemd)
-            checks_[definition.systemd].insert(definition.id);
+        if (definition.kind != CheckKind::systemd) continue;
+        checks_[definition.systemd].insert(definition.id);
+        if (!definition.service_id.empty())
+            checked_[definition.systemd].insert(definition.service_id);
     }
     for (const auto& [unit, ids] : checks_) {
         const auto known = before.find(unit);
@@ -115,8 +118,11 @@ void FollowedUnits::load(const host::Unit& unit, config::UnitDeclaration declare
 void FollowedUnits::change(const host::Unit& unit) {
     auto& followed = units_[unit.name];
     const bool was_active = is_active(followed.unit);
+    // A quick restart may be reported as one change.
+    const bool is_other_run = was_active && followed.unit->started_us != unit.started_us;
+    const bool is_news = followed.unit || is_listed_;
     followed.unit = unit;
-    if (was_active && !is_active(unit)) {
+    if (was_active && (!is_active(unit) || is_other_run)) {
         // The next process may listen on another port.
         followed.registered.clear();
         followed.ports.clear();
@@ -131,6 +137,10 @@ void FollowedUnits::change(const host::Unit& unit) {
         }
     }
     refresh(unit.name);
+    if (!is_news || !is_active(unit) || (was_active && !is_other_run)) return;
+    for (const auto& id : followed.ids) orders_.started[id] = unit.started_us;
+    if (const auto checked = checked_.find(unit.name); checked != checked_.end())
+        for (const auto& id : checked->second) orders_.started[id] = unit.started_us;
 }
 
 void FollowedUnits::unload(const std::string& name) {

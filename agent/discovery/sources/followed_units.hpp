@@ -31,6 +31,7 @@ struct UnitOrders {
     std::set<std::string> without_port;           // units whose port must be found
     std::set<std::string> without_container;      // units whose container must open a port
     std::vector<std::string> complaints;
+    std::map<std::string, std::uint64_t> started;  // by service id: Unit::started_us
 };
 
 class FollowedUnits {
@@ -97,10 +98,11 @@ private:
     bool is_listed_ = false;  // before, a unit that was not reported is unknown, not gone
     std::vector<ServiceDefinition> rules_;
     std::map<std::string, Followed> units_;
-    std::map<std::string, std::set<std::string>> checks_;  // ids by unit
-    std::map<std::string, std::string> owners_;            // units by service id
-    std::multiset<std::string> held_;                      // units
-    bool is_id_free_ = false;                              // since the last orders
+    std::map<std::string, std::set<std::string>> checks_;   // ids by unit
+    std::map<std::string, std::set<std::string>> checked_;  // ids of their services, by unit
+    std::map<std::string, std::string> owners_;             // units by service id
+    std::multiset<std::string> held_;                       // units
+    bool is_id_free_ = false;                               // since the last orders
     UnitOrders orders_;
 };
 

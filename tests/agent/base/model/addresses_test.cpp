@@ -66,6 +66,20 @@ TEST(Addresses, tagged_with_a_family_are_of_that_family) {
               "Invalid address \"lan_ipv6\": \"10.0.0.5\" is not an IPv6 address");
 }
 
+TEST(Addresses, of_checks_are_replaced_only_where_they_are_the_host) {
+    const auto moved = [](const char* url) {
+        CheckDefinition check;
+        check.http = url;
+        replace_address(check, "10.0.0.5", "fd00::6");
+        return check.http;
+    };
+
+    EXPECT_EQ(moved("http://10.0.0.5"), "http://[fd00::6]");
+    EXPECT_EQ(moved("https://10.0.0.5:81/10.0.0.5"), "https://[fd00::6]:81/10.0.0.5");
+    EXPECT_EQ(moved("http://10.0.0.55/"), "http://10.0.0.55/");
+    EXPECT_EQ(moved("http://"), "http://");
+}
+
 TEST(Addresses, of_a_node_have_no_port) {
     NodeRecord node;
     node.address = "[fd00::1] ";

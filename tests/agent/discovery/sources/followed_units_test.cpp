@@ -169,6 +169,36 @@ TEST_F(FollowedUnits, a_restart_registers_it_again) {
     EXPECT_EQ(ids(orders_), Ids{"web"}) << "somebody may have deregistered it";
 }
 
+TEST_F(FollowedUnits, each_start_is_told_once_even_if_the_stop_was_not_reported) {
+    using Started = std::map<std::string, std::uint64_t>;
+    auto unit = state("active");
+    units_.load(unit, declaration(80));
+    EXPECT_EQ(units_.take_orders().started, Started{}) << "it ran before the agent";
+
+    change(state("deactivating"));
+    unit.started_us = 7;
+    change(unit);
+    EXPECT_EQ(orders_.started, (Started{{"web", 7}}));
+    change(unit);
+    EXPECT_EQ(orders_.started, Started{});
+    unit.started_us = 8;
+    change(unit);
+    EXPECT_EQ(orders_.started, (Started{{"web", 8}}));
+}
+
+TEST_F(FollowedUnits, a_start_is_told_for_a_service_that_only_has_a_check_of_the_unit) {
+    agent::CheckDefinition check;
+    check.service_id = "db";
+    check.kind = agent::CheckKind::systemd;
+    check.systemd = "postgresql.service";
+    units_.set_checks({{check, {}}});
+    units_.listed();
+
+    units_.load(state("active", check.systemd), {});
+
+    EXPECT_TRUE(units_.take_orders().started.contains("db"));
+}
+
 TEST_F(FollowedUnits, a_failure_is_told_with_its_reason) {
     units_.load(state("active"), declaration(80));
 

@@ -1,0 +1,264 @@
+// Tested by: tests/system/reach_test.py
+
+#include "agent/discovery/checks/reach_watch.hpp"
+
+#include "agent/discovery/checks/tcp_check.hpp"
+#include "coord/base/backoff.hpp"
+#include "coord/base/log.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <fstream>
+#include <utility>
+
+namespace agent::checks {
+namespace {
+
+constexpr std::chrono::milliseconds reach_every{2'000};
+constexpr std::chrono::milliseconds reach_soon{25};  // also the age of a list of sockets at most
+constexpr std::chrono::seconds refused_for{10};
+constexpr std::size_t reach_problems_max = 4;  // of each kind
+
+bool routes_to_loopback(const std::string& interface) {
+    return std::ifstream("/proc/sys/net/ipv4/conf/" + interface + "/route_localnet").get() == '1';
+}
+
+}  // namespace
+
+ReachWatch::ReachWatch(boost::asio::io_context& io,
+                       registry::Registrar& registrar,
+                       CheckRunner& runner,
+                       ReachWatchOptions options)
+    : io_(io), registrar_(registrar), runner_(runner), options_(std::move(options)), timer_(io) {}
+
+void ReachWatch::start() {
+    registrar_.on_registered([this] {
+        const auto soon = std::chrono::steady_clock::now() + 4 * reach_soon;
+        if (!is_looking_ && timer_.expiry() > soon) look_after(4 * reach_soon);
+    });
+    look_after({});
+}
+
+void ReachWatch::stop() {
+    is_stopped_ = true;
+    timer_.cancel();
+}
+
+void ReachWatch::tell(const std::string& id) {
+    if (is_stopped_) return;
+    const auto start = starts_.find(id);
+    if (start != starts_.end()) return registrar_.set_unreachable(id, start->second.why);
+    const auto fault = faults_.find(id);
+    registrar_.set_unreachable(id, fault == faults_.end() ? std::string() : fault->second);
+}
+
+const HostNetwork& ReachWatch::network() {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - network_read_ < reach_soon) return network_;
+    network_read_ = now;
+    network_ = {host::list_listeners(), net::list_own_addresses(), options_.lost_addresses()};
+    if (routes_to_loopback("all")) network_.routed_to_loopback.insert("all");
+    const auto* own = net::find_address(network_.addresses, registrar_.node().address);
+    if (own != nullptr && routes_to_loopback(own->interface))
+        network_.routed_to_loopback.insert(own->interface);
+    return network_;
+}
+
+coord::Task<bool> ReachWatch::accepts(net::HostPort at) {
+    if (at.port == 0) co_return false;
+    CheckDefinition check;
+    check.tcp = net::format(at);
+    check.timeout = std::chrono::milliseconds(500);
+    TcpCheck probe(io_, std::move(check));
+    const auto result = co_await probe.run();
+    co_return result.status.health == Health::passing;
+}
+
+// ---- all instances
+
+void ReachWatch::look_after(std::chrono::milliseconds pause) {
+    if (is_stopped_) return;
+    timer_.expires_after(pause);
+    timer_.async_wait([this](const auto& cancelled) {
+        if (!cancelled && !std::exchange(is_looking_, true)) coord::spawn(io_, "reach", look());
+    });
+}
+
+// Returns the reasons by service id.
+std::map<std::string, std::string> ReachWatch::find_suspects() {
+    std::map<std::string, std::string> suspects;
+    const auto was_silent = std::exchange(silent_, {});
+    on_loopback_.clear();
+    if (registrar_.services().empty()) return suspects;
+    const auto& node = registrar_.node().address;
+    const bool has_other_hosts = !distant_hosts_.empty() || !net::is_loopback_host(node);
+    const auto& now = network();
+    for (const auto& [id, local] : registrar_.services()) {
+        const auto& service = local.definition;
+        const auto at = published_at(service, node);
+        if (has_other_hosts && on_loopback_.size() < reach_problems_max &&
+            net::is_loopback_host(at.host)) {
+            const bool is_meant = !service.address.empty();
+            on_loopback_.push_back(
+                {.name = "address_loopback",
+                 .text = fmt::format("{} is published with {}, which other hosts cannot reach{}",
+                                     id,
+                                     at.host,
+                                     is_meant ? "" : ": set \"address\" in roster.toml"),
+                 .severity = is_meant ? Severity::notice : Severity::problem,
+                 .about = id,
+                 .service = service.name});
+        }
+        if (now.lost.empty() && !now.listeners.contains(at.port) && !was_silent.contains(id))
+            continue;
+        auto reach = judge_reach(service, node, now);
+        if (reach.listening == Listening::there) seen_open_.insert(at.port);
+        if (reach.listening == Listening::nowhere && was_silent.contains(id)) silent_.insert(id);
+        if (reach.listening == Listening::not_there) suspects[id] = std::move(reach.why);
+    }
+    return suspects;
+}
+
+coord::Task<void> ReachWatch::look() {
+    const auto suspects = find_suspects();
+    auto earlier = std::exchange(attempts_, {});
+    std::vector<std::string> well;
+    for (const auto& [id, why] : faults_)
+        if (!suspects.contains(id)) well.push_back(id);
+    for (const auto& id : well) {
+        faults_.erase(id);
+        tell(id);
+    }
+    for (const auto& [id, why] : suspects) {
+        const auto service = registrar_.services().find(id);
+        if (is_stopped_ || service == registrar_.services().end()) continue;
+        const auto at = published_at(service->second.definition, registrar_.node().address);
+        const auto key = net::format(at) + why;
+        auto& attempt = earlier[key];
+        const auto now = std::chrono::steady_clock::now();
+        if (!attempt.is_accepted && (attempt.at == Time() || now - attempt.at >= refused_for)) {
+            attempt.at = now;
+            attempt.is_accepted = co_await accepts(at);
+        }
+        attempts_[key] = attempt;
+        if (attempt.is_accepted)
+            faults_.erase(id);
+        else if (faults_.insert_or_assign(id, why).second)
+            coord::logger("agent.checks").warn("cannot be reached service={} why=\"{}\"", id, why);
+        tell(id);
+    }
+    is_looking_ = false;
+    look_after(reach_every);
+}
+
+// ---- the start of a unit
+
+void ReachWatch::unit_started(const std::string& service_id, Time since) {
+    const auto known = starts_.find(service_id);
+    const bool is_followed = known != starts_.end() && known->second.since == since;
+    if (is_followed) return;
+    starts_[service_id] = {since, "it has started, but does not listen yet"};
+    silent_.erase(service_id);
+    tell(service_id);
+    coord::spawn(io_, "follow start", follow_start(service_id, since));
+}
+
+coord::Task<void> ReachWatch::follow_start(std::string id, Time since) {
+    const auto is_current = [&] {
+        const auto start = starts_.find(id);
+        return !is_stopped_ && start != starts_.end() && start->second.since == since;
+    };
+    const auto patient_until = std::chrono::steady_clock::now() + options_.patience;
+    coord::Backoff backoff(reach_soon, std::chrono::seconds(1));
+    boost::asio::steady_timer pause(io_);
+    for (;;) {
+        pause.expires_after(backoff.next());
+        co_await pause.async_wait(coord::use_tuple);
+        if (!is_current()) co_return;
+        auto why = co_await find_listener_fault(id, pause.expiry() < patient_until);
+        if (why.empty()) why = co_await find_old_result(id, since);
+        if (!is_current()) co_return;
+        if (why.empty()) break;
+        starts_[id].why = std::move(why);
+        tell(id);
+    }
+    starts_.erase(id);
+    faults_.erase(id);
+    tell(id);
+}
+
+coord::Task<std::string> ReachWatch::find_listener_fault(std::string id, bool is_patient) {
+    const auto found = registrar_.services().find(id);
+    if (found == registrar_.services().end()) co_return std::string();
+    const auto at = published_at(found->second.definition, registrar_.node().address);
+    const auto reach = judge_reach(found->second.definition, registrar_.node().address, network());
+    bool is_open = reach.listening == Listening::there;
+    if (!is_open) is_open = co_await accepts(at);
+    const bool is_here = reach.listening != Listening::unknown;
+    if (is_open && is_here) seen_open_.insert(at.port);
+    if (is_open) co_return std::string();
+    if (reach.listening == Listening::not_there) co_return reach.why;
+    if (is_patient || (is_here && seen_open_.contains(at.port)))
+        co_return fmt::format("it has started, but does not listen on port {} yet", at.port);
+    if (is_here) silent_.insert(id);
+    co_return std::string();
+}
+
+// Runs that fail here do not count, so that a slow start is not repaired any sooner. A check that
+// is critical keeps the instance out by itself.
+coord::Task<std::string> ReachWatch::find_old_result(std::string id, Time since) {
+    const auto ids = registrar_.checks_of(id);
+    for (const auto& check_id : ids) {
+        const auto found = registrar_.checks().find(check_id);
+        if (found == registrar_.checks().end()) continue;
+        const auto& check = found->second.definition;
+        const bool is_out = found->second.status.health == Health::critical;
+        bool is_old = false;
+        if (check.kind == CheckKind::ttl) {
+            const auto age = check.ttl - registrar_.ttl_left(check_id);
+            is_old = age > std::chrono::steady_clock::now() - since;
+        } else if (is_polled(check.kind) && !runner_.has_passed(check_id, since)) {
+            const auto status = co_await runner_.try_once(check_id);
+            is_old = status.health == Health::critical;
+            if (!is_old) runner_.confirm(check_id, since);
+        }
+        if (is_old && !is_out)
+            co_return "it has started, but check " + check_id + " has not passed since";
+    }
+    co_return std::string();
+}
+
+// ---- problems
+
+void ReachWatch::publish(const catalog::Publication& publication) {
+    if (!net::is_loopback_host(registrar_.node().address)) return;
+    for (const auto& [before, after] : publication.nodes) {
+        if (before) distant_hosts_.erase(before->record.name);
+        if (!after || after->record.external || distant_hosts_.size() >= reach_problems_max)
+            continue;
+        if (!net::is_loopback_host(after->record.address))
+            distant_hosts_.insert(after->record.name);
+    }
+}
+
+Problems ReachWatch::problems() const {
+    auto problems = on_loopback_;
+    for (const auto& id : silent_) {
+        const auto found = registrar_.services().find(id);
+        if (found == registrar_.services().end()) continue;
+        const auto& service = found->second.definition;
+        problems.push_back({.name = "port_closed",
+                            .text = fmt::format("the unit of {} has started, but nothing listens "
+                                                "on its port {}",
+                                                id,
+                                                service.port),
+                            .about = id,
+                            .service = service.name,
+                            .next_here = "ss -tulpn"});
+        if (problems.size() >= 2 * reach_problems_max) break;
+    }
+    return problems;
+}
+
+}  // namespace agent::checks

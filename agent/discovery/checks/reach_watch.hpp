@@ -1,0 +1,92 @@
+#pragma once
+// Keeps an instance out of the answers while its clients could not reach it.
+//
+// Fed by:  the kernel's list of sockets, every two seconds; DeclaredServices, when a unit starts.
+// Read by: Registrar, which gives the instance a critical check with the reason.
+// Thread:  agent.
+// Holds:   an instance that accepts a connection at its published address is not out, whatever the
+//          list says: NAT leads there. After its unit has started, an instance is out until it
+//          listens and each of its checks has a new result. If its port has never been seen open,
+//          it is out for `patience` only, and is a problem then: NAT may work for other hosts alone.
+
+#include "agent/base/model/problem.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/checks/reach.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "coord/base/async.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace agent::checks {
+
+struct ReachWatchOptions {
+    std::function<std::vector<std::string>()> lost_addresses;
+    std::chrono::milliseconds patience{60'000};
+};
+
+class ReachWatch {
+public:
+    using Time = std::chrono::steady_clock::time_point;
+
+    ReachWatch(boost::asio::io_context& io,
+               registry::Registrar& registrar,
+               CheckRunner& runner,
+               ReachWatchOptions options);
+
+    void start();
+    void stop();
+    // Call it before the check of the unit passes. The service need not be registered yet.
+    void unit_started(const std::string& service_id, Time since);
+    void publish(const catalog::Publication& publication);
+    [[nodiscard]] Problems problems() const;
+
+private:
+    struct Start {
+        Time since;       // of the unit
+        std::string why;  // it is still out
+    };
+    struct Attempt {
+        Time at;
+        bool is_accepted = false;
+    };
+
+    void look_after(std::chrono::milliseconds pause);
+    coord::Task<void> look();
+    std::map<std::string, std::string> find_suspects();
+    const HostNetwork& network();
+    coord::Task<bool> accepts(net::HostPort at);
+    coord::Task<void> follow_start(std::string id, Time since);
+    coord::Task<std::string> find_listener_fault(std::string id, bool is_patient);
+    coord::Task<std::string> find_old_result(std::string id, Time since);
+    void tell(const std::string& id);
+
+    boost::asio::io_context& io_;
+    registry::Registrar& registrar_;
+    CheckRunner& runner_;
+    const ReachWatchOptions options_;
+    boost::asio::steady_timer timer_;
+    HostNetwork network_;
+    Time network_read_;
+    std::set<std::uint16_t> seen_open_;  // ports of services
+    // By service id.
+    std::map<std::string, Start> starts_;
+    std::map<std::string, std::string> faults_;
+    std::set<std::string> silent_;             // they were let in, but nothing listens
+    std::map<std::string, Attempt> attempts_;  // by fault
+    Problems on_loopback_;
+    std::set<std::string> distant_hosts_;  // a few; only while this host publishes loopback
+    bool is_looking_ = false;
+    bool is_stopped_ = false;
+};
+
+}  // namespace agent::checks

@@ -1,0 +1,75 @@
+#include "agent/cluster/authority/address_watch.hpp"
+
+#include "tests/support/temporary_directory.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::authority {
+namespace {
+
+class AddressWatchTest : public testing::Test {
+protected:
+    using Addresses = std::vector<std::string>;
+
+    // With an empty choice, the address is configured.
+    AddressWatch make(const std::string& address) {
+        AddressWatchOptions options{address, directory_.path() / "address"};
+        if (!choice_.empty()) options.choose = [this](const auto&) { return choice_; };
+        options.move = [this](const auto& to) { moves_.push_back(to); };
+        options.list_addresses = [this] { return addresses_; };
+        return {io_, options};
+    }
+    std::size_t count_problems(const std::string& address) {
+        auto watch = make(address);
+        watch.look();
+        watch.look();
+        return watch.problems().size();
+    }
+
+    boost::asio::io_context io_;
+    coord::TemporaryDirectory directory_;
+    net::OwnAddresses addresses_{{"10.0.0.5", 24}};
+    std::string choice_;
+    Addresses moves_;
+};
+
+TEST_F(AddressWatchTest, a_host_moves_after_two_looks_with_the_same_result) {
+    choice_ = "10.0.0.5";
+    auto watch = make("10.0.0.5");
+
+    for (const auto* choice : {"10.0.0.5", "10.0.0.5", "10.0.0.6", "10.0.0.7", "10.0.0.7"}) {
+        choice_ = choice;
+        watch.look();
+    }
+
+    EXPECT_EQ(moves_, Addresses{"10.0.0.7"});
+}
+
+TEST_F(AddressWatchTest, only_the_first_start_with_a_new_address_moves_registrations) {
+    choice_ = "10.0.0.5";
+    EXPECT_EQ(make("10.0.0.5").moved_from(), "");
+    addresses_ = {{"10.0.0.6", 24}};
+    choice_ = "10.0.0.6";
+
+    EXPECT_EQ(make("10.0.0.6").moved_from(), "10.0.0.5");
+
+    auto later = make("10.0.0.6");
+    later.look();
+    EXPECT_EQ(later.moved_from(), "");
+    EXPECT_EQ(later.lost(), Addresses{"10.0.0.5"});
+}
+
+TEST_F(AddressWatchTest, a_configured_address_is_missed_also_after_a_restart) {
+    EXPECT_EQ(count_problems("10.0.0.5"), 0U);
+    addresses_ = {{"192.168.1.5", 24}};
+
+    EXPECT_EQ(count_problems("10.0.0.5"), 1U);
+}
+
+TEST_F(AddressWatchTest, an_address_that_it_never_had_may_be_behind_nat) {
+    EXPECT_EQ(count_problems("203.0.113.9"), 0U);
+    EXPECT_EQ(count_problems("10.0.0.9"), 1U);
+}
+
+}  // namespace
+}  // namespace agent::authority
