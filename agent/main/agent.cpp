@@ -178,6 +178,7 @@ void Agent::list_parts() {
     parts_.add(polling_sinks_);
     parts_.add(sinks_);
     parts_.add(observation_);
+    parts_.add(gate_);
     parts_.add(files_);
     parts_.add(jobs_);
     parts_.add(repairer_);
@@ -391,12 +392,22 @@ std::unique_ptr<jobs::Launcher> Agent::make_launcher() {
     });
 }
 
+gate::GateOptions Agent::gate_options() {
+    return {node_.name,
+            [this] { return clock_.now_ms(); },
+            [this](const auto& id) {
+                return !registrar_.services().contains(id) ||
+                       registrar_.service_health(id) == Health::critical;
+            }};
+}
+
 repair::RepairHooks Agent::hooks() {
     return make_repair_hooks(surroundings(), observation_, notes_, *launcher_);
 }
 
 files::KeeperOptions Agent::files_options() {
-    return {node_.name, config_.files, config_.data_dir, [this] { return status_.is_ready(); }};
+    return {
+        node_.name, config_.files, config_.data_dir, [this] { return status_.is_ready(); }, gate_};
 }
 
 files::VersionStoreOptions Agent::version_store_options() {

@@ -28,6 +28,7 @@
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/following/following.hpp"
+#include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/nss/name_links.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
@@ -96,6 +97,7 @@ private:
     [[nodiscard]] Surroundings surroundings();
     [[nodiscard]] jobs::JobEngineOptions job_engine_options();
     [[nodiscard]] std::unique_ptr<jobs::Launcher> make_launcher();
+    [[nodiscard]] gate::GateOptions gate_options();
     [[nodiscard]] repair::RepairHooks hooks();
     [[nodiscard]] files::KeeperOptions files_options();
     [[nodiscard]] files::VersionStoreOptions version_store_options();
@@ -169,9 +171,11 @@ private:
         client_, journal_, {node_.name, [this] { return clock_.now_ms(); }, core_.is_embedded()}};
     coordination::Coordination coordination_{client_};
     std::unique_ptr<jobs::Launcher> launcher_ = make_launcher();
+    gate::Gate gate_{client_, catalog_, gate_options()};
     jobs::CommandHandler commands_{
         io_,
         *launcher_,
+        gate_,
         {config_.commands, jobs::OwnServices{node_.name, registrar_, runner_, catalog_}}};
     files::Keeper files_{client_, jobs_, registrar_, runner_, files_options()};
     files::VersionStore version_store_{client_, jobs_, version_store_options()};
@@ -181,7 +185,7 @@ private:
     sinks::PollingSinks polling_sinks_{io_, sink_options_.report};
     nss::NameLinks name_links_{io_, link_options(), [this] { name_links_.publish(everything()); }};
     host::AgentStatus status_{io_, status_options()};
-    repair::Repairer repairer_{client_, hooks(), config_.repair};
+    repair::Repairer repairer_{client_, gate_, hooks(), config_.repair};
     http::Server http_{http_options(), http_parts()};
     Parts parts_;
 

@@ -7,17 +7,30 @@
 #include <boost/range/adaptor/reversed.hpp>
 
 #include <map>
+#include <utility>
 
 namespace http {
 namespace {
 
 namespace jobs = agent::jobs;
 
+// To its readers, a task that has no permit yet is still waiting.
+bool is_at_gate(const jobs::JobEntry& entry, const std::string& host) {
+    const auto* const task = entry.find_task(host);
+    return task != nullptr && task->value.waits && task->value.state == jobs::TaskState::running;
+}
+
 json::object encode_summary(jobs::Number number, const jobs::JobEntry& entry) {
     const auto& stored = *entry.job;
     auto out = encode_job_record(number, stored.value);
     std::map<jobs::TaskState, std::size_t> counts;
-    for (const auto& host : stored.value.hosts) ++counts[entry.state_of(host)];
+    bool has_said_why = false;
+    for (const auto& host : stored.value.hosts) {
+        const bool waits = is_at_gate(entry, host);
+        ++counts[waits ? jobs::TaskState::waiting : entry.state_of(host)];
+        if (waits && !std::exchange(has_said_why, true))
+            out["Why"] = text(host + " waits: " + entry.find_task(host)->value.why);
+    }
     auto& by_state = out["Counts"].emplace_object();
     for (const auto& [state, count] : counts) by_state[jobs::word(state)] = count;
     out["CreatedMs"] = stored.created_ms;
@@ -40,6 +53,7 @@ json::object encode_task(const jobs::JobEntry& entry, const std::string& host) {
     const auto task =
         stored != nullptr ? stored->value : jobs::HostTask{.state = entry.state_of(host)};
     auto out = fields_json(task, &agent::Keys::consul, agent::Defaults::written);
+    if (is_at_gate(entry, host)) out["State"] = jobs::word(jobs::TaskState::waiting);
     out["Node"] = text(host);
     out["UpdatedMs"] = stored != nullptr ? stored->changed_ms : 0;
     return out;

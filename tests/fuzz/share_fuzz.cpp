@@ -2,7 +2,9 @@
 //
 // The input is tried as each of them; its lines are the names of znodes.
 
-#include "agent/fleet/repair/permits.hpp"
+#include "agent/discovery/gate/planned_work.hpp"
+#include "agent/discovery/gate/rule.hpp"
+#include "agent/fleet/repair/cluster_budget.hpp"
 #include "agent/fleet/shares/records.hpp"
 #include "agent/fleet/shares/worker_request.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
@@ -19,8 +21,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         expect(shares::decode_worker(encode(*worker)).value().parts == worker->parts);
     if (const auto ticket = shares::parse_ticket(text))
         expect(shares::parse_ticket(format(*ticket)).value().version == ticket->version);
-    if (const auto claim = agent::repair::decode_claim(text))
-        agent::repair::find_obstacle({{"host1", *claim}}, "host2", {"web", 1, true});
+    if (const auto held = agent::gate::decode_permits("host1", text).value) {
+        const agent::gate::PlannedWork planned{{std::make_shared<agent::gate::HostPermits>(*held)}};
+        (void)planned.find_instance("host1", "web", "web", 0);
+        agent::repair::find_obstacle(planned.hosts, "host2", {"web", 1, true});
+        agent::gate::judge(
+            "host2",
+            {.instances = {{"web", "web"}}},
+            {planned.hosts, [](const auto&) { return nullptr; }, [](const auto&) { return 2U; }});
+    }
 
     const auto parts = shares::decode_size(text).value_or(100);
     std::vector<std::string> names;

@@ -28,6 +28,9 @@ void add_job_flags(CLI::App& command, JobFlags& flags) {
     command.add_flag("--stop-on-failure",
                      targets.stops_on_failure,
                      "Begin on no further host once one has failed");
+    command.add_flag("--force",
+                     targets.is_forced,
+                     "Go on even if that leaves a service too few serving instances");
     command.add_flag("--dry-run", targets.is_dry_run, "List the hosts, and do nothing");
     command.add_option("--reason", targets.reason, "Why, for the journal")->type_name("TEXT");
     add_duration(command,

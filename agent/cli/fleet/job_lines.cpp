@@ -46,11 +46,13 @@ std::string JobLines::take(const ShownJob& job) {
     for (const auto& task : job.tasks) {
         using State = jobs::TaskState;
         // The summary counts these.
-        if (task.state == State::waiting || task.state == State::ordered ||
+        if ((task.state == State::waiting && task.why.empty()) || task.state == State::ordered ||
             task.state == State::skipped)
             continue;
         auto& printed = printed_[task.node];
         if (printed.step != task.step) printed = {task.step, {}, 0};
+        if (!task.warning.empty() && !std::exchange(printed.has_warned, true))
+            lines += printable(task.node) + ": warning: " + printable(task.warning) + "\n";
         const auto of_push = find_push_word(task);
         auto state = paint_job_state(console_, of_push.empty() ? jobs::word(task.state) : of_push);
         if (!task.why.empty()) state += ": " + printable(task.why);

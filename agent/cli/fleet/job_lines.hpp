@@ -26,6 +26,7 @@ private:
         std::string step;
         std::string state;  // with its reason or progress
         std::int64_t output_bytes = 0;
+        bool has_warned = false;
     };
 
     static std::string take_output(const ShownTask& task, Printed& printed);

@@ -21,7 +21,8 @@ ShownTask read_task(const JsonReader& in) {
                    in.text("Output"),
                    in.number("OutputBytes"),
                    {},
-                   in.text("Text")};
+                   in.text("Text"),
+                   in.text("Warning")};
     if (const auto* state = in.find("State")) read_value(in, "State", *state, task.state);
     if (in.has("Percent")) task.percent = in.number("Percent", 0, whole_percent);
     return task;

@@ -34,6 +34,7 @@ struct ShownTask {
     std::int64_t output_bytes = 0;
     std::optional<std::int64_t> percent;
     std::string text;  // of its progress
+    std::string warning = {};
 };
 
 struct ShownJob {

@@ -14,8 +14,11 @@ std::string
 format_job_table(const Console& console, const std::vector<ShownJob>& jobs, std::size_t ended_max) {
     std::vector<Row> rows{{"JOB", "WHAT", "STATE", "PROGRESS", "HOSTS", "AGE", "BY"}};
     std::size_t ended = 0;
+    std::string waits;
     for (const auto& job : jobs) {
         if (job.state != "running" && ++ended > ended_max) continue;
+        if (job.state == "running" && !job.why.empty())
+            waits += "job " + std::to_string(job.id) + ": " + printable(job.why) + "\n";
         rows.push_back({std::to_string(job.id),
                         printable(job.title),
                         paint_job_state(console, job.state),
@@ -25,10 +28,10 @@ format_job_table(const Console& console, const std::vector<ShownJob>& jobs, std:
                         printable(job.by)});
     }
     if (rows.size() == 1) return {};
-    return format_table(std::move(rows)) + (ended > ended_max
-                                                ? "and " + std::to_string(ended - ended_max) +
-                                                      " earlier ones: 'roster jobs --all'\n"
-                                                : "");
+    return format_table(std::move(rows)) + waits +
+           (ended > ended_max ? "and " + std::to_string(ended - ended_max) +
+                                    " earlier ones: 'roster jobs --all'\n"
+                              : "");
 }
 
 std::string format_progress_table(const Console& console, const std::vector<ShownProgress>& all) {
@@ -78,6 +81,7 @@ std::string format_job(const Console& console, const ShownJob& job) {
             task.percent && task.why.empty() ? format_progress(*task.percent, task.text) : task.why;
         rows.push_back(
             {node, paint_job_state(console, jobs::word(task.state)), or_dash(printable(details))});
+        if (!task.warning.empty()) outputs += node + ": warning: " + printable(task.warning) + "\n";
         if (std::cmp_greater(task.output_bytes, task.output.size()))
             outputs +=
                 node + " | [only the end of " + std::to_string(task.output_bytes) + " bytes]\n";

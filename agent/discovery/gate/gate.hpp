@@ -10,7 +10,9 @@
 //          but no master.
 // Fails:   without the core, the answer is `unknown`. Other changes of the znode are retried.
 
+#include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/gate/own_permits.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
 #include "agent/discovery/gate/rule.hpp"
 #include "coord/base/metrics.hpp"
@@ -20,14 +22,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 namespace agent::gate {
 
 inline constexpr std::chrono::hours permit_lasts_max{50};
-// After a restart of the agent, holders have this long to take their permits again.
-inline constexpr std::chrono::seconds inherited_lasts{15};
 
 struct Request {
     Permit permit;                            // replaces that of the same holder
@@ -36,6 +37,8 @@ struct Request {
     std::chrono::milliseconds settling{};     // see Situation
     // A further condition. Returns why it must wait; empty: it need not.
     std::function<std::string(const AllPermits& held)> find_obstacle = {};
+    // wait() adds the services that it has waited for: the last instance stays if the others vanish.
+    std::set<std::string> had_several = {};
 };
 
 struct GateOptions {
@@ -69,14 +72,17 @@ public:
     // Tries until it has the permit, `patience` has passed, or `waiting` gives up.
     coord::Task<Verdict> wait(Request request, std::chrono::milliseconds patience, Waiting waiting);
     // Holds a permit without asking or waiting. Others see it as soon as the core takes it.
-    void seize(Request request);
-    // Moves the deadline. Returns false if the holder has no permit.
+    void seize(const Request& request);
+    // Moves the deadline. Returns false if the holder has no permit. After a restart of the agent,
+    // holders have `inherited_lasts` to do so.
     bool renew(const std::string& holder, std::chrono::milliseconds lasts);
     // Call it when the instances serve again, or the tree says that they do not.
     void release(const std::string& holder);
     void set_unmended(std::vector<std::string> services);  // see HostPermits
 
     [[nodiscard]] const HostPermits& own() const;
+    // Those who wait say so themselves.
+    [[nodiscard]] Problems problems() const { return {}; }
     [[nodiscard]] std::vector<coord::Metric> metrics() const;  // from any thread
 
 private:

@@ -30,6 +30,7 @@ struct Verdict {
     Answer answer = Answer::go;
     // "web would have no serving instance left". With `go` it is a warning, and usually empty.
     std::string why = {};
+    std::string service = {};  // that `why` is about, if any
 
     [[nodiscard]] bool may_go() const { return answer == Answer::go; }
     bool operator==(const Verdict&) const = default;

@@ -1,11 +1,12 @@
 #include "agent/fleet/files/keeper.hpp"
 
+#include "agent/base/host/async_mutex.hpp"
 #include "agent/base/host/root_helper.hpp"
-#include "agent/fleet/files/async_mutex.hpp"
 #include "agent/fleet/files/install.hpp"
 #include "agent/fleet/files/rollout.hpp"
 #include "agent/fleet/files/root_install.hpp"
 #include "agent/fleet/files/service_trial.hpp"
+#include "agent/fleet/jobs/task_permit.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
@@ -23,6 +24,9 @@ namespace {
 constexpr std::chrono::milliseconds first_retry{500};
 constexpr std::chrono::milliseconds look_interval{300'000};  // finds edits; the longest retry
 constexpr std::chrono::seconds report_patience{2};
+constexpr std::chrono::minutes gate_patience{10};
+constexpr std::chrono::seconds gate_settling{2};
+constexpr int timeouts_of_activation = 5;  // check, reload and trial, and the last two to go back
 // An offer lists the names that the host takes, as far as they fit into its znode.
 constexpr std::size_t offered_name_bytes_max = jobs::offers_bytes_max / 2;
 constexpr std::size_t bytes_per_offered_name = 6;  // of JSON; escapes may double a name
@@ -39,7 +43,7 @@ struct KeptSet {
     }
 
     config::FilesConfig config;
-    AsyncMutex mutex;
+    host::AsyncMutex mutex;
     boost::asio::steady_timer timer;  // until the next look
     coord::Backoff retry{first_retry, look_interval};
     std::optional<InstalledVersion> installed;
@@ -191,7 +195,11 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         if (plan.take && !result.failed()) {
             settle(set, *decision, set.report.error);
             if (!options.knows_servers()) co_return false;
+            auto request = gate_request(set);
+            request.permit.holder = "files " + set.config.set;
+            options.gate.seize(request);
             result = co_await take(set, *plan.take);
+            options.gate.release(request.permit.holder);
         }
         if (result.failed() && result.why() != set.report.error)
             coord::logger("agent.files")
@@ -231,6 +239,22 @@ struct Keeper::State : std::enable_shared_from_this<State> {
     }
 
     // ---- installing
+
+    [[nodiscard]] gate::Request gate_request(const KeptSet& set) const {
+        gate::Request request{.permit = {.work = gate::Work::push},
+                              .lasts = timeouts_of_activation * set.config.timeout,
+                              .settling = gate_settling};
+        const auto& wanted = set.config.services;
+        for (const auto& [id, service] : registrar.services()) {
+            const auto& name = service.definition.name;
+            const auto is_it = [&name, &id = id](const auto& one) {
+                return one == id || one == name;
+            };
+            if (std::any_of(wanted.begin(), wanted.end(), is_it))
+                request.permit.instances.push_back({name, id});
+        }
+        return request;
+    }
 
     coord::Task<InstallReply> ask(KeptSet& set, InstallRequest request) {
         if (set.is_removed) co_return InstallReply{"the host no longer takes this set"};
@@ -309,8 +333,13 @@ struct Keeper::State : std::enable_shared_from_this<State> {
             co_return;
         }
         const auto set = found->second;
-        const auto lock = co_await set->mutex.lock();
         const bool is_vote = task.step == stage_step;
+        jobs::TaskPermit permit(options.gate, claimed);
+        if (!is_vote) {
+            const bool may_go = co_await permit.take(gate_request(*set), gate_patience);
+            if (!may_go) co_return;
+        }
+        const auto lock = co_await set->mutex.lock();
         coord::Fallible result;
         if (is_vote)
             result = co_await stage(*set, *label, task.params.contains(overwrite_param));

@@ -6,11 +6,13 @@
 // Read by: VersionStore, through the host's report; Registrar, which learns which services must wait.
 // Thread:  agent. metrics() may be called from any thread.
 // Holds:   a version is activated only if the decision, read at that moment, allows it. In a new
-//          session, the services of a set are critical until the host has its decided version.
+//          session, the services of a set are critical until the host has its decided version. Each
+//          activation holds a permit for the services of its set; only that of a task may wait for it.
 // Fails:   the task and the report say why. Catching up is retried, at least every five minutes.
 
 #include "agent/base/config/settings/files.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/fleet/jobs/job_engine.hpp"
 #include "agent/fleet/jobs/task_handler.hpp"
@@ -29,6 +31,7 @@ struct KeeperOptions {
     std::vector<config::FilesConfig> sets;
     std::filesystem::path data_dir;
     std::function<bool()> knows_servers;  // so that JobEngine::check_enabled() is reliable
+    gate::Gate& gate;
 };
 
 class Keeper final : public jobs::TaskHandler {

@@ -1,12 +1,12 @@
 #include "agent/fleet/files/root_install.hpp"
 
 #include "agent/base/config/config.hpp"
+#include "agent/base/host/async_mutex.hpp"
 #include "agent/base/host/trusted_config.hpp"
 #include "agent/base/host/writers.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/plain_name.hpp"
-#include "agent/fleet/files/async_mutex.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
@@ -73,7 +73,7 @@ private:
     boost::asio::io_context& io_;
     std::filesystem::path config_;
     boost::asio::thread_pool disk_{2};
-    std::map<std::string, AsyncMutex> mutexes_;  // by set
+    std::map<std::string, host::AsyncMutex> mutexes_;  // by set
 };
 
 }  // namespace

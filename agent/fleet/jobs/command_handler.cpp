@@ -3,6 +3,7 @@
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
+#include "agent/fleet/jobs/task_permit.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -41,7 +42,8 @@ public:
                handler.launcher_,
                request_for(*claimed_),
                [this] { return claimed_->is_abandoned(); }),
-          pause_(handler.io_) {
+          pause_(handler.io_),
+          permit_(handler.gate_, *claimed_) {
         const auto& all = options_.commands;
         const auto found = std::find_if(
             all.begin(), all.end(), [this](const auto& one) { return one.name == task_.name; });
@@ -51,6 +53,8 @@ public:
     coord::Task<void> perform() {
         const auto checked = co_await run_.call(RunVerb::check);
         if (checked.state != RunState::missing) co_return end(TaskState::refused, checked.error);
+        const bool may_go = co_await permit_.take(gate_request(), command_.recovery);
+        if (!may_go) co_return;
         remember(checked);
         if (!co_await claimed_->commit()) co_return;
         if (task_.is_cancelled) co_return end(TaskState::cancelled, "before it began");
@@ -63,6 +67,7 @@ public:
     coord::Task<void> resume() {
         if (!task_.memo.contains(boot_key))
             co_return end(TaskState::failed, "its agent restarted before it began the command");
+        permit_.resume(gate_request());
         if (!task_.memo.contains(ended_key)) {
             task_.state = TaskState::running;
             task_.why.clear();
@@ -84,6 +89,24 @@ private:
     void end(TaskState state, std::string why) {
         task_.state = state;
         task_.why = std::move(why);
+    }
+
+    // Whether none of the services that the job is for serves here, so that it can only mend them.
+    [[nodiscard]] bool is_recovery() const {
+        if (task_.services.empty() || command_.reboots) return false;
+        const auto serving = options_.find_serving(std::nullopt).instances;
+        return std::none_of(serving.begin(), serving.end(), [this](const auto& one) {
+            return std::count(task_.services.begin(), task_.services.end(), fold_case(one.first)) >
+                   0;
+        });
+    }
+
+    [[nodiscard]] gate::Request gate_request() const {
+        return {
+            .permit = {.work = gate::Work::job, .is_whole_host = true, .reboots = command_.reboots},
+            .lasts = command_.timeout + command_.recovery + options_.settling,
+            .is_forced = command_.recovery.count() == 0 || is_recovery(),
+            .settling = options_.settling};
     }
 
     // The boot is empty if systemd has not answered.
@@ -200,6 +223,7 @@ private:
                    net::short_duration(patience) + " in vain for " + missing;
         const auto failure = task_.is_cancelled ? TaskState::cancelled : TaskState::failed;
         end(why.empty() ? TaskState::done : failure, why);
+        permit_.release();  // before the next host has its task
         if (co_await claimed_->commit()) co_await run_.call(RunVerb::release);
     }
 
@@ -209,14 +233,16 @@ private:
     LaunchedRun run_;
     config::CommandConfig command_;  // with its defaults if the host allows it no more
     boost::asio::steady_timer pause_;
+    TaskPermit permit_;
     Serving before_;  // empty in a later process
     bool has_rebooted_ = false;
 };
 
 CommandHandler::CommandHandler(boost::asio::io_context& io,
                                Launcher& launcher,
+                               gate::Gate& gate,
                                CommandHandlerOptions options)
-    : io_(io), launcher_(launcher), options_(std::move(options)) {}
+    : io_(io), launcher_(launcher), gate_(gate), options_(std::move(options)) {}
 
 coord::Task<void> CommandHandler::perform(std::shared_ptr<ClaimedTask> claimed) {
     Run run(*this, std::move(claimed));

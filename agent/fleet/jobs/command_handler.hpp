@@ -6,9 +6,11 @@
 // Thread:  agent.
 // Holds:   a task is done when the command has succeeded, the host has booted again if it should, and
 //          every service that served before serves again. All that is needed to go on after a restart
-//          or a reboot is committed in the task before the command starts.
+//          or a reboot is committed in the task before the command starts. It holds a permit for
+//          the whole host until then, because the command may touch any service.
 
 #include "agent/base/config/settings/commands.hpp"
+#include "agent/discovery/gate/gate.hpp"
 #include "agent/fleet/jobs/launcher.hpp"
 #include "agent/fleet/jobs/own_services.hpp"
 #include "agent/fleet/jobs/task_handler.hpp"
@@ -31,7 +33,10 @@ struct CommandHandlerOptions {
 
 class CommandHandler : public TaskHandler {
 public:
-    CommandHandler(boost::asio::io_context& io, Launcher& launcher, CommandHandlerOptions options);
+    CommandHandler(boost::asio::io_context& io,
+                   Launcher& launcher,
+                   gate::Gate& gate,
+                   CommandHandlerOptions options);
 
     coord::Task<void> perform(std::shared_ptr<ClaimedTask> claimed) override;
     coord::Task<void> resume(std::shared_ptr<ClaimedTask> claimed) override;
@@ -43,6 +48,7 @@ private:
 
     boost::asio::io_context& io_;
     Launcher& launcher_;
+    gate::Gate& gate_;
     CommandHandlerOptions options_;
 };
 

@@ -1,5 +1,6 @@
 #include "agent/fleet/jobs/host_choice.hpp"
 
+#include "agent/discovery/gate/rule.hpp"
 #include "agent/fleet/jobs/selector.hpp"
 
 #include <algorithm>
@@ -11,6 +12,8 @@
 
 namespace agent::jobs {
 namespace {
+
+constexpr std::size_t chosen_services_max = 16;
 
 // A host with an agent, alone or with one of its instances.
 struct Candidate {
@@ -64,6 +67,16 @@ public:
             if (!value.empty()) return selector_[i].name + "=" + value;
         }
         return {};
+    }
+
+    // Returns the services that the terms have matched; none if they are many.
+    [[nodiscard]] std::vector<std::string> list_services() const {
+        std::set<std::string> names;
+        for (std::size_t i = 0; i < selector_.size(); ++i)
+            if (selector_[i].key == Term::Key::service)
+                names.insert(known_[i].begin(), known_[i].end());
+        if (names.size() > chosen_services_max) return {};
+        return {names.begin(), names.end()};
     }
 
     void add_hosts(Job& job) const {
@@ -149,6 +162,36 @@ void sort_hosts(std::vector<std::string>& hosts) {
     });
 }
 
+// Hosts with an instance that does not serve come first. Those that the gate would stop now come
+// last, when the others may have recovered.
+void order_for_gate(Job& job, const Fleet& fleet) {
+    std::set<std::string_view> broken;
+    std::set<std::string_view> needed;
+    for (const auto& service : fleet.catalog.services) {
+        const bool is_chosen =
+            job.services.empty() ||
+            std::binary_search(job.services.begin(), job.services.end(), fold_case(service->name));
+        if (!is_chosen) continue;
+        std::vector<std::string_view> serving;
+        for (const auto& instance : service->instances) {
+            if (gate::serves(instance))
+                serving.push_back(instance.record.node());
+            else
+                broken.insert(instance.record.node());
+        }
+        const auto expected = fleet.find_expected(service->name);
+        if (std::max(expected, service->instances.size()) > 1 &&
+            serving.size() <= gate::count_needed(expected))
+            needed.insert(serving.begin(), serving.end());
+    }
+    const auto last =
+        std::stable_partition(job.hosts.begin(), job.hosts.end(), [&](const auto& host) {
+            return !needed.contains(host);
+        });
+    std::stable_partition(
+        job.hosts.begin(), last, [&](const auto& host) { return broken.contains(host); });
+}
+
 // A share is rounded down, but one host may always act.
 std::uint32_t count_batch(const Batch& batch, std::size_t hosts) {
     constexpr std::int64_t percent = 100;
@@ -160,7 +203,8 @@ std::uint32_t count_batch(const Batch& batch, std::size_t hosts) {
 using Places = std::map<std::string_view, std::uint32_t>;  // in the job's hosts
 using Groups = std::set<std::set<std::uint32_t>>;
 
-// A service on a single host cannot be spared, and one on more hosts than a batch has needs no care.
+// Hosts do not ask the gate if they or the master run release 0.3.0. A service on a single host cannot
+// be spared, and one on more hosts than a batch has needs no care.
 void group_services(const Job& job, const Places& places, const Fleet& fleet, Groups& to) {
     for (const auto& service : fleet.catalog.services) {
         std::set<std::uint32_t> group;
@@ -193,7 +237,7 @@ void find_groups(Job& job, const Fleet& fleet) {
     Places places;
     for (const auto& host : job.hosts) places.emplace(host, places.size());
     Groups groups;
-    if (job.batch > 0) group_services(job, places, fleet, groups);
+    if (job.batch > 0 && !job.is_forced) group_services(job, places, fleet, groups);
     group_servers(job, places, fleet, groups);
     for (const auto& group : groups) job.groups.emplace_back(group.begin(), group.end());
 }
@@ -234,6 +278,9 @@ Parsed<Job> address(Job job, const Targets& targets, const Fleet& fleet) {
     if (job.hosts.size() > hosts_max)
         return {{}, "a job can have at most " + std::to_string(hosts_max) + " hosts"};
     job.batch = batch.value ? count_batch(*batch.value, job.hosts.size()) : 0;
+    job.is_forced = targets.is_forced;
+    job.services = survey.list_services();
+    if (job.batch > 0) order_for_gate(job, fleet);
     if (job.batch != 1) find_groups(job, fleet);
     job.stops_on_failure = targets.stops_on_failure;
     job.reason = targets.reason;

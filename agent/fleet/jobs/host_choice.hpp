@@ -23,9 +23,13 @@ struct Fleet {
     std::function<bool(const std::string& host)> is_eligible = {};
     // Whether the job would reboot this host.
     std::function<bool(const std::string& host)> reboots = [](const auto&) { return false; };
+    // How many instances of this service should serve; 0: there is no number.
+    std::function<std::size_t(const std::string& service)> find_expected = [](const auto&) {
+        return 0U;
+    };
 };
 
-// Returns the job with its hosts, its batch and its groups. An absent host is in `away` if it may
+// Returns the job with its hosts in the order of their turns, its batch and its groups. An absent host is in `away` if it may
 // match, and among the hosts if it was named and surely matches. With `is_eligible`, it is in `away`
 // only if it surely matches, and otherwise in `left_out`.
 Parsed<Job> address(Job job, const Targets& targets, const Fleet& fleet);

@@ -49,6 +49,7 @@ std::string encode(const Offers& offers) { return write_record(offers); }
 
 std::string encode(HostTask task) {
     task.why = valid_utf8(task.why, why_bytes_max);
+    task.warning = valid_utf8(task.warning, why_bytes_max);
     task.output = output_as_text(task.output);
     return write_record(task);
 }

@@ -62,8 +62,8 @@ struct Job {
     std::vector<std::string> hosts = {};
     std::vector<std::string> away = {};  // chosen, but without an agent: they get no task
     std::uint32_t batch = 0;             // hosts that act at the same time; 0: all
-    // Places in `hosts`. The hosts of a group must not act all at once: they have all instances of a
-    // service, or are servers of the core.
+    // Places in `hosts`. The hosts of a group must not act all at once: they are servers of the core,
+    // or have all instances of a service.
     std::vector<std::vector<std::uint32_t>> groups = {};
     bool stops_on_failure = false;
     std::vector<Write> decision = {};  // committed when the last of several steps begins
@@ -76,6 +76,8 @@ struct Job {
     std::string cancelled_by = {};
     // Hosts without an agent whose zone, tags or metadata would decide. They are not chosen.
     std::vector<std::string> left_out = {};
+    bool is_forced = false;                  // the gate only warns
+    std::vector<std::string> services = {};  // by which the hosts were chosen, in lower case
 
     bool operator==(const Job&) const = default;
 };
@@ -131,6 +133,13 @@ struct HostTask {
     std::int64_t patience_ms = 0;   // how long the host may be away while it acts
     bool is_down = false;           // services that it took out of service have not come back
     Params memo = {};               // what the host needs to go on after a restart of its agent
+    // For the gate. The master copies these from the job; one of release 0.3.0 does not.
+    std::uint32_t batch = 0;
+    bool is_forced = false;
+    std::vector<std::string> services = {};
+    // From the host:
+    bool waits = false;        // it is `running`, but has no permit yet: see `why`
+    std::string warning = {};  // why the gate would have stopped it
 
     bool operator==(const HostTask&) const = default;
 };
@@ -178,6 +187,8 @@ constexpr auto fields_of(const Job*) {
         Field{&Job::state, {.consul = "State", .znode = "state"}},
         Field{&Job::why, {.consul = "Why", .znode = "why"}},
         Field{&Job::cancelled_by, {.consul = "CancelledBy", .znode = "cancelledBy"}},
+        Field{&Job::is_forced, {.consul = "Force", .znode = "force"}},
+        Field{&Job::services, {.znode = "services"}},
     };
 }
 constexpr auto fields_of(const HostTask*) {
@@ -198,6 +209,11 @@ constexpr auto fields_of(const HostTask*) {
         Field{&HostTask::patience_ms, {.znode = "patience"}},
         Field{&HostTask::is_down, {.znode = "down"}},
         Field{&HostTask::memo, {.znode = "memo"}},
+        Field{&HostTask::batch, {.znode = "batch"}},
+        Field{&HostTask::is_forced, {.znode = "force"}},
+        Field{&HostTask::services, {.znode = "services"}},
+        Field{&HostTask::waits, {.znode = "waits"}},
+        Field{&HostTask::warning, {.consul = "Warning", .znode = "warning"}},
     };
 }
 constexpr auto fields_of(const Offer*) {

@@ -145,6 +145,10 @@ struct JobEngine::State {
                 return cache->index().is_offered(host, request.job);
             };
         fleet.reboots = [&](const auto& host) { return reboots(host, request.job); };
+        fleet.find_expected = [this](const auto& service) {
+            const auto found = expected.find(fold_case(service));
+            return found == expected.end() ? 0 : found->second;
+        };
         auto addressed = address(request.job, request.targets, fleet);
         if (!addressed.value) return refuse(Refusal::invalid, std::move(addressed.error));
         auto& job = *addressed.value;
@@ -225,7 +229,8 @@ struct JobEngine::State {
     coord::Client& client;
     const catalog::Catalog& catalog;
     const JobEngineOptions options;
-    bool knows_hosts = false;  // the catalog is up to date
+    std::map<std::string, std::size_t> expected;  // on servers: by service, in lower case
+    bool knows_hosts = false;                     // the catalog is up to date
     std::map<std::string, std::shared_ptr<const catalog::NodeView>> servers;
     bulletins::HostsBulletin hosts;
     TaskReceiver receiver;
@@ -273,6 +278,15 @@ void JobEngine::publish(const catalog::Publication& publication) {
     if (publication.nodes.empty() && knew == state_->knows_hosts) return;
     state_->receiver.look();
     state_->wake_dispatcher();
+}
+
+void JobEngine::publish(const expectations::Expectations& expectations) {
+    if (!state_->cache) return;
+    for (const auto& [before, after] : expectations.changes) {
+        if (before) state_->expected.erase(fold_case(before->service));
+        if (after && after->expectation.number())
+            state_->expected[fold_case(after->service)] = *after->expectation.number();
+    }
 }
 
 void JobEngine::publish(const bulletins::Bulletins& bulletins) { state_->hosts = bulletins.hosts; }

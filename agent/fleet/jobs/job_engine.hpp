@@ -10,6 +10,7 @@
 #include "agent/base/net/http_client.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/expectations/expectation.hpp"
 #include "agent/fleet/jobs/job_request.hpp"
 #include "agent/fleet/jobs/task_handler.hpp"
 #include "coord/base/fallible.hpp"
@@ -57,6 +58,7 @@ public:
     void on_session_state(coord::SessionState state);
     void publish(const catalog::Publication& publication);
     void publish(const bulletins::Bulletins& bulletins);
+    void publish(const expectations::Expectations& expectations);
     void begin(coord::Zxid fence);  // as the master
     void end();
 

@@ -22,6 +22,7 @@ struct Targets {
     bool stops_on_failure = false;
     bool is_dry_run = false;  // choose the hosts, and write nothing
     std::string reason = {};
+    bool is_forced = false;  // the gate only warns
 
     bool operator==(const Targets&) const = default;
 };
@@ -34,6 +35,7 @@ constexpr auto fields_of(const Targets*) {
         Field{&Targets::stops_on_failure, {.consul = "StopOnFailure", .znode = "StopOnFailure"}},
         Field{&Targets::is_dry_run, {.consul = "DryRun", .znode = "DryRun"}},
         Field{&Targets::reason, {.consul = "Reason", .znode = "Reason"}},
+        Field{&Targets::is_forced, {.consul = "Force", .znode = "Force"}},
     };
 }
 

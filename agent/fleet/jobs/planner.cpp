@@ -196,6 +196,9 @@ private:
                       job_.steps[job_.step],
                       job_.by,
                       planner_.fence_};
+        task.batch = job_.batch;
+        task.is_forced = job_.is_forced;
+        task.services = job_.services;
         const auto presence = situation_.find_host(host);
         if (presence == Presence::away) {
             task.state = TaskState::lost;

@@ -2,7 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/fleet/repair/attempts.hpp"
-#include "agent/fleet/repair/permits.hpp"
+#include "agent/fleet/repair/cluster_budget.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -51,6 +51,16 @@ std::string name_of(const Repairable& repairable) {
     return repairable.checks.empty() ? "the disk" : "check " + repairable.checks.front();
 }
 
+std::string holder_for(const Repairable& repairable) { return "repair of " + name_of(repairable); }
+
+gate::Request request_for(const Repairable& repairable) {
+    gate::Request request{.permit = {.holder = holder_for(repairable), .work = gate::Work::repair},
+                          .lasts = gate::permit_lasts_max};
+    if (!repairable.service.empty())
+        request.permit.instances.push_back({repairable.service, repairable.id});
+    return request;
+}
+
 std::string count_times(std::size_t count) {
     return count == 1 ? "once" : std::to_string(count) + " times";
 }
@@ -66,11 +76,14 @@ std::string describe_tried(const RepairTarget& one) {
 }  // namespace
 
 struct Repairer::State : std::enable_shared_from_this<State> {
-    State(coord::Client& its_client, RepairHooks its_hooks, config::RepairConfig its_budget)
+    State(coord::Client& its_client,
+          gate::Gate& its_gate,
+          RepairHooks its_hooks,
+          config::RepairConfig its_budget)
         : client(its_client),
+          gate(its_gate),
           hooks(std::move(its_hooks)),
           budget(its_budget),
-          permits(client, hooks.node),
           timer(client.io()) {}
 
     // ---- the rounds
@@ -129,7 +142,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         for (const auto& [key, one] : targets)
             if (!one.fault.tried.empty() && !one.repairable.service.empty())
                 services.push_back(fold_case(one.repairable.service));
-        permits.set_unmended(std::move(services));
+        gate.set_unmended(std::move(services));
     }
 
     // ---- one target
@@ -158,7 +171,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         if (!is_running) co_return;
         hooks.hold(one.repairable.unit, false);
         publish_unmended();  // The next instance must see this together with the free permit.
-        permits.release(fold_case(one.repairable.service));
+        gate.release(holder_for(one.repairable));
     }
 
     // A fault that may pass by itself must outlast a pause, and two runs of each check.
@@ -197,27 +210,32 @@ struct Repairer::State : std::enable_shared_from_this<State> {
     // Returns why it must wait; empty: it has its permit; nothing: it should just ask again.
     coord::Task<std::optional<std::string>> take_permit(RepairTarget& one,
                                                         const ChosenAction& chosen) {
-        const auto service = fold_case(one.repairable.service);
         if (!chosen.is_evident) {
             auto suspicion = cut_off_since ? "this host has lost the core" : hooks.common_cause();
             if (!suspicion.empty()) co_return suspicion;
         }
         const auto hosts =
             std::max<std::size_t>(1, hooks.count_hosts() * budget.share_percent / 100);
-        const PermitRequest request{service, hosts, !chosen.is_evident};
+        const WantedRepair wanted{fold_case(one.repairable.service), hosts, !chosen.is_evident};
+        auto request = request_for(one.repairable);
+        request.find_obstacle = [wanted, node = hooks.node](const gate::AllPermits& all) {
+            return find_obstacle(all, node, wanted);
+        };
         auto& refused_since = one.fault.refused_since;
         if (!cut_off_since) {
-            const auto obstacle = co_await permits.take(request);
-            if (obstacle) refused_since.reset();
-            if (obstacle) co_return *obstacle;
+            const auto verdict = co_await gate.take(request);
+            if (verdict.answer != gate::Answer::unknown) {
+                refused_since.reset();
+                co_return verdict.may_go() ? std::string() : verdict.why;
+            }
             // The core may refuse writes because of the very disk that is to be repaired.
             if (!refused_since) refused_since = Clock::now();
         }
         if (!chosen.is_evident || !is_alone(one)) co_return std::nullopt;
-        const std::map<std::string, Claim> own{{hooks.node, permits.own()}};
-        auto obstacle = find_obstacle(own, hooks.node, request);
+        auto obstacle =
+            request.find_obstacle({std::make_shared<const gate::HostPermits>(gate.own())});
         if (!obstacle.empty()) co_return obstacle;
-        permits.seize(service);
+        gate.seize(request);
         alone.add();
         co_return std::string();
     }
@@ -308,9 +326,9 @@ struct Repairer::State : std::enable_shared_from_this<State> {
     }
 
     coord::Client& client;
+    gate::Gate& gate;
     const RepairHooks hooks;
     config::RepairConfig budget;
-    Permits permits;
     boost::asio::steady_timer timer;
     std::map<std::pair<std::string, std::string>, RepairTarget>
         targets;  // by instance, or part of the host
@@ -328,8 +346,11 @@ struct Repairer::State : std::enable_shared_from_this<State> {
                              "Looks at a fault that were put off, because too many are treated."};
 };
 
-Repairer::Repairer(coord::Client& client, RepairHooks hooks, config::RepairConfig budget)
-    : state_(std::make_shared<State>(client, std::move(hooks), budget)) {}
+Repairer::Repairer(coord::Client& client,
+                   gate::Gate& gate,
+                   RepairHooks hooks,
+                   config::RepairConfig budget)
+    : state_(std::make_shared<State>(client, gate, std::move(hooks), budget)) {}
 
 Repairer::~Repairer() { stop(); }
 
@@ -343,7 +364,6 @@ void Repairer::stop() { state_->is_running = false; }
 void Repairer::on_session_state(coord::SessionState state) {
     if (state == coord::SessionState::connected) {
         state_->cut_off_since.reset();
-        state_->permits.refresh();
     } else if (!state_->cut_off_since) {
         state_->cut_off_since = Clock::now();
     }

@@ -10,6 +10,7 @@
 //          is suspected. Without the core for a session timeout, they are repaired without a permit.
 // Fails:   an action that fails counts as an attempt.
 
+#include "agent/discovery/gate/gate.hpp"
 #include "agent/fleet/repair/action_choice.hpp"
 #include "agent/status/journal/entry.hpp"
 #include "coord/base/fallible.hpp"
@@ -44,7 +45,10 @@ struct RepairHooks {
 
 class Repairer {
 public:
-    Repairer(coord::Client& client, RepairHooks hooks, config::RepairConfig budget);
+    Repairer(coord::Client& client,
+             gate::Gate& gate,
+             RepairHooks hooks,
+             config::RepairConfig budget);
     ~Repairer();
     Repairer(const Repairer&) = delete;
     Repairer& operator=(const Repairer&) = delete;

@@ -1,5 +1,7 @@
 #include "tests/coord/simulation/repair_user.hpp"
 
+#include "agent/fleet/repair/cluster_budget.hpp"
+
 #include <boost/asio/steady_timer.hpp>
 
 #include <set>
@@ -16,12 +18,11 @@ RepairUser::RepairUser(SimulatedWorld& world,
     : ClientMachine(world, cluster, network),
       record_(record),
       client_(io(), client_options()),
-      permits_(client_, node) {}
+      catalog_(client_),
+      gate_(client_, catalog_, {node, [] { return 0; }, [](const auto&) { return true; }}) {}
 
 void RepairUser::start() {
-    client_.on_state([this](SessionState state) {
-        if (state == SessionState::connected) permits_.refresh();
-    });
+    client_.on_state([this](SessionState state) { gate_.on_session_state(state); });
     client_.start();
     spawn(io(), "live", live());
     ClientMachine::start();
@@ -32,16 +33,23 @@ Task<void> RepairUser::live() {
     while (!is_finishing_) {
         pause.expires_after(world().dice.time(1ms, 300ms));
         co_await pause.async_wait(use_tuple);
-        const agent::repair::PermitRequest request{
-            "service" + std::to_string(world().dice.below(3)), RepairRecord::hosts_max};
-        const auto obstacle = co_await permits_.take(request);
-        if (obstacle && !obstacle->empty()) ++world().tally["repair waits"];
-        if (!obstacle || !obstacle->empty()) continue;
-        begin_repair(request.service);
+        const agent::repair::WantedRepair wanted{"service" + std::to_string(world().dice.below(3)),
+                                                 RepairRecord::hosts_max};
+        agent::gate::Request request;
+        request.permit = {.holder = "repair",
+                          .work = agent::gate::Work::repair,
+                          .instances = {{wanted.service, "1"}}};
+        request.find_obstacle = [this, &wanted](const auto& all) {
+            return agent::repair::find_obstacle(all, gate_.own().host, wanted);
+        };
+        const auto verdict = co_await gate_.take(request);
+        if (verdict.answer == agent::gate::Answer::wait) ++world().tally["repair waits"];
+        if (!verdict.may_go()) continue;
+        begin_repair(wanted.service);
         pause.expires_after(world().dice.time(1ms, 600ms));
         co_await pause.async_wait(use_tuple);
         record_.permits.erase(this);
-        permits_.release(request.service);
+        gate_.release("repair");
     }
     co_await client_.close(std::chrono::seconds(60));
 }

@@ -1,12 +1,12 @@
 #pragma once
 // A machine whose instances fail again and again. It takes a permit for each repair, with the real
-// Permits.
+// Gate.
 //
 // Holds:   among the sessions that live, no two repair the same service, and no more repair than
 //          the share allows.
 // Fails:   throws Violation.
 
-#include "agent/fleet/repair/permits.hpp"
+#include "agent/discovery/gate/gate.hpp"
 #include "tests/coord/simulation/client_machine.hpp"
 #include "tests/coord/simulation/tree_model.hpp"
 
@@ -48,7 +48,8 @@ private:
 
     RepairRecord& record_;
     Client client_;
-    agent::repair::Permits permits_;
+    agent::catalog::Catalog catalog_;  // never started: no instance serves
+    agent::gate::Gate gate_;
     std::uint64_t times_owned_ = 0;
     bool is_finishing_ = false;
 };

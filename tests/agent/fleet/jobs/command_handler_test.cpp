@@ -51,8 +51,12 @@ protected:
     std::vector<config::CommandConfig> commands{{.name = "restart"}};
     const Serving before{{{"web", 2}}, 1};
     Serving after = before;
+    coord::Client client{io, {.connect = "127.0.0.1:1", .resume = {}}};  // never started
+    catalog::Catalog catalog{client};
+    gate::Gate gate{client, catalog, {"host1", [] { return 0; }}};
     CommandHandler handler{io,
                            launcher,
+                           gate,
                            {commands,
                             [this](auto since) { return since ? after : before; },
                             milliseconds(20),
@@ -84,8 +88,31 @@ TEST_F(CommandHandlerTest, a_service_that_stays_away_fails_the_task) {
     EXPECT_EQ(claimed->task.exit_code, 0U);
 }
 
+// The gate of these tests has no core, so it lets nothing pass that has to ask.
+TEST_F(CommandHandlerTest, with_a_batch_it_does_not_begin_without_a_permit) {
+    commands[0].recovery = milliseconds(1);
+    claimed->task.batch = 1;
+    claimed->task.services = {"web"};
+
+    EXPECT_EQ(perform(), TaskState::failed);
+
+    EXPECT_EQ(count(RunVerb::start), 0);
+    EXPECT_FALSE(claimed->task.is_down);
+}
+
+TEST_F(CommandHandlerTest, a_recovery_is_only_warned_and_releases_its_permit) {
+    claimed->task.batch = 1;
+    claimed->task.services = {"api"};
+
+    EXPECT_EQ(perform(), TaskState::done);
+
+    EXPECT_NE(claimed->task.warning, "");
+    EXPECT_TRUE(gate.own().permits.empty());
+}
+
 TEST_F(CommandHandlerTest, without_recovery_it_may_stop_a_service) {
     commands[0].recovery = milliseconds(0);
+    claimed->task.batch = 1;
     after = {};
 
     EXPECT_EQ(perform(), TaskState::done);

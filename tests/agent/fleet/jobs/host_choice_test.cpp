@@ -137,6 +137,21 @@ TEST_F(HostChoice, a_service_that_fits_into_a_batch_is_a_group) {
     EXPECT_EQ(choose({"web*"}, "2").value->groups, Groups{});
 }
 
+TEST_F(HostChoice, with_a_batch_broken_hosts_go_first_and_needed_ones_last) {
+    const auto& nodes = catalog.nodes;  // DB, printer, web10, web2
+    catalog.services = {support::make_service(
+        "web", {{.node = nodes[0]}, {.node = nodes[2], .health = Health::critical}})};
+
+    EXPECT_EQ(choose({"all"}, "1").value->hosts, (Hosts{"web10", "web2", "DB"}));
+    EXPECT_EQ(hosts({"all"}), (Hosts{"DB", "web2", "web10"}));
+
+    catalog.services = {support::make_service("web", {{.node = nodes[0]}})};
+    Fleet fleet{catalog, absent};
+    EXPECT_EQ(address({}, {{"all"}, "1"}, fleet).value->hosts.front(), "DB");
+    fleet.find_expected = [](const auto&) { return 3U; };
+    EXPECT_EQ(address({}, {{"all"}, "1"}, fleet).value->hosts.back(), "DB");
+}
+
 TEST_F(HostChoice, no_two_servers_are_in_one_batch_or_reboot_together) {
     NodeRecord server;
     server.raft_id = "1";

@@ -17,9 +17,14 @@ constexpr config::RepairConfig quick_budget{.pause = milliseconds(5), .share_per
 // A host with an instance of web, whose unit and check the test sets.
 struct Ward {
     Ward(boost::asio::io_context& io, const std::string& core, const std::string& node)
-        : client(io, {.connect = core, .resume = {}}), repairer(client, hooks(node), quick_budget) {
+        : client(io, {.connect = core, .resume = {}}),
+          gate(client, catalog, {node, [] { return 0; }, [](const auto&) { return true; }}),
+          repairer(client, gate, hooks(node), quick_budget) {
         set("active", Health::passing);
-        client.on_state([this](auto state) { repairer.on_session_state(state); });
+        client.on_state([this](auto state) {
+            gate.on_session_state(state);
+            repairer.on_session_state(state);
+        });
         repairer.start();
     }
     void set(const std::string& state, Health health) {
@@ -68,6 +73,8 @@ struct Ward {
     int restarts = 0;
     std::vector<std::string> steps;
     coord::Client client;
+    catalog::Catalog catalog{client};
+    gate::Gate gate;
     Repairer repairer;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// Lets one coroutine at a time work on a set.
+// Lets one coroutine at a time work on something.
 //
 // Thread:  the one that runs `io`.
 // Holds:   the mutex must outlive its locks, and those who wait.
@@ -10,7 +10,7 @@
 
 #include <memory>
 
-namespace agent::files {
+namespace agent::host {
 
 class AsyncMutex {
 public:
@@ -34,4 +34,4 @@ private:
     bool is_taken_ = false;
 };
 
-}  // namespace agent::files
+}  // namespace agent::host

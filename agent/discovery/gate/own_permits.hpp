@@ -1,0 +1,69 @@
+#pragma once
+// This host's permits, and their znode.
+//
+// Fed by:  Gate; the znode that an earlier process of the agent has left.
+// Thread:  the Client's.
+// Holds:   each write that adds a permit raises the version of the parent, so a host that has read
+//          all permits notices when it comes second. A permit ends at its deadline.
+// Fails:   add_if() returns the client's error. Other changes of the znode are retried.
+
+#include "agent/base/host/async_mutex.hpp"
+#include "agent/discovery/gate/permit.hpp"
+#include "coord/client/client.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace agent::gate {
+
+// After a restart of the agent, holders have this long to renew their permits.
+inline constexpr std::chrono::seconds inherited_lasts{15};
+
+class OwnPermits : public std::enable_shared_from_this<OwnPermits> {
+public:
+    OwnPermits(coord::Client& client, std::string node, std::function<std::int64_t()> clock_ms);
+
+    // Adds it if the parent still has this version. Fails with a conflict if not.
+    coord::Task<coord::Error> add_if(Permit permit, std::int32_t parent_version);
+    void add(Permit permit);  // replaces that of the same holder
+    bool renew(const std::string& holder, std::int64_t until_ms);
+    void remove(const std::string& holder);
+    void set_unmended(std::vector<std::string> services);
+    coord::Task<coord::Error> flush();  // one attempt to write what has changed
+    void refresh();                     // whenever the client has connected
+    void stop();
+
+    [[nodiscard]] bool has_room(const Permit& permit) const;
+    [[nodiscard]] const HostPermits& held() const { return held_; }
+
+private:
+    void write_soon();
+    static coord::Task<void> keep_written(std::shared_ptr<OwnPermits> self);
+    coord::Task<coord::Error> look();
+    void inherit(std::string_view znode);
+    coord::Task<coord::Error> write(HostPermits next, std::optional<std::int32_t> parent_version);
+    void await_deadline();
+
+    coord::Client& client_;
+    const std::string path_;
+    const std::function<std::int64_t()> clock_ms_;
+    HostPermits held_;
+    host::AsyncMutex mutex_;  // one write at a time
+    boost::asio::steady_timer retry_;
+    boost::asio::steady_timer deadline_;
+    std::optional<coord::SessionId> owner_;  // of the znode; 0: persistent; nothing: there is none
+    bool knows_owner_ = false;
+    bool has_inherited_ = false;
+    bool is_dirty_ = false;
+    bool is_writing_ = false;
+    bool is_stopped_ = false;
+};
+
+}  // namespace agent::gate

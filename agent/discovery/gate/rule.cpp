@@ -1,0 +1,165 @@
+#include "agent/discovery/gate/rule.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace agent::gate {
+namespace {
+
+using Place = std::pair<std::string_view, std::string_view>;  // a host, and an id on it
+
+// An instance under the permit of another holder.
+struct Taken {
+    std::string_view host;
+    const Permit* permit = nullptr;
+    const Instance* instance = nullptr;
+};
+
+// One service that the request has instances of.
+struct Concerned {
+    std::string name;
+    std::set<std::string_view> ids = {};
+    bool loses_one = false;  // that serves
+    std::vector<Taken> taken = {};
+};
+
+// The instances of a service that are not in the request.
+struct Rest {
+    std::size_t staying = 0;
+    std::size_t settling = 0;
+    bool has_any = false;
+    bool has_other_host = false;
+    std::set<const Permit*> holders = {};  // of instances that serve, or did
+    std::string first_holder = {};
+};
+
+class Judgement {
+public:
+    Judgement(const std::string& host, const Permit& wanted, const Situation& situation)
+        : host_(host), wanted_(wanted), situation_(situation) {
+        for (const auto& instance : wanted.instances) {
+            auto& one =
+                services_.try_emplace(fold_case(instance.service), Concerned{instance.service})
+                    .first->second;
+            one.ids.insert(instance.id);
+            one.loses_one = one.loses_one || instance.served;
+        }
+        for (const auto& held : situation.held)
+            for (const auto& permit : held->permits) add(held->host, permit);
+    }
+
+    [[nodiscard]] Verdict verdict() const {
+        Verdict warning;
+        for (const auto& [folded, service] : services_) {
+            auto verdict = service.loses_one ? judge_service(service) : Verdict();
+            if (!verdict.why.empty()) verdict.service = service.name;
+            if (!verdict.may_go()) return verdict;
+            if (warning.why.empty()) warning = std::move(verdict);
+        }
+        return warning;
+    }
+
+private:
+    void add(std::string_view host, const Permit& permit) {
+        if (permit.until_ms <= situation_.now_ms) return;
+        if (host == host_ && permit.holder == wanted_.holder) return;
+        if (permit.is_whole_host) whole_hosts_.insert(host);
+        for (const auto& instance : permit.instances)
+            if (const auto found = services_.find(fold_case(instance.service));
+                found != services_.end())
+                found->second.taken.push_back({host, &permit, &instance});
+    }
+
+    [[nodiscard]] Rest count_rest(const Concerned& service) const {
+        Rest rest;
+        const auto is_other = [&](const Place& place) {
+            rest.has_other_host = rest.has_other_host || place.first != host_;
+            const bool is_wanted = place.first == host_ && service.ids.contains(place.second);
+            rest.has_any = rest.has_any || !is_wanted;
+            return !is_wanted;
+        };
+        std::set<Place> out;
+        for (const auto& taken : service.taken) out.emplace(taken.host, taken.instance->id);
+        std::set<Place> serving;
+        const auto view = situation_.find_service(service.name);
+        const std::vector<catalog::InstanceView> none;
+        for (const auto& instance : view ? view->instances : none) {
+            const Place place{instance.record.node(), instance.record.id()};
+            if (out.contains(place) && serves(instance)) serving.insert(place);
+            if (!is_other(place) || !serves(instance) || out.contains(place) ||
+                out.contains({place.first, ""}) || whole_hosts_.contains(place.first))
+                continue;
+            const auto age_ms = std::abs(situation_.now_ms - instance.since_ms);
+            ++(age_ms < situation_.settling.count() ? rest.settling : rest.staying);
+        }
+        // An instance may be deregistered while it restarts.
+        for (const auto& taken : service.taken) {
+            const Place place{taken.host, taken.instance->id};
+            if (!place.second.empty() || place.first != host_) is_other(place);
+            if (!taken.instance->served && !serving.contains(place)) continue;
+            if (rest.holders.empty())
+                rest.first_holder = describe(*taken.permit) + " on " + std::string(taken.host);
+            rest.holders.insert(taken.permit);
+        }
+        return rest;
+    }
+
+    [[nodiscard]] bool fits_batch(const Rest& rest) const {
+        const auto allows = [&rest](const Permit* permit) {
+            return permit->batch == 0 || permit->batch > rest.holders.size();
+        };
+        return allows(&wanted_) || std::any_of(rest.holders.begin(), rest.holders.end(), allows);
+    }
+
+    [[nodiscard]] Verdict judge_service(const Concerned& service) const {
+        const auto expected = situation_.find_expected(service.name);
+        const auto rest = count_rest(service);
+        if (!rest.has_any && service.ids.size() <= 1 && expected <= 1) return {};
+        const auto needed = count_needed(expected);
+        const auto left = rest.staying + rest.settling;
+        const auto beside = rest.holders.empty() ? "" : ", beside " + rest.first_holder;
+        if (left < needed) {
+            const auto why = left == 0
+                                 ? service.name + " would have no serving instance left"
+                                 : service.name + " would have " + std::to_string(left) + " of " +
+                                       std::to_string(expected) + " expected instances left";
+            const bool cannot_be_spared =
+                wanted_.is_whole_host && !rest.has_other_host && expected <= service.ids.size();
+            return {cannot_be_spared ? Answer::go : Answer::wait, why + beside};
+        }
+        if (!fits_batch(rest))
+            return {Answer::wait,
+                    service.name + " would have more out than the batch allows" + beside};
+        if (rest.staying < needed)
+            return {Answer::wait,
+                    "another instance of " + service.name + " has only just begun to serve"};
+        return {};
+    }
+
+    const std::string& host_;
+    const Permit& wanted_;
+    const Situation& situation_;
+    std::map<std::string, Concerned> services_;  // by name, in lower case
+    std::set<std::string_view> whole_hosts_;     // under the permits of others
+};
+
+}  // namespace
+
+bool serves(const catalog::InstanceView& instance) {
+    return instance.health != Health::critical && instance.hold == catalog::Hold::none &&
+           !instance.maintenance && !instance.draining;
+}
+
+std::size_t count_needed(std::size_t expected) {
+    return std::max<std::size_t>(1, (expected + 1) / 2);
+}
+
+Verdict judge(const std::string& host, const Permit& wanted, const Situation& situation) {
+    return Judgement(host, wanted, situation).verdict();
+}
+
+}  // namespace agent::gate

@@ -1,0 +1,133 @@
+#include "agent/discovery/gate/rule.hpp"
+
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::gate {
+namespace {
+
+// The instance web-N is on the N-th of the given hosts. Host "a" asks for web-1.
+class GateRule : public testing::Test {
+protected:
+    void place(const std::string& hosts) {
+        instances.clear();
+        for (const char host : hosts) instances.push_back({support::make_node({host}, "")});
+    }
+    Permit& hold(const std::string& host, const std::string& id, std::uint32_t batch = 1) {
+        const auto one = std::make_shared<HostPermits>(HostPermits{
+            host,
+            {{.holder = "other", .instances = {{"web", id}}, .batch = batch, .until_ms = 2000}}});
+        held.push_back(one);
+        return one->permits.front();
+    }
+    [[nodiscard]] Verdict verdict() const {
+        return judge("a",
+                     wanted,
+                     {held,
+                      [this](const auto& name) { return support::make_service(name, instances); },
+                      [this](const auto&) { return expected; },
+                      1000,
+                      settling});
+    }
+    [[nodiscard]] bool may_go() const { return verdict().may_go(); }
+
+    std::vector<support::Instance> instances;
+    AllPermits held;
+    Permit wanted{.holder = "me", .instances = {{"web", "web-1"}}};
+    std::size_t expected = 0;
+    std::chrono::milliseconds settling{};
+};
+
+TEST_F(GateRule, the_last_of_several_stays_and_the_only_one_goes) {
+    place("a");
+    EXPECT_EQ(verdict(), Verdict());
+
+    place("abcde");
+    instances[1].health = Health::critical;
+    instances[2].draining = true;
+    instances[3].hold = catalog::Hold::many;
+    EXPECT_TRUE(may_go());
+    instances[4].maintenance = true;
+    EXPECT_FALSE(may_go());
+}
+
+TEST_F(GateRule, half_of_the_expected_number_stays) {
+    place("abc");
+    for (expected = 0; expected <= 6; ++expected) EXPECT_EQ(may_go(), expected <= 4) << expected;
+
+    place("a");
+    for (expected = 0; expected <= 2; ++expected) EXPECT_EQ(may_go(), expected <= 1) << expected;
+}
+
+TEST_F(GateRule, an_instance_that_does_not_serve_always_goes) {
+    place("ab");
+    hold("b", "web-2");
+    expected = 9;
+    wanted.instances[0].served = false;
+
+    EXPECT_EQ(verdict(), Verdict());
+}
+
+TEST_F(GateRule, an_instance_under_a_permit_does_not_stay_until_the_deadline) {
+    place("ab");
+    auto& other = hold("b", "web-2", 5);
+    EXPECT_FALSE(may_go());
+
+    place("a");
+    EXPECT_FALSE(may_go()) << "it is deregistered while it restarts";
+
+    other.until_ms = 1000;
+    EXPECT_TRUE(may_go());
+}
+
+TEST_F(GateRule, all_holders_share_the_largest_batch) {
+    place("abcde");
+    auto& other = hold("b", "web-2");
+    EXPECT_FALSE(may_go());
+    other.batch = 2;
+    EXPECT_TRUE(may_go());
+    hold("c", "web-3");
+    EXPECT_FALSE(may_go());
+    wanted.batch = 3;
+    EXPECT_TRUE(may_go());
+}
+
+TEST_F(GateRule, work_on_a_broken_instance_fills_no_batch) {
+    place("abc");
+    hold("b", "web-2").instances[0].served = false;
+    instances[1].health = Health::critical;
+    EXPECT_TRUE(may_go());
+
+    instances[1].health = Health::passing;
+    EXPECT_FALSE(may_go()) << "the work may take it out again";
+}
+
+TEST_F(GateRule, a_holder_is_not_in_its_own_way) {
+    place("ab");
+    auto& earlier = hold("a", "web-1");
+    EXPECT_FALSE(may_go());
+    earlier.holder = "me";
+    EXPECT_TRUE(may_go());
+}
+
+TEST_F(GateRule, a_host_with_all_instances_is_only_warned) {
+    place("aa");
+    wanted.instances.push_back({"web", "web-2"});
+    EXPECT_FALSE(may_go());
+
+    wanted.is_whole_host = true;
+    EXPECT_TRUE(may_go());
+    EXPECT_EQ(verdict().service, "web");
+}
+
+TEST_F(GateRule, an_instance_stays_once_balancers_have_it) {
+    place("ab");
+    settling = std::chrono::milliseconds(1001);
+    EXPECT_FALSE(may_go());
+    settling = std::chrono::milliseconds(1000);
+    EXPECT_TRUE(may_go());
+}
+
+}  // namespace
+}  // namespace agent::gate
