@@ -43,6 +43,7 @@ struct ListedServer {
     bool connected = false;                    // to the leader
     std::optional<std::uint64_t> behind = {};  // log entries missing; nullopt: unknown
     std::optional<std::size_t> agents = {};    // whose sessions it has; nullopt: not counted
+    bool is_full = false;                      // its disk is below the reserve
 };
 
 // After an upgrade, all servers keep writing the previous release's format, so that a downgrade

@@ -74,7 +74,8 @@ struct MemberChange {
 struct MemberStatus {
     Member member;
     bool connected = false;
-    Index match{};  // the index up to which it has the log, on the leader; otherwise 0
+    Index match{};         // the index up to which it has the log, on the leader; otherwise 0
+    bool is_full = false;  // its disk is below the reserve; only the leader knows it of others
 };
 
 struct ReplicaOptions {

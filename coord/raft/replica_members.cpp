@@ -40,7 +40,9 @@ std::vector<MemberStatus> Replica::members() const {
         const bool is_self = member.id == options_.driver.id;
         const bool connected = is_self || (transport_ && transport_->is_connected(member.id));
         const auto match = role_ == Role::leader ? driver_->match(member.id) : Index{0};
-        all.push_back({member, connected, match});
+        const bool is_full = is_self ? disk_.disk_space() != DiskSpace::plenty
+                                     : connected && full_peers_.contains(member.id);
+        all.push_back({member, connected, match, is_full});
     }
     return all;
 }

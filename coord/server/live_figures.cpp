@@ -117,7 +117,7 @@ ProcessFigures LiveFigures::process_figures() const {
 
 LeaderFigures LiveFigures::leader_figures() const {
     LeaderFigures figures;
-    for (const auto& [member, connected, match] : of_.node.members()) {
+    for (const auto& [member, connected, match, is_full] : of_.node.members()) {
         const bool votes = member.role == MemberRole::voter;
         figures.quorum_size += votes ? 1 : 0;
         if (!connected || member.id == of_.node.id()) continue;

@@ -53,6 +53,8 @@ std::string encode(std::uint64_t sequence, const MembershipAnswer& answer) {
         out.boolean(server.connected);
         out.int64(server.behind ? static_cast<std::int64_t>(*server.behind) : unknown);
     }
+    // Release 0.3.0 neither sends nor reads these.
+    for (const auto& server : answer.servers) out.boolean(server.is_full);
     return bytes;
 }
 
@@ -90,6 +92,7 @@ MembershipAnswer decode_answer(Decoder& in) {
         const auto behind = in.int64();
         if (behind != unknown) server.behind = static_cast<std::uint64_t>(behind);
     }
+    for (auto& server : answer.servers) server.is_full = !in.rest().empty() && in.boolean();
     return answer;
 }
 
@@ -211,7 +214,7 @@ MembershipAnswer MemberOrders::check(const MembershipOrder& order, MemberChange&
 MembershipAnswer MemberOrders::check_new(const MembershipOrder& order, MemberChange& change) const {
     if (order.address.empty())
         return say(Verdict::wrong, "the address of the server to add is missing");
-    for (const auto& [member, connected, match] : around_.members()) {
+    for (const auto& [member, connected, match, is_full] : around_.members()) {
         if (member.address != order.address) continue;
         const bool is_new = order.member != 0 && order.member != number(member.id);
         if (!is_new && waiting_at(order.address) == MemberId{0}) return listing();
@@ -291,13 +294,14 @@ MembershipAnswer MemberOrders::listing() const {
     answer.why = around_.waits_for();
     answer.cluster = around_.cluster();
     answer.index = number(around_.last());
-    for (const auto& [member, connected, match] : around_.members()) {
+    for (const auto& [member, connected, match, is_full] : around_.members()) {
         auto& server = answer.servers.emplace_back();
         server.member = number(member.id);
         server.address = member.address;
         server.role = role_of(member);
         server.leads = member.id == standing.leader;
         server.connected = connected;
+        server.is_full = is_full;
         if (server.leads) {
             server.behind = 0;
         } else if (leads && match != Index{0}) {

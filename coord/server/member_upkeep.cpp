@@ -96,7 +96,7 @@ std::vector<MemberUpkeep::Loss> MemberUpkeep::losses() const {
     std::vector<Loss> all;
     const auto members = around_.members();
     for (const auto& found : around_.waiting()) {
-        for (const auto& [member, connected, match] : members) {
+        for (const auto& [member, connected, match, is_full] : members) {
             const bool is_lost =
                 member.address == found.address && find(members, found.id) == nullptr && !connected;
             if (is_lost) all.push_back({member, found});
@@ -143,7 +143,7 @@ MemberPlans MemberUpkeep::revise(MemberPlans plans, const std::optional<Loss>& l
         return known->member.role == MemberRole::voter || plan.goal == Goal::standby ||
                (plan.goal == Goal::invited && !wants_voters);
     });
-    for (const auto& [member, connected, match] : members) {
+    for (const auto& [member, connected, match, is_full] : members) {
         // Without its address, a server stays out if an operator removes it.
         if (plans.contains(member.id)) plans.at(member.id).address.clear();
         if (!around_.invited || goal_of(plans, member) == Goal::voter) continue;
@@ -191,7 +191,7 @@ std::optional<MembershipOrder> MemberUpkeep::next_promotion(const MemberPlans& p
     Index last{};
     for (const auto& status : members) last = std::max(last, status.match);
     std::vector<MemberId> ready;
-    for (const auto& [member, connected, match] : members) {
+    for (const auto& [member, connected, match, is_full] : members) {
         const bool has_caught_up =
             connected && match != Index{0} && number(match) + MemberOrders::lag_max > number(last);
         if (member.role != MemberRole::standby || !has_caught_up) continue;

@@ -325,7 +325,7 @@ void Server::Parts::publish_status() {
         fresh.peers = {address};
     } else {
         fresh.members = node.members();
-        for (const auto& [member, connected, match] : fresh.members) {
+        for (const auto& [member, connected, match, is_full] : fresh.members) {
             if (member.role == MemberRole::voter) fresh.peers.push_back(member.address);
             if (member.id == standing.leader) fresh.leader = member.address;
         }

@@ -77,6 +77,7 @@ json::object encode_server(const CatalogView& catalog, const coord::ListedServer
         {"Voter", server.role == coord::ListedServer::Role::voter},
         {"Role", json::string(role_names.at(static_cast<std::size_t>(server.role)))},
         {"Connected", server.connected}};
+    if (server.is_full) object["DiskFull"] = true;
     if (server.behind) object["Behind"] = *server.behind;
     if (server.agents) object["Agents"] = *server.agents;
     return object;
@@ -92,13 +93,24 @@ json::object encode_upgrade(const CatalogView& catalog, const coord::PendingUpgr
     return {{"SecondsLeft", upgrade.left.count()}, {"WaitsFor", std::move(waits_for)}};
 }
 
+// Only the master finds a server that stores nothing and does not say so, because that takes time.
+std::vector<agent::bulletins::CoreServer> judge_servers(const Api& api,
+                                                        const coord::MembershipAnswer& answer) {
+    const agent::overview::ServerNodes nodes(api.catalog.server_nodes().begin(),
+                                             api.catalog.server_nodes().end());
+    auto core = agent::overview::describe_core(answer, nodes, {}, 0).servers;
+    for (const auto& told : api.picture.bulletins().core.servers)
+        for (auto& server : core)
+            if (told.is_stuck && told.address == server.address)
+                server.is_stuck = server.is_late = true;
+    return core;
+}
+
 // Servers that wait to be added have their own list: Consul's clients treat all of `Servers` as
 // members.
-json::object encode_configuration(const CatalogView& catalog,
-                                  const coord::MembershipAnswer& answer) {
-    const agent::overview::ServerNodes nodes(catalog.server_nodes().begin(),
-                                             catalog.server_nodes().end());
-    const auto core = agent::overview::describe_core(answer, nodes, {}, 0).servers;
+json::object encode_configuration(const Api& api, const coord::MembershipAnswer& answer) {
+    const auto& catalog = api.catalog;
+    const auto core = judge_servers(api, answer);
     json::array servers;
     json::array waiting;
     for (const auto& server : answer.servers) {
@@ -133,7 +145,7 @@ carry_out(AdminApi& api, const Request& request, coord::MembershipOrder order) {
     }
     const auto status = statuses.at(static_cast<std::size_t>(answer->verdict));
     if (status != 200) co_return plain(status, std::move(answer->why));
-    co_return reply(request, encode_configuration(api.catalog, *answer));
+    co_return reply(request, encode_configuration(api, *answer));
 }
 
 // Returns the host of the order's server; if that is unknown, its address or ID.

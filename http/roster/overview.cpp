@@ -58,6 +58,7 @@ json::object encode_core(const overview::Core& core) {
                          {"Leader", server.leads},
                          {"Connected", server.is_connected},
                          {"Late", server.is_late},
+                         {"DiskFull", server.is_full},
                          {"Needed", overview::why_needed(core.servers, server)},
                          {"IfStopped", overview::foresee_stop(core.servers, server)},
                          {"SinceMs", server.since_ms}});

@@ -37,12 +37,21 @@ class FullDisks(ThreeMachines):
     def make_room(self, server):
         (self.data(server) / "filler").unlink(missing_ok=True)
 
+    @staticmethod
+    def may_be_stopped(server):
+        """Returns how many servers `roster servers` says that of."""
+        (line,) = [line for line in server.roster("servers").stdout.splitlines() if line.startswith("May be stopped")]
+        return len(line.split(": ")[1].split(", "))
+
     def test_a_followers_disk_is_full(self):
         leader = self.leader()
         full, other = self.others(leader)
         with self.load() as load:
             self.fill(full, 8 * MIB)
             self.wait_for_writes(load, 300, writers=[load.writers[self.servers.index(server)] for server in (leader, other)])
+            for server in (leader, other):
+                self.assertEqual(self.may_be_stopped(server), 1)
+                wait_until("the overview counts it out", lambda server=server: server.get("/v1/roster/overview")["Core"]["MayFail"] == 0)
             self.make_room(full)
 
     def test_a_leader_with_a_full_disk_hands_over(self):

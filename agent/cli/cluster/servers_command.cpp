@@ -15,18 +15,18 @@ struct ServersOptions {
     bool json = false;
 };
 
+std::string paint_server_status(const Console& console, const JsonReader& server) {
+    if (server.text("Role") == "waiting") return paint(console, Colour::green, "to be added");
+    if (!server.flag("Connected")) return paint(console, Colour::red, "unreachable");
+    if (server.flag("DiskFull")) return paint(console, Colour::red, "disk full");
+    return paint(console, Colour::green, "connected");
+}
+
 Row row_of_server(const Console& console, const JsonReader& server) {
-    const auto role = server.text("Role");
-    const bool waits = role == "waiting";
-    const bool is_connected = server.flag("Connected");
     return {or_dash(server.text("Node")),
             or_dash(server.text("Address")),
-            server.flag("Leader") ? "leader" : or_dash(role),
-            paint(console,
-                  is_connected || waits ? Colour::green : Colour::red,
-                  waits          ? "to be added"
-                  : is_connected ? "connected"
-                                 : "unreachable"),
+            server.flag("Leader") ? "leader" : or_dash(server.text("Role")),
+            paint_server_status(console, server),
             server.has("Behind") ? std::to_string(server.number("Behind")) : "-",
             server.has("Agents") ? std::to_string(server.number("Agents")) : "-",
             or_dash(server.text("ID"))};

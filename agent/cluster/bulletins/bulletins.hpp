@@ -32,6 +32,7 @@ struct CoreServer {
     bool is_late = false;       // it lacks many entries of the log
     std::int64_t since_ms = 0;  // when it was connected or lost
     bool is_stuck = false;      // it is connected, but takes no entries
+    bool is_full = false;       // its disk is below the reserve for the core
 
     bool operator==(const CoreServer&) const = default;
 };
@@ -170,6 +171,7 @@ constexpr auto fields_of(const CoreServer*) {
         Field{&CoreServer::is_late, {.znode = "late"}},
         Field{&CoreServer::since_ms, {.znode = "since"}},
         Field{&CoreServer::is_stuck, {.znode = "stuck"}},
+        Field{&CoreServer::is_full, {.znode = "full"}},
     };
 }
 constexpr auto fields_of(const CoreBulletin*) {

@@ -37,7 +37,8 @@ bulletins::CoreBulletin describe_core(const coord::MembershipAnswer& answer,
                                   .leads = server.leads,
                                   .is_connected = server.connected || server.leads,
                                   .is_late = server.behind.value_or(0) > late_entries,
-                                  .since_ms = now_ms};
+                                  .since_ms = now_ms,
+                                  .is_full = server.is_full};
         if (was != before.servers.end() && was->is_connected == now.is_connected)
             now.since_ms = was->since_ms;
         bulletin.servers.push_back(std::move(now));

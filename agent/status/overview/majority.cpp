@@ -8,7 +8,7 @@ namespace agent::overview {
 namespace {
 
 bool is_working(const bulletins::CoreServer& server) {
-    return server.is_connected && !server.is_late;
+    return server.is_connected && !server.is_late && !server.is_full;
 }
 
 const std::string& name_of(const bulletins::CoreServer& server) {
@@ -78,9 +78,11 @@ Majority count_majority(const std::vector<bulletins::CoreServer>& servers) {
 
 std::string why_needed(const std::vector<bulletins::CoreServer>& servers,
                        const bulletins::CoreServer& server) {
-    if (!counts(server)) return {};
     const auto core = count_majority(servers);
-    if (core.may_fail > 0) return {};
+    // Without writes, a full voter still keeps the leader and the sessions alive.
+    const bool keeps_leader =
+        server.role == bulletins::ServerRole::voter && server.is_full && core.working < core.needed;
+    if ((!counts(server) && !keeps_leader) || core.may_fail > 0) return {};
     if (core.voters == 1) return "it is the only voter";
     return fmt::format(
         "writes need {} voters, and {} of {} work", core.needed, core.working, core.voters);
@@ -108,18 +110,22 @@ std::string advise(const std::vector<bulletins::CoreServer>& servers) {
     std::string free;
     std::string needed;
     std::string late;
+    std::string full;
     std::string lost;
     for (const auto& server : servers) {
         if (!server.is_connected)
             add_name(lost, server);
         else
             add_name(why_needed(servers, server).empty() ? free : needed, server);
-        if (server.is_connected && server.is_late) add_name(late, server);
+        if (server.is_connected && !is_working(server))
+            add_name(server.is_full || server.is_stuck ? full : late, server);
     }
     auto text = describe(count_majority(servers)) + "\n";
     if (!free.empty()) text += "May be stopped now, one at a time: " + free + "\n";
     if (!needed.empty()) text += "Must keep running, or writes end: " + needed + "\n";
     if (!late.empty()) text += "Catching up, and not counted until then: " + late + "\n";
+    if (!full.empty())
+        text += "Not counted, because the disk is full or does not answer: " + full + "\n";
     if (!lost.empty())
         text += "Unreachable: " + lost +
                 "; start it again, or remove it for good with 'roster servers remove'\n";

@@ -4,7 +4,8 @@
 // Fed by:  the servers as their leader sees them.
 // Read by: Picture; /v1/operator/raft/configuration, for `roster servers`.
 // Thread:  any; pure functions.
-// Holds:   a voter works if it is connected and not late: a late one cannot confirm new entries.
+// Holds:   a voter works if it is connected, not late, and has disk space: otherwise it cannot
+//          confirm new entries.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 

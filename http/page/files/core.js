@@ -5,7 +5,7 @@ import {isCurrent, live} from './live.js';
 import {command, empty, link, marked, quiet, since, status, table, title} from './parts.js';
 import {count} from './words.js';
 
-const works = server => server.Connected && !server.Late;
+const works = server => server.Connected && !server.Late && !server.DiskFull;
 
 // Returns the tone, the verdict, and "2/3" for the menu.
 export function coreState() {
@@ -24,7 +24,8 @@ export function coreState() {
 
 function serverRow(server) {
   const [tone, state] = !isCurrent() ? ['unknown', 'unknown']
-    : !server.Connected ? ['failing', 'unreachable'] : server.Late ? ['warning', 'catching up'] : ['well', 'connected'];
+    : !server.Connected ? ['failing', 'unreachable'] : server.DiskFull ? ['failing', 'disk full']
+      : server.Late ? ['warning', 'catching up'] : ['well', 'connected'];
   const mayStop = server.Needed ? [h('b', 'No'), ': ', server.Needed] : [h('b', 'Yes'), quiet(', one at a time')];
   return [
     server.Address,

@@ -5,7 +5,8 @@
 namespace agent::overview {
 namespace {
 
-// One letter for each server: v a voter, l one that is late, x one that is lost, s a stand-by.
+// One letter for each server: v a voter, l one that is late, f one with a full disk, x one that is
+// lost, s a stand-by.
 std::vector<bulletins::CoreServer> servers(std::string_view states) {
     std::vector<bulletins::CoreServer> all;
     for (const char state : states)
@@ -14,7 +15,8 @@ std::vector<bulletins::CoreServer> servers(std::string_view states) {
              .role = state == 's' ? bulletins::ServerRole::standby : bulletins::ServerRole::voter,
              .leads = all.empty(),
              .is_connected = state != 'x',
-             .is_late = state == 'l'});
+             .is_late = state == 'l',
+             .is_full = state == 'f'});
     return all;
 }
 
@@ -33,6 +35,7 @@ TEST(Majority, knows_how_many_voters_may_fail) {
                                                                  {"vvv", 1},
                                                                  {"vvx", 0},
                                                                  {"vvl", 0},
+                                                                 {"vvf", 0},
                                                                  {"vxx", 0},
                                                                  {"vvvv", 1},
                                                                  {"vvvvv", 2},
@@ -51,6 +54,9 @@ TEST(Majority, knows_which_servers_must_keep_running) {
     EXPECT_EQ(needed("vvv"), "");
     EXPECT_EQ(needed("vvx"), "12") << "the lost one does not run anyway";
     EXPECT_EQ(needed("vlv"), "13") << "a late one cannot confirm a write";
+    EXPECT_EQ(needed("vfv"), "13") << "nor can one with a full disk";
+    EXPECT_EQ(needed("vfx"), "12") << "without the full one, the leader would go too";
+    EXPECT_EQ(needed("f"), "1");
     EXPECT_EQ(needed("vvs"), "12") << "a stand-by does not vote";
     EXPECT_EQ(needed("vvvvx"), "");
     EXPECT_EQ(needed("vvxvx"), "124");
