@@ -94,7 +94,7 @@ constexpr const char* roster_footer = R"(Exit codes:
   75  not done within --wait
   76  the lock was lost while the program ran (lock)
   127  cannot start the program (run, lock, elect)
-  130  interrupted (watch)
+  130  interrupted; a job, a push or a drain goes on
 
 Environment:
   ROSTER_HTTP_ADDR   the agent, as with --http-addr

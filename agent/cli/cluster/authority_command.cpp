@@ -4,6 +4,7 @@
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/cluster/stored_text.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cluster/authority/credentials.hpp"
 #include "coord/base/file.hpp"
 
@@ -127,6 +128,7 @@ int create(const Console& console, const std::string& http_addr) {
     const auto result = api.put("/v1/roster/cluster/authority", {});
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "authority create", *failure);
+    const InterruptNotice notice("authority create", "the agent has the authority, and restarts");
     const auto cluster = await_cluster(api, {});
     if (!cluster) {
         return complain(

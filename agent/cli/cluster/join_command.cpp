@@ -1,6 +1,7 @@
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 
@@ -70,6 +71,7 @@ int join_cluster(const Console& console, JoinOptions options) {
     const auto result = api.put(std::string("/v1/roster/cluster/join") + query, options.token);
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "join", *failure);
+    const InterruptNotice notice("join", "the agent goes on joining: see 'roster members'");
     if (const auto joined = await_cluster(api, std::get<ClusterState>(known))) {
         console.out << "joined " << joined->name << " as " << joined->role << " at "
                     << joined->address << "\n";

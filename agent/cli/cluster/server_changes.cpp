@@ -1,6 +1,8 @@
 #include "agent/base/model/service.hpp"
+#include "agent/base/model/shell_word.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 #include "coord/base/encoding.hpp"
@@ -194,6 +196,12 @@ int change(const Console& console, const ChangeOptions& options, const ServerCha
 
 // Waits until the new server has caught up, and shows its progress on a terminal. Returns the exit code.
 int wait_for_catch_up(const Console& console, const ChangeOptions& options) {
+    const auto word = shell_word(options.server);
+    const InterruptNotice notice("servers add",
+                                 options.server +
+                                     " goes on catching up, as a stand-by\n  follow it: roster "
+                                     "servers\n  let it vote: roster servers promote " +
+                                     word + "\n  remove it: roster servers remove " + word);
     const auto give_up = std::chrono::steady_clock::now() + *net::parse_duration(options.wait);
     for (;;) {
         const auto listed = list_servers(ApiClient(options.http_addr), "Servers");

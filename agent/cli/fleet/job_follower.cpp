@@ -2,6 +2,7 @@
 
 #include "agent/base/net/duration.hpp"
 #include "agent/cli/fleet/job_lines.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 
@@ -19,6 +20,12 @@ std::string count_hosts(std::int64_t hosts) {
     return std::to_string(hosts) + (hosts == 1 ? " host" : " hosts");
 }
 
+std::string describe_going_on(std::int64_t job) {
+    const auto id = std::to_string(job);
+    return "job " + id + " goes on\n  follow it: roster jobs show " + id +
+           " --follow\n  cancel it: roster jobs cancel " + id;
+}
+
 class JobFollower {
 public:
     JobFollower(const Console& console,
@@ -30,7 +37,8 @@ public:
           flags_(flags),
           api_(flags.http_addr),
           path_("/v1/roster/jobs/" + std::to_string(id)),
-          lines_(console) {
+          lines_(console),
+          notice_(command, describe_going_on(id)) {
         if (const auto wait = net::parse_duration(flags.wait)) deadline_ = Clock::now() + *wait;
     }
 
@@ -125,6 +133,7 @@ private:
     ApiClient api_;
     std::string path_;
     JobLines lines_;
+    InterruptNotice notice_;
     std::string index_;
     Clock::time_point deadline_ = Clock::time_point::max();
     Clock::time_point heard_ = Clock::now();

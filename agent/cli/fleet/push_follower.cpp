@@ -4,6 +4,7 @@
 #include "agent/cli/fleet/job_follower.hpp"
 #include "agent/cli/fleet/job_lines.hpp"
 #include "agent/cli/fleet/set_tables.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "coord/base/backoff.hpp"
@@ -99,9 +100,10 @@ int follow_push(const Console& console,
 
     const auto code = follow_job(console, command, flags, push.job.id);
     if (code != exit_ok && code != exit_failed) return code;
+    const auto look = "'roster files status " + printable(push.set) + "'";
+    const InterruptNotice notice(command, "the push goes on to its outcome: see " + look);
     const auto end = await_outcome(ApiClient(flags.http_addr), push);
     const auto version = "version " + push.version;
-    const auto look = "'roster files status " + printable(push.set) + "'";
     if (end.outcome == "running")
         return complain(console, command, {exit_late, "the outcome is not known yet: see " + look});
     if (end.outcome == "refused")

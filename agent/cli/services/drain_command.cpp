@@ -4,6 +4,7 @@
 #include "agent/base/net/moment.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/stop_limit.hpp"
@@ -218,6 +219,14 @@ bool may_drain_host(const Console& console, const DrainOptions& options) {
     return options.yes || !can_ask(console) || agrees(console, "Drain it anyway?");
 }
 
+std::string describe_lasting_drain(const Target& target) {
+    auto words = "--node " + shell_word(target.node);
+    if (!target.id.empty())
+        words += (target.id.starts_with('-') ? " -- " : " ") + shell_word(target.id);
+    return name_of(target) +
+           " stays drained\n  wait again: repeat this command\n  end it: roster undrain " + words;
+}
+
 int drain(const Console& console, const DrainOptions& options) {
     if (options.stopping) return wait_for_clients(console, options);
     if (options.id.empty() && !may_drain_host(console, options))
@@ -229,6 +238,7 @@ int drain(const Console& console, const DrainOptions& options) {
     const auto target = ask(options, "PUT", path);
     if (const auto* failure = std::get_if<ApiFailure>(&target))
         return complain(console, "drain", *failure);
+    const InterruptNotice notice("drain", describe_lasting_drain(std::get<Target>(target)));
     console.out << "draining " << printable(name_of(std::get<Target>(target))) << "\n"
                 << std::flush;
     warn_of_wrong_clock(console, std::get<Target>(target));
