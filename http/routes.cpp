@@ -28,6 +28,7 @@
 #include "http/roster/envoy.hpp"
 #include "http/roster/event_stream.hpp"
 #include "http/roster/excerpt.hpp"
+#include "http/roster/expected.hpp"
 #include "http/roster/files.hpp"
 #include "http/roster/hosts.hpp"
 #include "http/roster/jobs.hpp"
@@ -65,7 +66,7 @@ constexpr Resource in_journal[] = {Resource::node,
 // token cannot read. `show_…`: a token that can read none is refused, where Consul's routes would
 // answer with an empty list.
 // `change_service`: the handler looks up the service's owner. To cancel a job, the handler
-// asks for the right that placed it.
+// asks for the right that placed it. To expect a service, it asks for the right to register it.
 constexpr Need anybody{Resource::agent, Access::deny};
 constexpr Need read_agent{Resource::agent, Access::read, Which::here};
 constexpr Need change_agent{Resource::agent, Access::write, Which::here};
@@ -83,6 +84,8 @@ constexpr Need list_changes{Resource::service, Access::read, Which::listed, in_j
 constexpr Need read_services{Resource::service, Access::read};
 constexpr Need read_service{Resource::service, Access::read, Which::named, with_hosts};
 constexpr Need change_service{Resource::service, Access::own, Which::found};
+constexpr Need show_expected{Resource::service, Access::read, Which::some};
+constexpr Need read_expected{Resource::service, Access::read, Which::named};
 constexpr Need show_keys{Resource::key, Access::read, Which::some};
 constexpr Need read_key{Resource::key, Access::read, Which::named};
 constexpr Need write_key{Resource::key, Access::write, Which::named};
@@ -277,6 +280,11 @@ constexpr Route table[] = {
 
     {.pattern = "/v1/roster/events", .get = {list_services, get_event_stream, Sight::stream}},
     {.pattern = "/v1/roster/excerpt", .get = {read_services, get_excerpt, a_subject}},
+    {.pattern = "/v1/roster/expected", .get = {show_expected, get_expected, Sight::everything}},
+    {.pattern = "/v1/roster/expected/",
+     .get = {read_expected, get_expected, Sight::everything},
+     .put = {read_expected, with_parts<put_expected>, a_count},
+     .remove = {read_expected, with_parts<delete_expected>}},
 
     {.pattern = "/v1/roster/files", .get = {show_sets, with_parts<get_file_sets>}},
     {.pattern = "/v1/roster/files/",
@@ -398,10 +406,11 @@ bool takes_any_name(const Request& request) {
     const auto& path = request.target.path;
     if (path.starts_with("/v1/kv/"))
         return request.has("release") || (request.method != "PUT" && request.method != "POST");
-    constexpr std::array<std::string_view, 6> prefixes{"/v1/agent/",
+    constexpr std::array<std::string_view, 7> prefixes{"/v1/agent/",
                                                        "/v1/catalog/",
                                                        "/v1/health/",
                                                        "/v1/roster/drain/",
+                                                       "/v1/roster/expected/",
                                                        "/v1/roster/hosts/",
                                                        "/v1/roster/quarantine/"};
     return std::any_of(

@@ -457,6 +457,12 @@ void Server::publish(const std::shared_ptr<const agent::bulletins::Bulletins>& b
     });
 }
 
+void Server::publish(const std::shared_ptr<const agent::expectations::Expectations>& expectations) {
+    parts_->door.post([&parts = *parts_, expectations] {
+        if (parts.picture.apply(*expectations)) parts.overview_changed();
+    });
+}
+
 void Server::publish(const std::shared_ptr<const agent::overview::OwnState>& own) {
     parts_->door.post([&parts = *parts_, own] {
         parts.picture.apply(*own);

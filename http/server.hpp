@@ -24,6 +24,9 @@ struct Bulletins;
 namespace agent::consul {
 struct ConsulPublication;
 }
+namespace agent::expectations {
+struct Expectations;
+}
 namespace agent::journal {
 struct News;
 }
@@ -50,6 +53,7 @@ public:
     void publish(const std::shared_ptr<const agent::catalog::Publication>& publication);
     void publish(const std::shared_ptr<const agent::keys::KvPublication>& publication);
     void publish(const std::shared_ptr<const agent::bulletins::Bulletins>& bulletins);
+    void publish(const std::shared_ptr<const agent::expectations::Expectations>& expectations);
     void publish(const std::shared_ptr<const agent::overview::OwnState>& own);
     void publish(const std::shared_ptr<const agent::journal::News>& news);
     void publish(const std::shared_ptr<const agent::rights::Permissions>& permissions);

@@ -46,6 +46,7 @@ struct HelpGroups {
     row(services, register)   \
     row(services, deregister) \
     row(services, drain)      \
+    row(services, expect)     \
     row(programs, run)        \
     row(programs, lock)       \
     row(programs, elect)      \

@@ -102,6 +102,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         core_.publish(*restored_);
         jobs_.publish(*restored_);
         if (stands_for_master()) hosts_.publish(*restored_);
+        if (stands_for_master()) services_.publish(*restored_);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
     registrar_.on_checks_changed([this](const auto& checks) {
@@ -139,6 +140,7 @@ void Agent::list_parts() {
         notes_.write(name_key_end(session, entry));
     });
     parts_.add(bulletins_);
+    parts_.add(expectations_);
     if (stands_for_master()) parts_.add(hosts_);
     parts_.add(dynamic_names_);
     // No lease expires before the cluster's time is known.
@@ -186,6 +188,7 @@ void Agent::list_parts() {
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
     if (stands_for_master()) parts_.add(master_);
+    if (stands_for_master()) parts_.add(services_);  // It stops while it is still the master.
     if (core_.is_embedded()) parts_.make<overview::StuckMaster>(client_, stuck_master_options());
 
     // The agent is ready when every part has the whole catalog.
@@ -346,6 +349,8 @@ checks::CheckReports Agent::check_reports() {
         .deregister =
             [this](const auto& id) {
                 coord::spawn(io_, "deregister", [this, id]() -> coord::Task<void> {
+                    registrar_.report_failure(
+                        id, "it was deregistered because a check stayed critical");
                     co_await registrar_.deregister_service(id);
                 });
             }};
@@ -485,7 +490,10 @@ http::AgentParts Agent::http_parts() {
                    .quarantine = quarantine_,
                    .questions = observation_.questions(),
                    .look_at_this_host = [this] { return observation_.this_host().look_now(); }},
-        .fleet = {.job_engine = jobs_, .files = version_store_, .coordination = coordination_}};
+        .fleet = {.job_engine = jobs_,
+                  .files = version_store_,
+                  .coordination = coordination_,
+                  .expectations = expectations_}};
 }
 
 // How long resolvers may cache an answer with the service.

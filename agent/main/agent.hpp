@@ -27,6 +27,7 @@
 #include "agent/discovery/checks/reach_watch.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
+#include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/discovery/following/following.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/nss/name_links.hpp"
@@ -48,6 +49,7 @@
 #include "agent/main/repairs.hpp"
 #include "agent/status/journal/notes.hpp"
 #include "agent/status/overview/host_keeper.hpp"
+#include "agent/status/overview/service_keeper.hpp"
 #include "agent/status/overview/stuck_master.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/ensemble_clock.hpp"
@@ -148,9 +150,12 @@ private:
     consul::SessionKeeper session_keeper_{client_, catalog_, kv_, consul_};
     bulletins::BulletinStore bulletins_{client_, node_.name};
     overview::HostKeeper hosts_{client_, bulletins_, host_keeper_options()};
+    expectations::ExpectationStore expectations_{client_, follows_all()};
+    overview::ServiceKeeper services_{client_, expectations_, {[this] { return clock_.now_ms(); }}};
     Observation observation_{surroundings()};
     jobs::JobEngine jobs_{client_, catalog_, job_engine_options()};
-    Master master_{client_, node_.name, session_keeper_, bulletins_, hosts_, observation_, jobs_};
+    Master master_{
+        client_, node_.name, session_keeper_, bulletins_, hosts_, services_, observation_, jobs_};
     dns_updates::DynamicNames dynamic_names_{client_};
     dns_updates::DynamicEntries dynamic_entries_{client_, catalog_, dynamic_names_};
 

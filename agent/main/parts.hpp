@@ -20,6 +20,7 @@
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
+#include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
 #include "agent/status/journal/journal.hpp"
 #include "coord/base/async.hpp"
@@ -120,6 +121,7 @@ private:
                                     Readers<consul::ConsulPublication>,
                                     Readers<dns_updates::DynamicPublication>,
                                     Readers<gate::PlannedWork>,
+                                    Readers<expectations::Expectations>,
                                     Readers<journal::News>,
                                     Readers<bulletins::Bulletins>,
                                     Readers<rights::AclTable>>;

@@ -245,7 +245,8 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
 coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
     if (request.parameter.empty()) co_return plain(400, "Missing service ID");
     const auto declaration = std::make_shared<std::string>();  // a warning; set before the response
-    Write write = [&api, id = request.parameter, declaration] {
+    const std::string failure(request.query("failure"));
+    Write write = [&api, id = request.parameter, declaration, failure] {
         const auto& services = api.stores.registrar.services();
         const auto service = services.find(id);
         if (service != services.end() && service->second.source == agent::Source::config)
@@ -255,6 +256,7 @@ coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
             *declaration =
                 "the service returns when " + shown(service->second.definition.unit) +
                 " next starts: use 'roster deregister --unit', or remove its declaration";
+        if (!failure.empty()) api.stores.registrar.report_failure(id, failure);
         return api.stores.registrar.deregister_service(id);
     };
     write = if_permitted(api, request, {{}, request.parameter}, std::move(write));

@@ -32,6 +32,7 @@ json::object encode_line(const overview::Line& line) {
             {"Level", word(line.level)},
             {"Serving", line.serving},
             {"Of", line.all},
+            {"Expected", line.expected},
             {"Instance", text(line.instance)},
             {"Host", text(line.host)},
             {"Why", text(line.why)},

@@ -17,6 +17,9 @@ class Quarantine;
 namespace agent::coordination {
 class Coordination;
 }
+namespace agent::expectations {
+class ExpectationStore;
+}
 namespace agent::files {
 class VersionStore;
 }
@@ -54,6 +57,7 @@ struct FleetParts {
     agent::jobs::JobEngine& job_engine;
     agent::files::VersionStore& files;
     agent::coordination::Coordination& coordination;
+    agent::expectations::ExpectationStore& expectations;
 };
 
 using ClusterApi = ApiWith<agent::authority::ClusterDoor>;

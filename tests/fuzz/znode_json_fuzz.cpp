@@ -7,6 +7,7 @@
 #include "agent/cluster/authority/founding.hpp"
 #include "agent/cluster/authority/invitation.hpp"
 #include "agent/cluster/keys/kv.hpp"
+#include "agent/discovery/expectations/failures.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
 #include "agent/status/diagnosis/findings.hpp"
@@ -15,6 +16,7 @@
 #include "agent/status/overview/host_book.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/questions.hpp"
+#include "agent/status/overview/service_book.hpp"
 #include "dns/names/answer_compiler.hpp"
 #include "http/roster/job_json.hpp"
 #include "http/server/catalog_view.hpp"
@@ -127,6 +129,9 @@ void show_overview(std::string_view lines) {
         if (const auto report = agent::diagnosis::decode_report(line).value)
             reports[host] = std::make_shared<const agent::diagnosis::Report>(*report);
         if (const auto record = overview::decode_host(line).value) records[host] = *record;
+        std::ignore = agent::expectations::decode_failures(host, line);
+        if (const auto record = agent::expectations::decode_expectation(line).value)
+            overview::review(*record, {}, now_ms);
     }
     overview::review(records, {}, {}, overview::Judged::all, now_ms);
     encode(overview::list_absent(records, {}));

@@ -7,6 +7,7 @@
 #include "agent/cluster/rights/acl_store.hpp"
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
+#include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
@@ -50,7 +51,10 @@ struct HttpParts {
                            .quarantine = *quarantine,
                            .questions = questions,
                            .look_at_this_host = []() -> coord::Task<void> { co_return; }},
-                .fleet = {.job_engine = job_engine, .files = files, .coordination = coordination}};
+                .fleet = {.job_engine = job_engine,
+                          .files = files,
+                          .coordination = coordination,
+                          .expectations = expectations}};
     }
     static coord::Task<agent::overview::HostFacts> describe_host() {
         agent::overview::HostFacts facts;
@@ -69,6 +73,7 @@ struct HttpParts {
     agent::bulletins::BulletinStore bulletins{client, "host1"};
     agent::overview::HostKeeper hosts{client, bulletins, {clock_ms}};
     agent::overview::Questions questions{client, {"host1", clock_ms, describe_host}};
+    agent::expectations::ExpectationStore expectations{client, false};
     agent::coordination::Coordination coordination{client};
     boost::asio::thread_pool disk{1};
     agent::journal::Journal journal{io, disk, {"", clock_ms}};

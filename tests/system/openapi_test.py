@@ -250,6 +250,11 @@ class OneAgent(unittest.TestCase, Covering):
             api.expect(200, "PUT", "quarantine/restore/service:web")
         api.expect(404, "PUT", "quarantine/restore/service:web")
         api.until("services")
+        api.expect(200, "PUT", "expected/nothing?count=2")
+        api.expect(400, "PUT", "expected/nothing")
+        self.assertEqual([one["Service"] for one in api.get("expected")], [api.get("expected/nothing")["Service"]])
+        api.expect(200, "DELETE", "expected/nothing")
+        api.expect(404, "GET", "expected/nothing")
         for target in ("drain/web?node=_agent", "drain?node=test-host"):
             api.expect(200, "PUT", f"{target}&reason=test&until=1h&now")
             api.expect(400, "PUT", f"{target}&until=never")

@@ -78,6 +78,20 @@ class Units(InstalledAgent):
             self.systemctl("start", "roster")
             self.expect({})
 
+    def test_a_unit_is_missed_if_it_failed_or_is_expected(self):
+        names = ("failed", "stopped", "wanted")
+        for port, name in enumerate(names, 8080):
+            self.unit(f"{name}.service", f"{SERVER} {port}", roster=f"Port={port}\nExpect={'1' * (name == 'wanted')}")
+        self.systemctl("start", "roster", *names)
+        for port, name in enumerate(names, 8080):
+            self.expect({name: port}, name)
+        self.systemctl("stop", "stopped", "wanted")
+        self.systemctl("kill", "--signal", "KILL", "failed")
+        self.expect({"failed": "failed: signal 9"}, "failed")
+        self.systemctl("reset-failed", "failed")
+        wait_until("two are missed", lambda: {one["Service"]: one["State"] for one in self.get("/v1/roster/expected") or []} ==
+                   {"failed": "notice", "wanted": "missed"})
+
     def test_a_stopped_unit_of_a_command_has_not_failed(self):
         commands = {"share": "share work --parts 1", "lock": "lock door", "elect": "elect boss --port 81",
                     "run": "run --name app --port 82", "watch": "watch app"}

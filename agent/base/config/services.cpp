@@ -83,6 +83,8 @@ void take_value(TableReader& in, std::string_view key, const FieldRule& rule, T&
         in.take(key, out, boolean());
     } else if constexpr (std::is_integral_v<T>) {
         in.take(key, out, number<T>(rule.min, rule.max));
+    } else if constexpr (std::is_same_v<T, std::optional<std::uint16_t>>) {
+        in.take(key, out, number<std::uint16_t>(rule.min, rule.max));
     } else if constexpr (std::is_same_v<T, milliseconds>) {
         in.take(key, out, duration(milliseconds(rule.min), check_duration_max));
     } else if constexpr (std::is_same_v<T, std::optional<Health>>) {

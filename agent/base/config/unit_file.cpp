@@ -63,6 +63,11 @@ std::string take(const Written& written, const FieldRule& rule, std::uint16_t& t
     return {};
 }
 
+std::string take(const Written& written, const FieldRule& rule, std::optional<std::uint16_t>& to) {
+    to.reset();
+    return text_of(written).empty() ? std::string() : take(written, rule, to.emplace());
+}
+
 std::string take(const Written& written, const FieldRule&, std::vector<std::string>& to) {
     auto words = words_of(written);
     if (!words) return closed_quotes;
@@ -158,6 +163,10 @@ std::string to_value(const std::string& value) {
 }
 
 std::string to_value(std::uint16_t value) { return value == 0 ? "" : std::to_string(value); }
+
+std::string to_value(std::optional<std::uint16_t> value) {
+    return value ? std::to_string(*value) : "";
+}
 
 std::string to_value(const std::vector<std::string>& values) {
     std::string text;

@@ -84,6 +84,19 @@ bool is_forced(::sd_bus* bus, int exit_code) {
     return false;
 }
 
+bool is_stopping(::sd_bus* bus) {
+    char* state = nullptr;
+    const auto got = ::sd_bus_get_property_string(bus,
+                                                  systemd,
+                                                  "/org/freedesktop/systemd1",
+                                                  "org.freedesktop.systemd1.Manager",
+                                                  "SystemState",
+                                                  nullptr,
+                                                  &state);
+    const std::unique_ptr<char, decltype(&std::free)> owned(state, &std::free);
+    return got >= 0 && std::string_view(state) == "stopping";
+}
+
 // Uses a separate thread, because libsystemd waits too long for a bus that does not answer.
 bool ask_bus(std::function<bool(::sd_bus*)> question) {
     auto answer = std::make_shared<std::promise<bool>>();
@@ -137,6 +150,10 @@ void ServiceManager::forget_sockets(const std::set<std::string>& names) {
 
 bool ServiceManager::is_restart() {
     return ask_bus([](auto* bus) { return job_type(bus) == "restart"; });
+}
+
+bool ServiceManager::is_shutdown() {
+    return std::getenv("INVOCATION_ID") != nullptr && ask_bus(is_stopping);
 }
 
 bool ServiceManager::restarts_after(int exit_code) {

@@ -37,6 +37,8 @@ public:
     // Whether the agent is stopped in order to be restarted. Returns false if systemd does not
     // answer within three seconds.
     [[nodiscard]] static bool is_restart();
+    // Whether we run in a unit, and the host is shutting down. Likewise.
+    [[nodiscard]] static bool is_shutdown();
     // Whether our unit is always started again after it exits with this code. Likewise.
     [[nodiscard]] static bool restarts_after(int exit_code);
 

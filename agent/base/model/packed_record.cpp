@@ -29,9 +29,20 @@ static_assert(rowless<CheckDefinition> == 2 && rowless<ServiceDefinition> == 1 &
               rowless<InstanceRecord> == 2 && rowless<NodeRecord> == 2 && rowless<Weights> == 0 &&
               rowless<TaggedAddress> == 0 && rowless<NamedPort> == 0 && rowless<DnsOrigin> == 0);
 
-constexpr auto packed_members = std::tuple_cat(fields<ServiceDefinition>,
-                                               fields<InstanceRecord>,
-                                               std::tuple{Field{&InstanceRecord::checks, {}}});
+template <std::size_t first, std::size_t... index>
+constexpr auto service_rows(std::index_sequence<index...> /*count*/) {
+    return std::tuple{std::get<first + index>(fields<ServiceDefinition>)...};
+}
+
+// A service's rows that are younger than the format come last. So the others keep their bits, and
+// the catalog that an earlier release has saved can be read.
+constexpr std::size_t older_rows = 14;
+constexpr auto packed_members =
+    std::tuple_cat(service_rows<0>(std::make_index_sequence<older_rows>()),
+                   fields<InstanceRecord>,
+                   std::tuple{Field{&InstanceRecord::checks, {}}},
+                   service_rows<older_rows>(
+                       std::make_index_sequence<field_count<ServiceDefinition> - older_rows>()));
 
 template <auto member>
 constexpr std::size_t index_of() {
@@ -431,6 +442,14 @@ std::uint16_t PackedRecord::port() const { return get<&ServiceDefinition::port, 
 Weights PackedRecord::weights() const { return get<&ServiceDefinition::weights, Weights>(); }
 
 bool PackedRecord::external() const { return get<&InstanceRecord::external, bool>(); }
+
+std::int64_t PackedRecord::registered_ms() const {
+    return get<&InstanceRecord::registered_ms, std::int64_t>();
+}
+
+std::optional<std::uint16_t> PackedRecord::expect() const {
+    return get<&ServiceDefinition::expect, std::optional<std::uint16_t>>();
+}
 
 std::vector<std::string_view> PackedRecord::tags() const {
     return get<&ServiceDefinition::tags, std::vector<std::string_view>>();

@@ -48,6 +48,8 @@ public:
     [[nodiscard]] Weights weights() const;
     [[nodiscard]] Health health() const;  // without the node's
     [[nodiscard]] bool external() const;
+    [[nodiscard]] std::int64_t registered_ms() const;
+    [[nodiscard]] std::optional<std::uint16_t> expect() const;
 
     [[nodiscard]] std::vector<std::string_view> tags() const;
     [[nodiscard]] std::map<std::string, std::string> meta() const;

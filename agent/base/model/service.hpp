@@ -76,8 +76,9 @@ struct ServiceDefinition {
     std::map<std::string, TaggedAddress> tagged_addresses;
     Weights weights;
     bool enable_tag_override = false;
-    std::string zone;    // locality; empty: the node's
-    std::string region;  // locality; kept for clients
+    std::string zone;                     // locality; empty: the node's
+    std::string region;                   // locality; kept for clients
+    std::optional<std::uint16_t> expect;  // instances that should serve, on all hosts together
     std::vector<CheckDefinition> checks;
 
     bool operator==(const ServiceDefinition&) const = default;
@@ -176,6 +177,7 @@ constexpr auto fields_of(const ServiceDefinition*) {
               {"enable_tag_override", "EnableTagOverride", "enableTagOverride"}},
         Field{&S::zone, {"zone", "", "zone"}},
         Field{&S::region, {"region", "", "region"}},
+        Field{&S::expect, {"expect", "Expect", "expect"}, {.max = 65535, .optional = true}},
     };
 }
 

@@ -4,6 +4,7 @@
 #include "agent/cli/table.hpp"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 
 namespace agent::cli {
@@ -32,9 +33,10 @@ Row row_of_line(const Console& console, const JsonReader& line) {
     const auto level = line.text("Level");
     const auto colour = level == "down" || level == "few" ? Colour::red : Colour::yellow;
     return {level == "off" ? name : paint(console, colour, name),
-            kind != "service" ? "-"
-                              : std::to_string(line.number("Serving")) + " of " +
-                                    std::to_string(line.number("Of")),
+            kind != "service"
+                ? "-"
+                : std::to_string(line.number("Serving")) + " of " +
+                      std::to_string(std::max(line.number("Of"), line.number("Expected"))),
             format_why(console, line),
             format_since(console, line.number("SinceMs")),
             or_dash(line.text("Next"))};

@@ -208,6 +208,8 @@ private:
         coord::spawn(io_, "guard", guard(round));
         const auto code = co_await round->runner.wait();
         round->has_ended = true;
+        if (registration_ && !round->is_lost && !round->runner.is_told_to_end())
+            registration_->exited(code);
         if (registration_) co_await registration_->end();
         const auto result = round->is_lost ? static_cast<int>(exit_lost) : code;
         co_await end_progress(io_, progress, options_.http_addr, result);

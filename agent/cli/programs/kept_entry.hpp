@@ -30,6 +30,8 @@ public:
     coord::Task<Failure> begin();
     // Call this once after begin(), when the program runs.
     virtual void started();
+    // Call this before end() if the program has ended although nobody told it to.
+    virtual void exited(int /*code*/) {}
     // Removes what begin() has created. Harmless after a refusal, and a second time.
     coord::Task<void> end();
     // Call this after end(). Waits for an agent that is away, if it would come back with the entry.

@@ -1,5 +1,6 @@
 #include "agent/cli/programs/kept_registration.hpp"
 
+#include "agent/base/host/service_manager.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/registration.hpp"
 #include "coord/base/encoding.hpp"
@@ -24,6 +25,12 @@ CheckDefinition process_check(const std::string& service_id, const std::string& 
     return check;
 }
 
+// Empty if the service goes on purpose.
+std::string explain_end(int code) {
+    if (code != 0) return "its program ended with exit code " + std::to_string(code);
+    return host::ServiceManager::is_shutdown() ? "its host was shut down" : "";
+}
+
 }  // namespace
 
 KeptRegistration::KeptRegistration(boost::asio::io_context& io,
@@ -38,6 +45,7 @@ KeptRegistration::KeptRegistration(boost::asio::io_context& io,
 
 // A service that a killed command has left behind has the same check, and may be replaced.
 coord::Task<KeptEntry::Failure> KeptRegistration::find_other() {
+    code_ = 0;
     service_.checks.back().initial_status.reset();
     const auto service = co_await get("/v1/agent/service/" + coord::percent_encode(service_.id));
     if (std::holds_alternative<ApiFailure>(service)) co_return std::nullopt;
@@ -73,8 +81,10 @@ coord::Task<KeptEntry::Failure> KeptRegistration::renew() {
 
 coord::Task<void> KeptRegistration::remove() {
     if (!is_there_) co_return;
-    const auto failure = failure_in(
-        co_await put("/v1/agent/service/deregister/" + coord::percent_encode(service_.id)));
+    auto path = "/v1/agent/service/deregister/" + coord::percent_encode(service_.id);
+    if (const auto why = explain_end(code_); !why.empty())
+        path += "?failure=" + coord::percent_encode(why);
+    const auto failure = failure_in(co_await put(path));
     is_there_ = failure && failure->status == 0;
 }
 

@@ -25,6 +25,8 @@ public:
                      ServiceDefinition service);
 
     void started() override;
+    // After an error, the service is missed if this was its last instance.
+    void exited(int code) override { code_ = code; }
     // An agent that was away at the end comes back with the service as it was. Returns when the agent has
     // deregistered it, or when its check can no longer pass.
     coord::Task<void> finish() override;
@@ -38,6 +40,7 @@ private:
     coord::Task<void> remove() override;
 
     ServiceDefinition service_;
+    int code_ = 0;                    // of the program
     bool is_there_ = false;           // the agent may have the service
     Clock::time_point passes_until_;  // without another renewal
 };

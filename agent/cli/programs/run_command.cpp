@@ -78,6 +78,8 @@ private:
             co_return complain(console_, "run", *refusal);
         }
         const auto code = co_await run_registered();
+        if (!is_restarting_ && !runner_->is_told_to_end())
+            for (const auto& entry : entries_) entry->exited(code);
         co_await leave();
         if (is_restarting_ && !runner_->is_told_to_end()) co_return code;
         for (const auto& entry : entries_) co_await entry->finish();

@@ -86,6 +86,9 @@ CLI::Option* add_service_flags(CLI::App& command, ServiceFlags& flags) {
     command.add_option("--port", service.port, "The service's port")
         ->type_name("PORT")
         ->transform(whole_number(1, 65535));
+    command.add_option("--expect", service.expect, "How many instances should serve, on all hosts")
+        ->type_name("COUNT")
+        ->transform(whole_number(0, 65535));
     command.add_option("--tag", service.tags, "A tag; repeatable")
         ->type_name("TAG")
         ->expected(1)

@@ -36,7 +36,7 @@ struct Place {
     // Says who did something. The name has the host that wrote it.
     [[nodiscard]] bool is_note() const { return is_any({"journal"}) && !item.empty(); }
     [[nodiscard]] bool is_of_node() const {
-        return is_any({"nodes", "stats", "sinks", "witnesses", "repairs", "placed"});
+        return is_any({"nodes", "stats", "sinks", "witnesses", "repairs", "placed", "failures"});
     }
     // The znode of a service, whose data may list instances.
     [[nodiscard]] bool is_service_itself() const {
@@ -50,7 +50,8 @@ struct Place {
     // Only servers may write these, so that a revoked host cannot leave a token behind, and no host
     // can say that others are lost.
     [[nodiscard]] bool is_of_servers() const {
-        return is_any({"acl", "authority", "asks", "findings", "hosts", "orders", "files"});
+        return is_any(
+            {"acl", "authority", "asks", "findings", "hosts", "orders", "files", "expected"});
     }
     // A host's folder has what it offers, and its turns in orders.
     [[nodiscard]] bool is_turn() const { return is_any({"turns"}); }

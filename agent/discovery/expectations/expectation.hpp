@@ -31,6 +31,7 @@ struct Expectation {
     std::int64_t ended_ms = 0;  // since when it has no instance; 0: it has one
     std::string loss = {};      // how the last one went; empty: it was deregistered
     std::string sink = {};      // while it has no instance: a sink that has its very name
+    std::int64_t short_ms = 0;  // since when it has fewer instances than its number; 0: it has not
 
     // The number in force: so many instances should serve. 0: the service may be gone.
     [[nodiscard]] std::optional<std::uint16_t> number() const {
@@ -57,6 +58,7 @@ constexpr auto fields_of(const Expectation*) {
         Field{&Expectation::ended_ms, {.znode = "ended"}},
         Field{&Expectation::loss, {.znode = "loss"}},
         Field{&Expectation::sink, {.znode = "sink"}},
+        Field{&Expectation::short_ms, {.znode = "short"}},
     };
 }
 

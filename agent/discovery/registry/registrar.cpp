@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/registrar.hpp"
 
+#include "agent/discovery/expectations/failures.hpp"
 #include "agent/discovery/registry/earlier_release.hpp"
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
@@ -73,6 +74,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
                      if (!drains.is_amending()) confirm_drains_soon();
                      if (!std::exchange(drained_known, true)) reconciler.on_session_state(session);
                  }),
+          failures(client, options.node.name),
           checks_timer(io),
           outputs_timer(io),
           drains_timer(io) {
@@ -104,6 +106,8 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     coord::Reconciler reconciler;
     std::optional<NodeRecord> namesake;  // another live agent that holds our node's name
     Drains drains;
+    expectations::FailureReports failures;
+    bool is_shutting_down = false;
     asio::steady_timer checks_timer;
     asio::steady_timer outputs_timer;
     asio::steady_timer drains_timer;
@@ -370,6 +374,7 @@ void Registrar::stop() {
     state_->drains_timer.cancel();
     state_->confirm_drains();
     state_->drains.stop();
+    state_->failures.stop();
     state_->reconciler.stop();
 }
 
@@ -379,6 +384,7 @@ coord::Task<bool> Registrar::withdraw() {
 
 void Registrar::on_session_state(coord::SessionState session) {
     state_->session = session;
+    state_->failures.on_session_state(session);
     state_->registrations.set_room(state_->client.ephemeral_room(services_session_percent));
     if (state_->drained_known) state_->reconciler.on_session_state(session);
 }
@@ -421,10 +427,21 @@ coord::Task<Verdict> Registrar::deregister_service(std::string id) {
 coord::Task<Verdict> Registrar::withdraw_service(std::string id) {
     const auto state = state_;
     assert(state->owner.here());
+    // Units and programs stop before the agent does.
+    if (state->is_shutting_down) report_failure(id, "its host was shut down");
     const auto path = state->path_of_service(id);
     auto refused = state->registrations.remove_service(id);
     co_return co_await state->commit(
         std::move(refused), path, "the deregistration of service \"" + id + "\"");
+}
+
+void Registrar::report_failure(const std::string& id, std::string why) {
+    const auto found = services().find(id);
+    if (found == services().end()) return;
+    const auto& service = found->second;
+    state_->failures.add(service.definition.name,
+                         {service.registered_ms, std::move(why)},
+                         state_->options.clock_ms());
 }
 
 coord::Task<Verdict> Registrar::drain(DrainTarget target, std::optional<Drain> drain) {
@@ -449,6 +466,7 @@ coord::Task<Verdict> Registrar::drain(DrainTarget target, std::optional<Drain> d
 coord::Task<Verdict> Registrar::drain_for_shutdown(std::optional<Drain> drain) {
     const auto state = state_;
     assert(state->owner.here());
+    state->is_shutting_down = drain.has_value();
     state->registrations.set_shutdown(std::move(drain));
     co_return co_await state->commit(
         Verdict(), state->registrations.own_path(), "the drain of the host");

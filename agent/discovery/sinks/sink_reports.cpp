@@ -13,7 +13,6 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::string_view sinks_root = "/roster/sinks";
 // `roster drain` waits in vain for instances beyond this limit, until its deadline.
 constexpr std::size_t released_bytes_max = 512U << 10U;
 

@@ -21,6 +21,8 @@
 
 namespace agent::sinks {
 
+inline constexpr std::string_view sinks_root = "/roster/sinks";
+
 struct SinkReport {
     std::vector<std::string> services;  // names and patterns, as configured
     // By instance_name(): drained, without new clients from the target, and without sessions there.

@@ -2,6 +2,7 @@
 
 #include "agent/base/config/services.hpp"
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/host/service_manager.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
@@ -130,12 +131,19 @@ void DeclaredServices::carry_out(const UnitOrders& orders) {
         const std::chrono::microseconds since(started_us);
         if (options_.started) options_.started(id, std::chrono::steady_clock::time_point(since));
     }
+    // Without logind, the registrar does not know of a shutdown.
+    const bool is_shutdown = !orders.to_deregister.empty() && host::ServiceManager::is_shutdown();
+    const std::string otherwise = is_shutdown ? "its host was shut down" : "";
     for (const auto& id : orders.to_deregister) {
+        const auto failed = orders.failures.find(id);
+        const auto failure = failed == orders.failures.end() ? otherwise : failed->second;
         // It looks at the registrar only now, because an earlier order may still be waiting.
-        coord::spawn(io_, "deregister unit", [this, id]() -> coord::Task<void> {
+        coord::spawn(io_, "deregister unit", [this, id, failure]() -> coord::Task<void> {
             const auto known = registrar_.services().find(id);
-            if (known != registrar_.services().end() && known->second.source == Source::unit)
-                co_await registrar_.withdraw_service(id);
+            if (known == registrar_.services().end() || known->second.source != Source::unit)
+                co_return;
+            if (!failure.empty()) registrar_.report_failure(id, failure);
+            co_await registrar_.withdraw_service(id);
         });
     }
     for (const auto& service : orders.to_register)

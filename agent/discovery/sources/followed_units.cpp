@@ -122,6 +122,10 @@ void FollowedUnits::change(const host::Unit& unit) {
     const bool is_other_run = was_active && followed.unit->started_us != unit.started_us;
     const bool is_news = followed.unit || is_listed_;
     followed.unit = unit;
+    if (is_active(unit))
+        followed.failure.clear();
+    else if (has_failed(unit))
+        followed.failure = "its unit " + unit.name + " failed: " + unit.result;
     if (was_active && (!is_active(unit) || is_other_run)) {
         // The next process may listen on another port.
         followed.registered.clear();
@@ -223,6 +227,8 @@ void FollowedUnits::refresh(const std::string& name) {
         std::set<std::string> kept;
         if (!is_gone(followed.unit))
             for (const auto& service : services_of(name, followed)) kept.insert(service.id);
+        if (is_gone(followed.unit) && !followed.failure.empty())
+            for (const auto& id : followed.ids) orders_.failures[id] = followed.failure;
         withdraw(followed, kept);
     }
     refresh_checks(name);

@@ -27,6 +27,7 @@ namespace agent::sources {
 struct UnitOrders {
     std::vector<ServiceDefinition> to_register;
     std::set<std::string> to_deregister;          // ids
+    std::map<std::string, std::string> failures;  // by id: why those of failed units go
     std::map<std::string, CheckStatus> statuses;  // by check id
     std::set<std::string> without_port;           // units whose port must be found
     std::set<std::string> without_container;      // units whose container must open a port
@@ -72,6 +73,7 @@ private:
         std::vector<ServiceDefinition> registered;  // since it became active
         std::set<std::string> ids;                  // of its services
         std::uint32_t failures = 0;
+        std::string failure;    // since it was last active; empty: it has not failed
         std::string complaint;  // the last one
 
         bool lacks_port = false;        // of a service

@@ -7,15 +7,16 @@ namespace {
 
 constexpr std::size_t named_max = 3;
 
-// "a", "a and b", "a, b and 3 more"
-std::string name_some(const std::vector<std::string>& names) {
-    const auto named = names.size() > named_max ? named_max - 1 : names.size();
+// "a", "a and b", "a, b and 3 more". `all` also counts those for which the list had no room.
+std::string name_some(const std::vector<std::string>& names, std::size_t all = 0) {
+    all = std::max(all, names.size());
+    const auto named = std::min(all > named_max ? named_max - 1 : all, names.size());
     std::string text;
     for (std::size_t i = 0; i < named; ++i) {
-        const bool is_last = i + 1 == names.size();
+        const bool is_last = i + 1 == all;
         text += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
     }
-    if (named < names.size()) text += " and " + std::to_string(names.size() - named) + " more";
+    if (named < all) text += " and " + std::to_string(all - named) + " more";
     return text;
 }
 
@@ -31,13 +32,18 @@ std::vector<std::string> names_of(const Overview& overview, Subject subject, Lev
 std::string of_services(const Overview& overview) {
     const auto down = names_of(overview, Subject::service, Level::down);
     if (!down.empty())
-        return name_some(down) + (down.size() == 1 ? " has" : " have") + " no instance in service.";
+        return name_some(down, overview.down) +
+               (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
+               " no instance in service.";
     const auto ill = overview.few + overview.trouble;
     if (ill == 1) {
         const auto line =
             std::find_if(overview.wrong.begin(), overview.wrong.end(), [](const auto& each) {
                 return each.subject == Subject::service;
             });
+        if (line->all < line->expected)
+            return line->name + " works, but with only " + std::to_string(line->serving) + " of " +
+                   std::to_string(line->expected) + " instances.";
         return line->name + " works, but not all of its instances are well.";
     }
     if (ill > 1)

@@ -28,6 +28,7 @@ struct Line {
     Level level = Level::trouble;
     std::size_t serving = 0;  // of a service
     std::size_t all = 0;
+    std::size_t expected = 0;   // its number in force; 1 if it is missed without one
     std::string instance = {};  // the worst one
     std::string host = {};      // where that is
     std::string why = {};

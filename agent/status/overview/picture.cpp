@@ -19,6 +19,7 @@ Line line_of(const std::string& name, const ServiceSum& sum) {
             .level = sum.level,
             .serving = sum.serving,
             .all = sum.all,
+            .expected = sum.expected,
             .instance = worst.instance,
             .host = worst.host,
             .why = worst.why,
@@ -117,10 +118,17 @@ void Picture::apply(const catalog::Publication& publication) {
     }
 }
 
+bool Picture::apply(const expectations::Expectations& expectations) {
+    if (!expected_.apply(expectations)) return false;
+    for (const auto& change : expectations.changes)
+        if (services_.contains(change.either().service)) changed_.insert(change.either().service);
+    return true;
+}
+
 void Picture::sum_up_changed() {
     for (const auto& name : std::exchange(changed_, {})) {
         auto& service = services_.at(name);
-        service.sum = overview::sum_up(*service.view, question_);
+        service.sum = overview::sum_up(*service.view, question_, expected_.find(name));
         if (service.sum.level == Level::well)
             noted_.erase(name);
         else
@@ -149,6 +157,17 @@ void Picture::add_services(const Reader& reader, Overview& to) const {
         ++(sum.level == Level::down ? to.down : sum.level == Level::few ? to.few : to.trouble);
         put(to.wrong, std::move(line), to.left_out);
     }
+}
+
+void Picture::add_missed(const Reader& reader, Overview& to) const {
+    auto lines = expected_.list(
+        [&](auto name) { return !services_.contains(name) && sees(reader.sees_service, name); },
+        [&](auto name) { return sees(reader.sees_host, name); });
+    to.services += lines.missed;
+    to.down += lines.missed;
+    to.left_out += lines.left_out;
+    for (auto& line : lines.wrong) put(to.wrong, std::move(line), to.left_out);
+    for (auto& line : lines.notices) put(to.notices, std::move(line), to.left_out);
 }
 
 void Picture::add_hosts(const Reader& reader, Overview& to) const {
@@ -268,6 +287,7 @@ Overview Picture::look(const Reader& reader) {
     sum_up_changed();
     Overview overview;
     add_services(reader, overview);
+    add_missed(reader, overview);
     add_hosts(reader, overview);
     add_own_host(reader, overview);
     add_core(reader, overview);

@@ -9,6 +9,7 @@
 //          list_max lines; the rest is counted.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/status/overview/missed_services.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
 
@@ -42,6 +43,8 @@ public:
     explicit Picture(catalog::Question question) : question_(std::move(question)) {}
 
     void apply(const catalog::Publication& publication);
+    // Returns whether that may change the overview.
+    bool apply(const expectations::Expectations& expectations);
     void apply(bulletins::Bulletins bulletins) { bulletins_ = std::move(bulletins); }
     void apply(OwnState own) { own_ = std::move(own); }
 
@@ -49,6 +52,7 @@ public:
     // One service, also if it is well; nothing if it has no instances.
     [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
     [[nodiscard]] const bulletins::Bulletins& bulletins() const { return bulletins_; }
+    [[nodiscard]] const MissedServices& expected() const { return expected_; }
     [[nodiscard]] const OwnState& own() const { return own_; }
 
 private:
@@ -59,6 +63,7 @@ private:
 
     void sum_up_changed();
     void add_services(const Reader& reader, Overview& to) const;
+    void add_missed(const Reader& reader, Overview& to) const;
     void add_hosts(const Reader& reader, Overview& to) const;
     void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
@@ -70,6 +75,7 @@ private:
     std::map<std::string, std::shared_ptr<const catalog::NodeView>, std::less<>> hosts_;
     std::set<std::string> changed_;             // services to sum up
     std::set<std::string, std::less<>> noted_;  // services that are not well
+    MissedServices expected_;
     bulletins::Bulletins bulletins_;
     OwnState own_;
     bool is_connected_ = false;

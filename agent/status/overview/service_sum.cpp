@@ -58,12 +58,24 @@ std::size_t count_serving(const catalog::ServiceView& service, catalog::Question
     return static_cast<std::size_t>(serving);
 }
 
+Worst describe_lack(const ServiceSum& sum, std::int64_t since_ms) {
+    Worst lack;
+    lack.why = std::to_string(sum.expected) + " instances are expected, but only " +
+               std::to_string(sum.all) + (sum.all == 1 ? " is" : " are") + " registered";
+    lack.since_ms = since_ms;
+    return lack;
+}
+
 }  // namespace
 
-ServiceSum sum_up(const catalog::ServiceView& service, const catalog::Question& question) {
+ServiceSum sum_up(const catalog::ServiceView& service,
+                  const catalog::Question& question,
+                  const expectations::Expectation& expectation) {
     const auto& instances = service.instances;
     ServiceSum sum{.serving = instances.size(), .all = instances.size()};
-    if (std::all_of(instances.begin(), instances.end(), is_well)) return sum;
+    sum.expected = expectation.number().value_or(0);
+    const bool is_short = !instances.empty() && sum.all < sum.expected;
+    if (!is_short && std::all_of(instances.begin(), instances.end(), is_well)) return sum;
     sum.serving = count_serving(service, question);
     const auto worst =
         std::min_element(instances.begin(), instances.end(), [](const auto& a, const auto& b) {
@@ -71,14 +83,16 @@ ServiceSum sum_up(const catalog::ServiceView& service, const catalog::Question& 
             const auto rank_b = rank(b);
             return rank_a != rank_b ? rank_a > rank_b : a.since_ms < b.since_ms;
         });
-    sum.worst = describe(*worst);
+    const bool only_lacks = is_short && rank(*worst) <= 1;
+    sum.worst = only_lacks ? describe_lack(sum, expectation.short_ms) : describe(*worst);
     const auto off =
         static_cast<std::size_t>(std::count_if(instances.begin(), instances.end(), is_off));
-    const bool only_off = rank(*worst) == 1;
-    sum.level = sum.serving == 0                  ? Level::down
-                : only_off                        ? Level::off
-                : 2 * sum.serving < sum.all - off ? Level::few
-                                                  : Level::trouble;
+    const bool only_off = !is_short && rank(*worst) == 1;
+    const auto wanted = std::max(sum.all, sum.expected) - off;
+    sum.level = sum.serving == 0           ? Level::down
+                : only_off                 ? Level::off
+                : 2 * sum.serving < wanted ? Level::few
+                                           : Level::trouble;
     return sum;
 }
 

@@ -9,6 +9,7 @@
 
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/expectations/expectation.hpp"
 
 #include <array>
 #include <cstddef>
@@ -22,7 +23,7 @@ namespace agent::overview {
 enum class Level : std::uint8_t {
     well,
     off,      // some instances are out of service on purpose, the others serve
-    trouble,  // an instance warns, fails, or is held although its host is lost
+    trouble,  // an instance warns, fails, or is held although its host is lost, or is lacking
     few,      // fewer than half of those that should serve do
     down,     // none serves
 };
@@ -46,13 +47,16 @@ struct ServiceSum {
     Level level = Level::well;
     std::size_t serving = 0;
     std::size_t all = 0;
-    Worst worst = {};  // unless the level is `well`
+    std::size_t expected = 0;  // the number in force
+    Worst worst = {};          // unless the level is `well`
 
     bool operator==(const ServiceSum&) const = default;
 };
 
-// A service without instances is well: its last one was deregistered, or its host is absent. The
-// host's own line reports that.
-ServiceSum sum_up(const catalog::ServiceView& service, const catalog::Question& question);
+// For a service with instances: MissedServices judges the others. An instance that is off on purpose
+// counts towards the expected number.
+ServiceSum sum_up(const catalog::ServiceView& service,
+                  const catalog::Question& question,
+                  const expectations::Expectation& expectation = {});
 
 }  // namespace agent::overview

@@ -62,6 +62,13 @@ TEST(UnitFile, later_files_replace_values_and_lengthen_lists) {
     EXPECT_EQ(declared.service->meta, (std::map<std::string, std::string>{{"l", "2"}}));
 }
 
+TEST(UnitFile, zero_is_a_number_to_expect_and_nothing_is_none) {
+    const auto zero = read("web.service", "[X-Roster]\nExpect=0\n").service.value();
+    EXPECT_EQ(read("web.service", agent::config::write_section(zero)).service.value().expect, 0);
+    EXPECT_FALSE(read("web.service", "[X-Roster]\nExpect=3\nExpect=\n").service.value().expect);
+    EXPECT_FALSE(read("web.service", "[X-Roster]\nExpect=many\n").service);
+}
+
 TEST(UnitFile, an_empty_section_is_enough) {
     EXPECT_EQ(read("web.service", "[X-Roster]").service.value().name, "web");
 }

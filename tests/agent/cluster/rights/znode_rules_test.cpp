@@ -60,8 +60,10 @@ TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) 
         EXPECT_EQ(allowed(agent, own), "rcwd") << own;
     EXPECT_EQ(allowed(agent, "/roster/locks/backup"), "rcwd");
     EXPECT_EQ(allowed(agent, "/roster/authority/x/keys/y"), "r") << "ACLs hide it";
-    for (const auto* other :
-         {"/roster/stats/host2", "/roster/sinks/host2", "/roster/witnesses/host2"})
+    for (const auto* other : {"/roster/stats/host2",
+                              "/roster/sinks/host2",
+                              "/roster/witnesses/host2",
+                              "/roster/failures/host2"})
         EXPECT_EQ(allowed(agent, other), "r") << other;
 }
 

@@ -116,6 +116,18 @@ TEST_F(FollowedUnits, a_unit_that_stops_is_out_first_and_then_gone) {
     EXPECT_EQ(orders_.to_deregister, std::set<std::string>{"web"});
 }
 
+TEST_F(FollowedUnits, only_a_unit_that_has_failed_since_its_last_start_leaves_with_a_failure) {
+    units_.load(state("active"), declaration(80));
+    change(ended("failed", "exit-code", 3));
+    change(state("inactive"));
+    EXPECT_TRUE(orders_.failures.contains("web"));
+
+    change(state("active"));
+    change(state("inactive"));
+    EXPECT_TRUE(orders_.to_deregister.contains("web"));
+    EXPECT_TRUE(orders_.failures.empty());
+}
+
 TEST_F(FollowedUnits, a_unit_that_has_ended_stays_while_it_may_restart) {
     units_.load(state("active"), declaration(80));
     auto exited = state("inactive");

@@ -1,0 +1,74 @@
+// Tested by: tests/system/expect_test.py
+#include "agent/discovery/expectations/expectation_store.hpp"
+
+#include "coord/recipe/update_znode.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace agent::expectations {
+namespace {
+
+Parsed<StoredExpectation> read_stored(const std::string& service, const coord::CachedZnode& znode) {
+    return {StoredExpectation{service,
+                              decode_expectation(znode.data).value.value_or(Expectation()),
+                              znode.stat.version,
+                              static_cast<std::int64_t>(znode.stat.mzxid),
+                              znode.stat.mtime},
+            {}};
+}
+
+}  // namespace
+
+// The mirror has room for what several writers add at the same moment.
+ExpectationStore::ExpectationStore(coord::Client& client, bool follows_all)
+    : client_(client),
+      follows_all_(follows_all),
+      mirror_({.read = read_stored, .malformed = skipped_, .entries_max = 2 * records_max}),
+      cache_(client, std::string(expectations_root), 1, mirror_.callbacks()) {}
+
+void ExpectationStore::subscribe(
+    std::function<void(const std::shared_ptr<const Expectations>&)> subscriber) {
+    mirror_.subscribe([subscriber = std::move(subscriber)](const auto& step) {
+        if (step->changes.empty()) return;
+        subscriber(std::make_shared<const Expectations>(Expectations{step->changes}));
+    });
+}
+
+void ExpectationStore::start() {
+    if (follows_all_) cache_.start();
+}
+
+Problems ExpectationStore::problems() const {
+    if (records().size() < records_max) return {};
+    return {{.name = "too_many_expectations",
+             .text = "the cluster remembers " + std::to_string(records_max) +
+                     " services, so it would not miss a further one",
+             .severity = Severity::notice,
+             .next = "roster expect"}};
+}
+
+coord::Task<coord::Error>
+ExpectationStore::set(std::string service, std::optional<std::uint16_t> number, coord::Note note) {
+    coord::ZnodeEdit edit = [number](std::optional<std::string>& content, const coord::Stat&) {
+        if (!content && !number) return;
+        auto record = decode_expectation(content.value_or("{}")).value.value_or(Expectation());
+        record.commanded = number;
+        if (!number) record.declared.reset();  // The master restores that of a living definition.
+        content = encode(record);
+    };
+    return coord::update_znode(client_,
+                               expectation_path(service),
+                               std::move(edit),
+                               coord::CreateMode::persistent,
+                               std::move(note));
+}
+
+coord::Task<void> ExpectationStore::catch_up() {
+    if (!follows_all_) co_return;
+    const auto synced = co_await client_.sync(std::string(expectations_root));
+    if (!synced) co_return;
+    static_cast<void>(co_await cache_.reached(client_.last_zxid(), std::chrono::seconds(1)));
+}
+
+}  // namespace agent::expectations

@@ -1,0 +1,123 @@
+#include "agent/status/overview/service_sightings.hpp"
+
+#include "agent/discovery/registry/retired_host.hpp"
+
+#include <utility>
+
+namespace agent::overview {
+
+void ServiceSightings::apply(const catalog::Publication& publication, std::int64_t now_ms) {
+    for (const auto& change : publication.nodes) {
+        if (change.after)
+            nodes_[change.after->record.name] = change.after;
+        else
+            nodes_.erase(change.before->record.name);
+    }
+    if (std::chrono::milliseconds(now_ms - pruned_ms_) >= std::chrono::minutes(1)) {
+        pruned_ms_ = now_ms;
+        std::erase_if(ends_, [now_ms](const auto& one) {
+            return std::chrono::milliseconds(now_ms - one.second.at_ms) > ends_kept;
+        });
+    }
+    for (const auto& change : publication.services) {
+        const auto& name = change.either().name;
+        if (name == servers_service) continue;  // The core has its own section.
+        if (is_living(change.after.get())) {
+            living_[name] = change.after;
+            ends_.erase(name);
+        } else if (auto last = living_.extract(name);
+                   last && has_read_ && ends_.size() < ends_max) {
+            auto& end = ends_[name] = {
+                std::move(last.mapped()), now_ms, static_cast<std::int64_t>(publication.index)};
+            explain(end);
+        }
+    }
+    is_current_ = publication.synced && publication.connected;
+    has_read_ = has_read_ || is_current_;
+}
+
+void ServiceSightings::apply(const coord::Change<expectations::HostFailures>& change) {
+    if (!change.after) {
+        failures_.erase(change.before->host);
+        return;
+    }
+    const auto& host = change.after->host;
+    failures_[host] = change.after;
+    for (const auto& [service, failure] : change.after->services) {
+        const auto found = ends_.find(service);
+        if (found == ends_.end() || !found->second.loss.empty()) continue;
+        auto& end = found->second;
+        for (const auto& instance : end.last->instances) {
+            const auto& record = instance.record;
+            if (record.node() != host || record.registered_ms() > failure.registered_ms) continue;
+            end.host = host;
+            end.loss = failure.why;
+        }
+    }
+}
+
+// Of instances that went together, one that was lost decides.
+void ServiceSightings::explain(ServiceEnd& end) const {
+    for (const auto& instance : end.last->instances) {
+        if (instance.hold != catalog::Hold::none || !end.loss.empty()) return;
+        end.host = instance.record.external() ? std::string_view() : instance.record.node();
+        end.loss = find_loss(instance, end.at_ms);
+    }
+}
+
+// Empty if nothing says that the instance was not deregistered.
+std::string ServiceSightings::find_loss(const catalog::InstanceView& gone,
+                                        std::int64_t now_ms) const {
+    const auto& record = gone.record;
+    if (const auto dns = record.dns()) {
+        const bool has_expired = dns->expires_ms != 0 && dns->expires_ms <= now_ms + 1000;
+        return has_expired ? "its lease in DNS was not renewed" : "";
+    }
+    if (record.external()) return {};
+    auto failure =
+        find_failure(record.node(), std::string(record.service()), record.registered_ms());
+    if (!failure.empty()) return failure;
+    const auto found = nodes_.find(record.node());
+    const auto* node = found == nodes_.end() ? nullptr : found->second.get();
+    if (node != nullptr && registry::is_revoked(node->record)) return "its host was revoked";
+    const auto* before = gone.node ? gone.node.get() : node;
+    if ((before != nullptr && before->record.leaving) || (node != nullptr && node->record.leaving))
+        return "its host's agent was stopped";
+    const bool has_session = node != nullptr && node->create_index == before->create_index;
+    return has_session ? "" : "its host was lost";
+}
+
+std::string ServiceSightings::find_failure(std::string_view host,
+                                           const std::string& service,
+                                           std::int64_t since_ms) const {
+    const auto reported = failures_.find(host);
+    if (reported == failures_.end()) return {};
+    const auto found = reported->second->services.find(service);
+    if (found == reported->second->services.end()) return {};
+    return found->second.registered_ms >= since_ms ? found->second.why : std::string();
+}
+
+std::optional<ServiceEnd>
+ServiceSightings::find_end(const std::string& service,
+                           const expectations::StoredExpectation* stored) const {
+    const auto end = ends_.find(service);
+    if (end == ends_.end()) return std::nullopt;
+    const bool is_known = stored != nullptr && stored->expectation.ended_ms != 0 &&
+                          stored->written_at > end->second.index;
+    return is_known ? std::nullopt : std::optional(end->second);
+}
+
+ServiceEnd ServiceSightings::infer_end(const expectations::StoredExpectation& stored,
+                                       std::int64_t now_ms) const {
+    const auto& host = stored.expectation.host;
+    ServiceEnd end{.at_ms = now_ms, .host = host, .loss = find_failure(host, stored.service, 0)};
+    if (host.empty() || !end.loss.empty()) return end;
+    const auto node = nodes_.find(host);
+    if (node == nodes_.end())
+        end.loss = "its host is absent";
+    else if (static_cast<std::int64_t>(node->second->create_index) > stored.written_at)
+        end.loss = "its host came back without it";
+    return end;
+}
+
+}  // namespace agent::overview

@@ -1,0 +1,155 @@
+#include "agent/status/overview/service_book.hpp"
+
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+class ServiceBook : public testing::Test {
+protected:
+    struct On {
+        std::string host;
+        std::optional<std::uint16_t> expect = {};
+        Health health = Health::passing;
+    };
+
+    // Reviews the service with these instances, registered now.
+    void see(const std::vector<On>& instances) {
+        view = std::make_shared<catalog::ServiceView>();
+        for (const auto& on : instances) {
+            InstanceRecord one;
+            one.node = on.host;
+            one.service.expect = on.expect;
+            one.registered_ms = now_ms;
+            view->instances.push_back(
+                {.record = PackedRecord(one), .health = on.health, .since_ms = now_ms});
+        }
+        wait({});
+    }
+    void end(const std::string& loss) {
+        const SeenService seen{.end = ServiceEnd{std::exchange(view, {}), now_ms, 1, "a", loss},
+                               .sink = sink};
+        record = review(record.value_or(blank), seen, now_ms);
+    }
+    void wait(std::chrono::milliseconds time) {
+        now_ms += time.count();
+        record = review(record.value_or(blank), {.living = view.get(), .sink = sink}, now_ms);
+    }
+    void command(std::uint16_t number) {
+        record = record.value_or(blank);
+        record->commanded = number;
+        wait({});
+    }
+    [[nodiscard]] std::string state() const {
+        if (!record) return "forgotten";
+        if (record->ended_ms == 0) return "here";
+        if (!record->is_missed()) return "gone";
+        return record->is_notice() ? "notice" : "missed";
+    }
+
+    const expectations::Expectation blank;
+    const std::chrono::milliseconds over_72_hours = missed_services_kept + std::chrono::minutes(1);
+    std::int64_t now_ms = 1'000'000;
+    std::shared_ptr<catalog::ServiceView> view;
+    std::string sink;
+    std::optional<expectations::Expectation> record;
+};
+
+TEST_F(ServiceBook, a_lost_service_is_missed_for_72_hours) {
+    see({{"a"}});
+    wait(established_after);
+    end("its host was lost");
+    EXPECT_EQ(state(), "missed");
+    wait(missed_services_kept);
+    EXPECT_EQ(state(), "missed");
+    wait(std::chrono::minutes(1));
+    EXPECT_EQ(state(), "forgotten");
+}
+
+TEST_F(ServiceBook, short_lives_are_notices_and_do_not_add_up) {
+    for (int life = 0; life < 3; ++life) {
+        see({{"a"}});
+        EXPECT_EQ(state(), "here");
+        wait(std::chrono::minutes(9));
+        end("its program ended with exit code 1");
+        EXPECT_EQ(state(), "notice");
+    }
+}
+
+TEST_F(ServiceBook, a_service_that_never_worked_has_not_lived) {
+    see({{"a", {}, Health::critical}});
+    wait(std::chrono::hours(1));
+    end("a check stayed critical");
+    EXPECT_EQ(state(), "notice");
+}
+
+TEST_F(ServiceBook, a_deregistered_service_is_forgotten_but_keeps_its_age_over_a_restart) {
+    see({{"a"}});
+    end("");
+    EXPECT_EQ(state(), "forgotten");
+
+    see({{"a"}});
+    wait(established_after);
+    end("");
+    EXPECT_EQ(state(), "gone");
+    see({{"a"}});
+    end("its program ended with exit code 1");
+    EXPECT_EQ(state(), "missed");
+
+    see({{"a"}});
+    end("");
+    wait(established_after + std::chrono::minutes(1));
+    EXPECT_EQ(state(), "forgotten");
+}
+
+TEST_F(ServiceBook, zero_lasts_until_the_service_is_back) {
+    see({{"a", 2}});
+    command(0);
+    end("its host was lost");
+    EXPECT_EQ(state(), "gone");
+    see({{"a", 2}});
+    EXPECT_EQ(record->number(), 2);
+}
+
+TEST_F(ServiceBook, the_number_of_a_command_never_ends) {
+    command(3);
+    wait(over_72_hours);
+    EXPECT_EQ(state(), "missed");
+    command(0);
+    EXPECT_EQ(state(), "forgotten");
+}
+
+TEST_F(ServiceBook, a_declared_number_outlasts_its_host_but_not_its_definition) {
+    see({{"a", 2}, {"b", 3}, {"c"}});
+    EXPECT_EQ(record->number(), 3);
+    EXPECT_EQ(record->short_ms, 0);
+    see({{"c"}});
+    EXPECT_EQ(record->number(), 3);
+    EXPECT_EQ(record->short_ms, now_ms);
+    see({{"b"}, {"c"}});
+    EXPECT_EQ(record->number(), std::nullopt);
+
+    see({{"a", 1}});
+    end("");
+    EXPECT_EQ(state(), "missed");
+    wait(over_72_hours);
+    EXPECT_EQ(state(), "forgotten");
+}
+
+TEST_F(ServiceBook, a_sink_misses_its_service_once) {
+    sink = "edge";
+    see({{"a"}});
+    end("");
+    EXPECT_EQ(state(), "missed");
+    wait(over_72_hours);
+    wait(over_72_hours);
+    EXPECT_EQ(state(), "gone");
+    sink.clear();
+    wait({});
+    EXPECT_EQ(state(), "forgotten");
+}
+
+}  // namespace
+}  // namespace agent::overview

@@ -1,0 +1,128 @@
+#include "agent/status/overview/service_sightings.hpp"
+
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+// The service web has one instance on the host a.
+class ServiceSightingsTest : public testing::Test {
+protected:
+    ServiceSightingsTest() {
+        auto step = support::publication(5);
+        step.nodes = {{.after = host}};
+        step.services = {{.after = web([](auto&) {})}};
+        sightings.apply(step, 1000);
+    }
+
+    template <class Edit>
+    std::shared_ptr<const catalog::ServiceView> web(Edit edit) const {
+        auto view = *support::make_service("web", {{.node = host}});
+        support::change_record(view.instances.front(), [&](auto& record) {
+            record.registered_ms = 500;
+            edit(record);
+        });
+        return std::make_shared<const catalog::ServiceView>(view);
+    }
+    void remove(std::vector<coord::Change<catalog::NodeView>> nodes = {}) {
+        auto step = support::publication(7);
+        step.nodes = std::move(nodes);
+        step.services = {support::gone_service("web")};
+        sightings.apply(step, 2000);
+    }
+    void report(std::int64_t registered_ms) {
+        const expectations::HostFailures failures{"a", {{"web", {registered_ms, "failed"}}}};
+        sightings.apply({.after = std::make_shared<const expectations::HostFailures>(failures)});
+    }
+    [[nodiscard]] bool is_lost() const {
+        return !sightings.find_end("web", nullptr).value().loss.empty();
+    }
+
+    const std::shared_ptr<const catalog::NodeView> host = support::make_node("a", "10.0.0.1");
+    ServiceSightings sightings;
+};
+
+TEST_F(ServiceSightingsTest, a_removal_from_a_living_host_is_a_deregistration) {
+    remove();
+    EXPECT_FALSE(is_lost());
+    EXPECT_TRUE(sightings.living().empty());
+}
+
+TEST_F(ServiceSightingsTest, an_instance_is_lost_with_its_host) {
+    remove({support::gone_node("a")});
+    EXPECT_TRUE(is_lost());
+    EXPECT_EQ(sightings.find_end("web", nullptr)->host, "a");
+}
+
+TEST_F(ServiceSightingsTest, an_instance_is_lost_when_its_agent_leaves) {
+    NodeRecord leaving;
+    leaving.leaving = true;
+    remove({{host, support::make_node("a", "10.0.0.1", leaving)}});
+    EXPECT_TRUE(is_lost());
+}
+
+TEST_F(ServiceSightingsTest, a_held_instance_is_lost_too) {
+    auto step = support::publication(7);
+    step.nodes = {support::gone_node("a")};
+    step.services = {
+        {.after = support::make_service("web", {{.node = host, .hold = catalog::Hold::last}})}};
+    sightings.apply(step, 2000);
+    EXPECT_TRUE(is_lost());
+}
+
+TEST_F(ServiceSightingsTest, a_failure_may_be_reported_before) {
+    report(500);
+    remove();
+    EXPECT_TRUE(is_lost());
+}
+
+TEST_F(ServiceSightingsTest, a_failure_may_be_reported_later_but_not_that_of_an_earlier_instance) {
+    report(499);
+    remove();
+    report(499);
+    EXPECT_FALSE(is_lost());
+    report(500);
+    EXPECT_TRUE(is_lost());
+}
+
+TEST_F(ServiceSightingsTest, an_instance_from_dns_is_lost_only_with_its_lease) {
+    for (const std::int64_t expires_ms : {0, 1500, 60'000}) {
+        auto step = support::publication(6);
+        step.services = {{.after = web([&](auto& record) {
+                              record.external = true;
+                              record.dns = DnsOrigin{"key", expires_ms};
+                          })}};
+        sightings.apply(step, 1000);
+        remove();
+        EXPECT_EQ(is_lost(), expires_ms == 1500);
+    }
+}
+
+TEST_F(ServiceSightingsTest, an_end_is_news_until_a_later_record_has_it) {
+    remove();
+    expectations::StoredExpectation stored{"web", {.ended_ms = 900}, 0, 6};
+    EXPECT_TRUE(sightings.find_end("web", &stored));
+    stored.written_at = 8;
+    EXPECT_FALSE(sightings.find_end("web", &stored));
+}
+
+TEST_F(ServiceSightingsTest, an_end_that_nobody_saw_is_a_loss_if_the_host_was_away) {
+    const auto is_loss = [this](const std::string& on, std::int64_t written_at) {
+        return !sightings.infer_end({"db", {.host = on}, 0, written_at}, 2000).loss.empty();
+    };
+    auto again = *host;
+    again.create_index = CatalogIndex{10};
+    auto step = support::publication(10);
+    step.nodes = {{host, std::make_shared<const catalog::NodeView>(again)}};
+    sightings.apply(step, 2000);
+
+    EXPECT_TRUE(is_loss("b", 20));
+    EXPECT_TRUE(is_loss("a", 9));
+    EXPECT_FALSE(is_loss("a", 11));
+    EXPECT_FALSE(is_loss("", 9));
+}
+
+}  // namespace
+}  // namespace agent::overview
