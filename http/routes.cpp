@@ -38,6 +38,7 @@
 #include "http/roster/progress.hpp"
 #include "http/roster/prometheus.hpp"
 #include "http/roster/quarantine.hpp"
+#include "http/roster/restarts.hpp"
 #include "http/roster/shares.hpp"
 #include "http/roster/sinks.hpp"
 
@@ -117,7 +118,8 @@ constexpr Inputs waiting{.values = "index wait max_stale", .flags = "consistent 
 constexpr Inputs a_server{.values = "id address"};
 constexpr Inputs a_relay{.values = "server"};
 constexpr Inputs a_host{.values = "node"};
-constexpr Inputs a_drain{.values = "node reason until", .flags = "now"};
+constexpr Inputs a_drain{.values = "node reason until", .flags = "now if_safe"};
+constexpr Inputs a_restart{.values = "reason", .flags = "force renew", .lists = "after"};
 constexpr Inputs a_replacement{.flags = "replace"};
 constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
 constexpr Inputs a_join{.flags = "discard", .has_body = true};
@@ -349,6 +351,10 @@ constexpr Route table[] = {
      .put = {operate, with_parts<put_finish_upgrade>}},
     {.pattern = "/v1/roster/services", .get = {show_services, get_service_sums, Sight::everything}},
 
+    {.pattern = "/v1/roster/restarts/",
+     .put = {change_service, put_restart, a_restart},
+     .remove = {change_service, delete_restart}},
+
     {.pattern = "/v1/roster/shares", .get = {read_sessions, with_parts<get_shares>}},
     {.pattern = "/v1/roster/shares/",
      .get = {read_sessions, with_parts<get_share>},
@@ -406,13 +412,14 @@ bool takes_any_name(const Request& request) {
     const auto& path = request.target.path;
     if (path.starts_with("/v1/kv/"))
         return request.has("release") || (request.method != "PUT" && request.method != "POST");
-    constexpr std::array<std::string_view, 7> prefixes{"/v1/agent/",
+    constexpr std::array<std::string_view, 8> prefixes{"/v1/agent/",
                                                        "/v1/catalog/",
                                                        "/v1/health/",
                                                        "/v1/roster/drain/",
                                                        "/v1/roster/expected/",
                                                        "/v1/roster/hosts/",
-                                                       "/v1/roster/quarantine/"};
+                                                       "/v1/roster/quarantine/",
+                                                       "/v1/roster/restarts/"};
     return std::any_of(
         prefixes.begin(), prefixes.end(), [&](auto prefix) { return path.starts_with(prefix); });
 }

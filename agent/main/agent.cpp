@@ -481,6 +481,7 @@ http::AgentParts Agent::http_parts() {
                    .kv = kv_,
                    .consul = consul_,
                    .notes = notes_,
+                   .gate = gate_,
                    .last_zxid = [this] { return client_.last_zxid(); },
                    .following = following_.get()},
         .admin = {.acl = acl_, .hosts = hosts_, .core = core_.door()},

@@ -2,11 +2,14 @@
 
 #include "agent/base/net/moment.hpp"
 #include "agent/base/net/short_duration.hpp"
+#include "agent/base/net/within.hpp"
+#include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
 
@@ -21,6 +24,9 @@ namespace {
 using agent::registry::DrainTarget;
 
 constexpr std::size_t hosts_named_max = 5;  // in a message
+// A drain that goes on in any case waits this long for the gate's warning.
+constexpr std::chrono::seconds drain_warning_patience{1};
+constexpr std::chrono::seconds drain_permit_lasts{10};
 
 bool is_of(const agent::catalog::InstanceView& instance, const DrainTarget& target) {
     return (target.node.empty() || instance.record.node() == target.node) &&
@@ -154,6 +160,70 @@ json::object encode(const DrainTarget& target) {
     return {{"Node", text(target.node)}, {"ServiceID", text(target.service_id)}};
 }
 
+// A drain at the gate. It needs a permit only until the catalog shows it: from then on, others see
+// an instance that does not serve.
+struct GatedDrain {
+    DrainTarget target;
+    agent::Drain drain;
+    agent::gate::Request request;
+    bool is_only_if_safe = false;
+    agent::gate::Verdict verdict = {};
+};
+
+// An instance of this host is added on the agent thread, without a search of the catalog.
+agent::gate::Request
+describe_drain(const Api& api, const Request& request, const DrainTarget& target) {
+    const bool is_host = target.service_id.empty();
+    agent::gate::Permit permit{.holder = "drain of " + (is_host ? "the host" : target.service_id),
+                               .work = agent::gate::Work::drain,
+                               .by = request.principal->describe(),
+                               .why = std::string(request.query("reason")),
+                               .is_whole_host = is_host};
+    if (!is_host && target.node != api.options.node) {
+        for (const auto& [name, service] : api.catalog.services())
+            for (const auto& instance : service.view->instances)
+                if (is_of(instance, target))
+                    permit.instances.push_back({service.view->name, target.service_id});
+    }
+    return {.permit = std::move(permit), .lasts = drain_permit_lasts};
+}
+
+// The gate judges only the services that this agent follows.
+coord::Task<void> follow_services_of(Api& api, const DrainTarget& target) {
+    if (api.stores.following == nullptr) co_return;
+    std::set<std::string> names;
+    for (const auto& [name, service] : api.catalog.services())
+        for (const auto& instance : service.view->instances)
+            if (is_of(instance, target)) names.insert(service.view->name);
+    for (const auto& name : names) {
+        const auto refusal = co_await learn(api, SubjectKind::service, name, Keep::followed);
+        if (refusal) co_return;
+    }
+}
+
+// On the agent thread. Only the drain of this host can hold a permit.
+coord::Task<agent::registry::Verdict> drain_at_gate(Api& api, std::shared_ptr<GatedDrain> gated) {
+    const auto& stores = api.stores;
+    const bool is_here = gated->target.node == api.options.node;
+    const auto& services = stores.registrar.services();
+    if (const auto own = services.find(gated->target.service_id); is_here && own != services.end())
+        gated->request.permit.instances = {{own->second.definition.name, own->first}};
+    const bool takes = gated->is_only_if_safe && is_here;
+    auto asked = takes ? stores.gate.take(gated->request)
+                       : stores.gate.ask(gated->target.node, gated->request);
+    const auto patience = gated->is_only_if_safe ? drain_permit_lasts : drain_warning_patience;
+    auto verdict = co_await agent::net::within(stores.io, patience, "ask gate", std::move(asked));
+    // Without an answer, the drain's own write says what is wrong with the core.
+    if (verdict && verdict->answer != agent::gate::Answer::unknown)
+        gated->verdict = std::move(*verdict);
+    if (gated->is_only_if_safe && !gated->verdict.may_go())
+        co_return agent::registry::Rejection{agent::registry::Rejection::Kind::invalid,
+                                             gated->verdict.why};
+    auto refused = co_await stores.registrar.drain(gated->target, gated->drain);
+    if (takes) stores.gate.release(gated->request.permit.holder);
+    co_return refused;
+}
+
 // The sources that may still send new clients to the target.
 struct Waits {
     json::array reasons;                 // in words
@@ -240,16 +310,24 @@ coord::Task<Response> put_drain(Api& api, const Request& request) {
     if (auto* refusal = std::get_if<Response>(&drain)) co_return std::move(*refusal);
     if (auto refusal = refuse_first_release(api, std::get<DrainTarget>(target), true))
         co_return std::move(*refusal);
-    Write write = [&registrar = api.stores.registrar,
-                   target = std::get<DrainTarget>(target),
-                   drain = std::get<agent::Drain>(drain)] {
-        return registrar.drain(target, drain);
-    };
-    write = if_permitted(api, request, std::get<DrainTarget>(target), std::move(write));
-    auto out = encode(std::get<DrainTarget>(target));
+    const auto& found = std::get<DrainTarget>(target);
+    if (request.has("if_safe")) co_await follow_services_of(api, found);
+    const auto gated = std::make_shared<GatedDrain>(GatedDrain{found,
+                                                               std::get<agent::Drain>(drain),
+                                                               describe_drain(api, request, found),
+                                                               request.has("if_safe")});
+    Write write = [&api, gated] { return drain_at_gate(api, gated); };
+    write = if_permitted(api, request, found, std::move(write));
+    auto out = encode(found);
     if (request.has("until")) out["NowMs"] = api.options.clock_ms();  // Client clocks may be wrong.
     auto done = reply(request, out);
-    co_return co_await carry_out(api, std::move(write), std::move(done));
+    auto response = co_await carry_out(api, std::move(write), std::move(done));
+    if (response.status >= 500) co_return response;  // The agent thread may still be at work.
+    const auto& verdict = gated->verdict;
+    if (gated->is_only_if_safe && !verdict.may_go()) co_return plain(412, verdict.why);
+    if (response.status != 200 || verdict.why.empty()) co_return response;
+    out["Warning"] = text(verdict.why);
+    co_return reply(request, out);
 }
 
 coord::Task<Response> delete_drain(Api& api, const Request& request) {

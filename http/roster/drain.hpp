@@ -13,7 +13,8 @@ namespace http {
 // Lists the sources that may still send new clients there:
 // {"Node", "ServiceID", "Waits": ["DNS caches, for 3s"]}.
 coord::Task<Response> get_drain(SinkApi& api, const Request& request);
-// Takes `reason`, `until` (a duration) and `now`. Returns Node and ServiceID.
+// Takes `reason`, `until` (a duration) and `now`. Returns Node, ServiceID, and the gate's Warning if
+// it has one. With `if_safe`, a drain that the gate does not allow is refused with 412.
 coord::Task<Response> put_drain(Api& api, const Request& request);
 // The same, and HostDrained: if true, the service stays out of service with its host.
 coord::Task<Response> delete_drain(Api& api, const Request& request);

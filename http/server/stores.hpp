@@ -19,6 +19,9 @@ class ConsulStore;
 namespace agent::following {
 class Following;
 }
+namespace agent::gate {
+class Gate;
+}
 namespace agent::journal {
 class Notes;
 }
@@ -38,6 +41,7 @@ struct Stores {
     agent::keys::KvStore& kv;
     agent::consul::ConsulStore& consul;
     agent::journal::Notes& notes;
+    agent::gate::Gate& gate;  // of planned work; Api::gate is access control
     // The newest zxid that the agent's client has seen. A registration waits until the catalog has
     // reached it, so that a client can read its own write.
     std::function<coord::Zxid()> last_zxid;

@@ -95,6 +95,7 @@ private:
     void run() {
         parts_.registrar.start();
         parts_.catalog.start();
+        parts_.gate.start();
         parts_.kv.start();
         parts_.acl.start();
         parts_.consul.start();
@@ -105,6 +106,7 @@ private:
         parts_.consul.stop();
         parts_.kv.stop();
         parts_.acl.stop();
+        parts_.gate.stop();
         parts_.catalog.stop();
         parts_.registrar.stop();
         parts_.client.abandon();

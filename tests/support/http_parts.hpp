@@ -8,6 +8,7 @@
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
+#include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
@@ -40,6 +41,7 @@ struct HttpParts {
                            .kv = kv,
                            .consul = consul,
                            .notes = notes,
+                           .gate = gate,
                            .last_zxid = [this] { return client.last_zxid(); },
                            .following = nullptr},
                 .admin = {.acl = acl, .hosts = hosts, .core = core_door},
@@ -67,6 +69,7 @@ struct HttpParts {
     coord::Client client;
     agent::registry::Registrar registrar;
     agent::catalog::Catalog catalog{client};
+    agent::gate::Gate gate{client, catalog, {"host1", clock_ms}};
     agent::keys::KvStore kv{client};
     agent::rights::AclStore acl{client, "dc1"};
     agent::consul::ConsulStore consul{client, kv};

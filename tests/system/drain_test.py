@@ -2,6 +2,7 @@
 """Draining services and hosts from another host, also during restarts."""
 
 import os
+import signal
 import socket
 import subprocess
 import unittest
@@ -45,6 +46,44 @@ class Drain(unittest.TestCase):
 
         self.roster(0, "undrain", "web-82")
         self.expect_answered([81, 82])
+
+    def answer(self, typed, *arguments):
+        """Drains on a terminal, where a person types this line. Returns the exit code, and whether it asked."""
+        keyboard, terminal = os.openpty()
+        with open(keyboard, "r+b", buffering=0) as person:
+            person.write(f"{typed}\n".encode())
+            ran = subprocess.run([BINARY, "drain", *arguments, "--wait", "0s", "--http-addr", str(self.near.http_port)],
+                                 stdin=terminal, stderr=terminal, stdout=subprocess.DEVNULL, timeout=60)
+            os.write(terminal, b"\0")
+            shown = b"".join(iter(lambda: person.read(1), b"\0"))
+        os.close(terminal)
+        return ran.returncode, b"[y/N]" in shown
+
+    def test_only_a_person_is_asked_before_the_last_instance_goes(self):
+        self.assertEqual(self.answer("n", "web-81"), (0, False))
+        self.assertEqual(self.answer("n", "web-82"), (1, True))
+        self.assertEqual(self.answer("n", "--node", "far"), (1, True))
+        self.expect_answered([82])
+
+        for drain in (lambda: self.assertEqual(self.answer("y", "web-82"), (0, True)),
+                      lambda: self.assertEqual(self.answer("n", "web-82", "--force"), (0, False)),
+                      lambda: self.assertIn("warning", self.roster(0, "drain", "web-82", "--wait", "0s")),
+                      lambda: self.assertIn("Warning", self.far.put("/v1/roster/drain/web-82").json())):
+            drain()
+            self.expect_answered([])
+            self.roster(0, "undrain", "web-82")
+            self.expect_answered([82])
+
+    def test_an_interrupted_command_says_how_to_end_the_drain(self):
+        self.near.put("/v1/agent/service/register", {"Name": "slow", "Meta": {"dns-ttl": "10m"}})
+        with subprocess.Popen([BINARY, "drain", "slow", "--http-addr", str(self.near.http_port)],
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as drain:
+            drain.stdout.readline()
+            drain.terminate()
+            said = drain.stderr.read()
+        self.assertEqual(drain.returncode, -signal.SIGTERM)
+        self.roster(0, *said.rpartition(": roster ")[2].split())
+        self.assertEqual(len(self.near.healthy_ports("slow")), 1)
 
     def test_a_host_stays_drained_without_its_data_directory(self):
         self.roster(0, "drain", "--node", "far", "--reason", "repair")

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import signal
 import subprocess
 import sys
 import textwrap
@@ -78,6 +79,19 @@ class Jobs(BareHosts):
 
     def python(self, host, program, **options):
         return subprocess.Popen([*host.inside, sys.executable, "-c", KAZOO + textwrap.dedent(program)], text=True, **options)
+
+    def test_ctrl_c_says_how_to_follow_and_cancel_the_job(self):
+        with subprocess.Popen([*self.first.inside, BINARY, "jobs", "run", "gate", "--on", "host1"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                              text=True, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as follower:
+            number = follower.stdout.readline().split()[1].rstrip(":")
+            wait_until("it runs", lambda: self.runs(number)[0])
+            follower.send_signal(signal.SIGINT)
+            said = follower.stderr.read()
+        self.assertEqual(follower.returncode, -signal.SIGINT)
+        self.assertIn(f"roster jobs show {number} --follow", said)
+        self.assertEqual(self.job(number)["State"], "running")
+        self.first.roster(*said.rpartition(": roster ")[2].split())
+        self.assertEqual(self.ended(number)["State"], "cancelled")
 
     def test_results(self):
         text = "; rm -rf / $(id) `id` {text}"

@@ -255,8 +255,12 @@ class OneAgent(unittest.TestCase, Covering):
         self.assertEqual([one["Service"] for one in api.get("expected")], [api.get("expected/nothing")["Service"]])
         api.expect(200, "DELETE", "expected/nothing")
         api.expect(404, "GET", "expected/nothing")
+        api.expect(200, "PUT", "restarts/web?reason=test&after=a@b&force")
+        api.expect(200, "PUT", "restarts/web?renew")
+        api.expect(200, "DELETE", "restarts/web")
+        api.expect(404, "PUT", "restarts/nothing")
         for target in ("drain/web?node=_agent", "drain?node=test-host"):
-            api.expect(200, "PUT", f"{target}&reason=test&until=1h&now")
+            api.expect(200, "PUT", f"{target}&reason=test&until=1h&now&if_safe")
             api.expect(400, "PUT", f"{target}&until=never")
             api.get(target)
             api.expect(200, "DELETE", target)

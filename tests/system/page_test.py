@@ -251,6 +251,20 @@ class DuringAnIncident(PageTest):
         browser.click("dialog .primary")
         browser.wait_for("it serves", lambda: "passing" in self.cells("api-orders-2"))
 
+    def test_the_page_asks_before_the_last_instance_is_drained(self):
+        self.first.request("PUT", "/v1/roster/drain/postgres-1")
+        self.addCleanup(self.first.request, "DELETE", "/v1/roster/drain/postgres-1")
+        self.addCleanup(self.first.request, "DELETE", "/v1/roster/drain/postgres-2")
+        self.show("services/postgres", "postgres-2")
+        browser.wait_for("one is drained", lambda: "drained" in self.cells("postgres-1"))
+        browser.click("[aria-label^='Drain postgres-2']")
+        browser.press("new disk" + ENTER)
+
+        browser.wait_text("dialog .primary", "Drain anyway")
+        self.assertEqual(len(self.first.request("GET", "/v1/health/service/postgres?passing").json()), 1)
+        browser.click("dialog .primary")
+        browser.wait_for("both are drained", lambda: "drained" in self.cells("postgres-2"))
+
     def test_a_host_is_drained_and_the_command_that_the_page_shows_undrains_it(self):
         self.show("hosts/app-2", "Zone")
         browser.click("[aria-label='Drain host app-2']")

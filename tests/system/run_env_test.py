@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`roster run --env` gives a program the values of keys, and restarts it or sends a signal when they change."""
 
+import pathlib
 import subprocess
 import tempfile
 import signal
@@ -63,6 +64,52 @@ class RunWithKeys(unittest.TestCase):
         self.start("--signal", "HUP")
         self.agent.put("/v1/kv/app/color", "red")
         self.expect("blue 1", "signal")
+
+
+class OneAtATime(unittest.TestCase):
+    """Three programs of one service on two hosts. The color "bad" ends a program."""
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.near = self.enterContext(Agent("--node", "near"))
+        far = self.enterContext(Agent("--node", "far", connect=self.near.coord))
+        self.set("blue")
+        wait_until("both have the key", lambda: far.get("/v1/kv/color").status == 200)
+        self.runners = [self.start(agent, port) for agent, port in ((self.near, 81), (far, 82), (far, 83))]
+        wait_until("all serve", lambda: self.near.healthy_ports("app") == [81, 82, 83] and len(self.starts("blue")) == 3)
+
+    def start(self, agent, port):
+        program = f'echo "$COLOR $(date +%s.%N)" >>{self.folder}/starts; test "$COLOR" != bad || exit 3; exec sleep 600'
+        with open(self.folder / "said", "a") as said:
+            runner = subprocess.Popen([BINARY, "run", "--http-addr", f"127.0.0.1:{agent.http_port}", "--name", "app", "--port", str(port),
+                                       "--env", "COLOR=color", "--", "sh", "-c", program], stderr=said)
+        self.addCleanup(runner.wait)
+        self.addCleanup(runner.terminate)
+        return runner
+
+    def set(self, color):
+        self.near.put("/v1/kv/color", color)
+
+    def overview(self):
+        return self.near.get("/v1/roster/overview").body.decode()
+
+    def starts(self, color):
+        """Returns when programs started with this color."""
+        lines = (self.folder / "starts").read_text().splitlines() if (self.folder / "starts").exists() else []
+        return [float(line.split()[1]) for line in lines if line.startswith(color)]
+
+    def test_a_bad_value_stops_at_the_first_program_and_a_corrected_one_goes_on(self):
+        self.set("bad")
+        wait_until("one has died", lambda: 3 in [runner.poll() for runner in self.runners])
+        (dead,) = [port for port, runner in zip((81, 82, 83), self.runners, strict=True) if runner.poll()]
+        wait_until("status says who waits", lambda: self.overview().count(f"app-{dead}@") == 2, 30)
+        wait_until("its permit has ended", lambda: f"restart of app-{dead}" not in self.overview(), 30)
+        self.assertEqual(len(self.starts("bad")), 1)
+        self.assertIn(f"waits: app-{dead}@", (self.folder / "said").read_text())
+
+        self.set("green")
+        first, second = wait_until("the others have restarted", lambda: len(starts := self.starts("green")) == 2 and starts, 30)
+        self.assertGreater(second - first, 2.5)
 
 
 if __name__ == "__main__":

@@ -80,6 +80,7 @@ coord::Task<std::optional<ApiFailure>> KeyEnvironment::fetch(Followed& one) {
         co_return ApiFailure{exit_failed, the_key + " has a zero byte, which no variable can hold"};
     if (one.name.size() + value.size() + 2 > variable_bytes_max)
         co_return ApiFailure{exit_failed, the_key + " exceeds 128 KiB, the limit of a variable"};
+    if (one.value != value) last_change_ = std::max(last_change_, keys->begin()->second.index);
     one.value = std::move(value);
     co_return std::nullopt;
 }

@@ -11,6 +11,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -41,6 +42,8 @@ public:
     // Call it once, after read(). `changed` is called when variables() may differ from before.
     void follow(std::function<void()> changed);
     [[nodiscard]] Variables variables() const;
+    // The index of the latest write that changed a value; it is the same on all hosts.
+    [[nodiscard]] std::uint64_t last_change() const { return last_change_; }
 
 private:
     struct Followed {
@@ -57,6 +60,7 @@ private:
     const Console& console_;
     ApiClient api_;
     std::vector<Followed> followed_;
+    std::uint64_t last_change_ = 0;
     std::function<void()> changed_;
     boost::asio::steady_timer gathering_;
 };

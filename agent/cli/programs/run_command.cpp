@@ -4,6 +4,7 @@
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/programs/kept_registration.hpp"
 #include "agent/cli/programs/key_environment.hpp"
+#include "agent/cli/programs/restart_permit.hpp"
 #include "agent/cli/services/service_flags.hpp"
 
 #include <CLI/CLI.hpp>
@@ -16,6 +17,9 @@ namespace {
 
 // Between SIGTERM and SIGKILL, when the program is restarted.
 constexpr std::chrono::seconds restart_patience{10};
+constexpr std::chrono::milliseconds permit_pause{500};
+// A program that does not serve by then is no longer planned work.
+constexpr std::chrono::minutes permit_held_max{2};
 
 struct RunOptions {
     std::string http_addr;
@@ -24,6 +28,7 @@ struct RunOptions {
     std::string value;
     std::vector<std::string> variables;  // "NAME=KEY"
     std::string signal;                  // when they change; empty: restart the program
+    bool force = false;                  // restart it whatever the gate says
     std::vector<std::string> program;
 };
 
@@ -42,6 +47,10 @@ public:
             entries_.push_back(std::make_unique<KeptKey>(
                 io_, console_, options.http_addr, KeyToKeep{options.key, value, encode(label)}));
         }
+        if (service)
+            permit_.emplace(io_,
+                            console_,
+                            RestartPermit::Options{options.http_addr, service->id, options.force});
         if (service)
             entries_.push_back(std::make_unique<KeptRegistration>(
                 io_, console_, "run", options.http_addr, std::move(*service)));
@@ -104,10 +113,54 @@ private:
 
     // A program that has yet to start gets the new values anyway.
     void take_variables() {
-        if (!is_running_ || is_restarting_ || runner_->is_told_to_end()) return;
-        if (environment_.variables() == given_) return;
-        given_ = environment_.variables();
-        if (const auto signal = parse_signal_name(options_.signal)) return runner_->send(*signal);
+        if (!is_outdated()) return;
+        if (const auto signal = parse_signal_name(options_.signal)) {
+            given_ = environment_.variables();
+            return runner_->send(*signal);
+        }
+        if (!permit_) return restart();
+        if (!std::exchange(is_at_gate_, true)) coord::spawn(io_, "permit", restart_with_permit());
+    }
+
+    [[nodiscard]] bool is_outdated() const {
+        return is_running_ && !is_restarting_ && !runner_->is_told_to_end() &&
+               environment_.variables() != given_;
+    }
+
+    coord::Task<void> restart_with_permit() {
+        while (is_outdated()) {
+            const bool is_granted = co_await permit_->take(environment_.last_change());
+            if (!is_granted) {
+                co_await pause();
+                continue;
+            }
+            if (is_outdated()) {
+                restart();
+                co_await hold_permit();
+            }
+            co_await permit_->release();
+        }
+        is_at_gate_ = false;
+    }
+
+    // Returns when the new program serves, or needs a restart itself.
+    coord::Task<void> hold_permit() {
+        const auto end = std::chrono::steady_clock::now() + permit_held_max;
+        for (;;) {
+            co_await pause();
+            const bool has_started = is_running_ && !is_restarting_;
+            const bool is_needed = co_await permit_->renew();
+            if (has_started && (!is_needed || is_outdated())) co_return;
+            if (std::chrono::steady_clock::now() >= end) co_return;
+        }
+    }
+
+    coord::Task<void> pause() {
+        boost::asio::steady_timer timer(io_, permit_pause);
+        co_await timer.async_wait(coord::use_tuple);
+    }
+
+    void restart() {
         console_.err << "roster run: a key has changed: restarting "
                      << printable(options_.program.front()) << std::endl;
         is_restarting_ = true;
@@ -138,6 +191,8 @@ private:
     KeyEnvironment::Variables given_;     // what the program was last told
     std::optional<host::Runner> runner_;  // a new one for each start
     boost::asio::steady_timer deadline_{io_};
+    std::optional<RestartPermit> permit_;  // only with a service
+    bool is_at_gate_ = false;              // it waits for the permit, or holds it
     bool is_running_ = false;
     bool is_restarting_ = false;
     int code_ = exit_ok;
@@ -171,6 +226,8 @@ void add_variable_flags(CLI::App& command, RunOptions& options) {
         ->check([](const std::string& text) {
             return std::string(parse_signal_name(text) ? "" : "must be a signal, such as HUP");
         });
+    command.add_flag("--force", options.force, "Restart at once, not one instance at a time")
+        ->needs(variables);
 }
 
 }  // namespace

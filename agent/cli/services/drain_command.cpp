@@ -68,7 +68,8 @@ struct Target {
     std::vector<std::string> waits;      // why clients may still come
     std::chrono::milliseconds cached{};  // how long DNS caches may still have it
     bool is_host_drained = false;
-    std::int64_t now_ms = 0;  // by the cluster's clock; 0: unknown
+    std::int64_t now_ms = 0;   // by the cluster's clock; 0: unknown
+    std::string warning = {};  // of the gate
 };
 
 Target read_target(const JsonReader& in) {
@@ -77,7 +78,8 @@ Target read_target(const JsonReader& in) {
             read_texts(in, "Waits"),
             std::chrono::milliseconds(in.number("CachedMs")),
             in.flag("HostDrained"),
-            in.number("NowMs")};
+            in.number("NowMs"),
+            in.text("Warning")};
 }
 
 std::string format_waits(const Target& target) {
@@ -205,6 +207,11 @@ Vote find_vote(const DrainOptions& options) {
     return found == votes->end() ? Vote() : *found;
 }
 
+// A unit that stops may have a terminal, but nobody sits there.
+bool asks_first(const Console& console, const DrainOptions& options) {
+    return !options.yes && !options.end && can_ask(console);
+}
+
 // People drain a host before they stop it. The drain itself does not change the core.
 bool may_drain_host(const Console& console, const DrainOptions& options) {
     const auto vote = find_vote(options);
@@ -216,7 +223,7 @@ bool may_drain_host(const Console& console, const DrainOptions& options) {
     }
     console.err << "roster drain: warning: do not stop host "
                 << printable(vote.node + " now: it " + loss) << ". See 'roster servers'\n";
-    return options.yes || !can_ask(console) || agrees(console, "Drain it anyway?");
+    return !asks_first(console, options) || agrees(console, "Drain it anyway?");
 }
 
 std::string describe_lasting_drain(const Target& target) {
@@ -227,6 +234,30 @@ std::string describe_lasting_drain(const Target& target) {
            " stays drained\n  wait again: repeat this command\n  end it: roster undrain " + words;
 }
 
+// Only a person at a terminal is held up by the gate. Others get its warning.
+std::variant<Target, ApiFailure>
+begin_drain(const Console& console, const DrainOptions& options, const std::string& path) {
+    constexpr int invalid = 400;  // An agent of an earlier release does not know the parameter.
+    constexpr int unsafe = 412;
+    const auto warn = [&console](const std::string& text) {
+        if (!text.empty()) console.err << "roster drain: warning: " << printable(text) << "\n";
+    };
+    const bool asks = asks_first(console, options);
+    auto careful = path;
+    add_parameter(careful, "if_safe", asks ? "true" : "");
+    auto target = ask(options, "PUT", careful);
+    const auto* failure = std::get_if<ApiFailure>(&target);
+    if (failure == nullptr) warn(std::get<Target>(target).warning);
+    if (failure == nullptr || !asks) return target;
+    if (failure->status == unsafe) {
+        warn(failure->message);
+        if (!agrees(console, "Drain it anyway?"))
+            return ApiFailure{exit_failed, "nothing was drained"};
+    }
+    if (failure->status != unsafe && failure->status != invalid) return target;
+    return ask(options, "PUT", path);
+}
+
 int drain(const Console& console, const DrainOptions& options) {
     if (options.stopping) return wait_for_clients(console, options);
     if (options.id.empty() && !may_drain_host(console, options))
@@ -235,7 +266,7 @@ int drain(const Console& console, const DrainOptions& options) {
     add_parameter(path, "reason", options.reason);
     add_parameter(path, "until", options.until);
     add_parameter(path, "now", options.now ? "true" : "");
-    const auto target = ask(options, "PUT", path);
+    const auto target = begin_drain(console, options, path);
     if (const auto* failure = std::get_if<ApiFailure>(&target))
         return complain(console, "drain", *failure);
     const InterruptNotice notice("drain", describe_lasting_drain(std::get<Target>(target)));
@@ -356,7 +387,8 @@ void add_drain_command(CLI::App& app, Choice& choice) {
         ->transform([&console = choice.console](const std::string& text) {
             return duration_until(text, console.clock_ms());
         });
-    out->add_flag("--yes", options->yes, "Do not ask, even if the core needs the host's server");
+    out->add_flag("--force", options->yes, "Do not ask, even if a service or the core needs it");
+    out->add_flag("--yes", options->yes, "The same as --force");
     auto* back = app.add_subcommand("undrain", "Put a drained service or host back into service");
     add_target(*back, choice, undrain);
 }

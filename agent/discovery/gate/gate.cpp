@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
+#include "agent/discovery/gate/waiters.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/update_znode.hpp"
@@ -274,6 +275,7 @@ struct Gate::State {
     std::set<std::shared_ptr<boost::asio::steady_timer>> pauses;  // of those who wait
     std::vector<Subscriber> subscribers;
     std::shared_ptr<const PlannedWork> planned;  // null until the cache has read
+    Waiters waiters;
     bool is_stopped = false;
     coord::MetricSet metrics;
     coord::SkippedZnodes malformed{"agent.gate",
@@ -321,7 +323,9 @@ coord::Task<Verdict> Gate::ask(std::string host, Request request) {
 
 coord::Task<Verdict> Gate::take(Request request) {
     const auto state = state_;
-    co_return co_await state->take(request);
+    auto verdict = co_await state->take(request);
+    state->waiters.note(request.permit, verdict, std::chrono::steady_clock::now());
+    co_return verdict;
 }
 
 coord::Task<Verdict>
@@ -331,6 +335,7 @@ Gate::wait(Request request, std::chrono::milliseconds patience, Waiting waiting)
     // What ends at once, such as the permit of a job's last host, is not worth telling.
     for (bool is_first = true;; is_first = false) {
         auto verdict = co_await state->take(request);
+        state->waiters.note(request.permit, verdict, std::chrono::steady_clock::now());
         if (verdict.may_go() || state->is_stopped || std::chrono::steady_clock::now() >= deadline)
             co_return verdict;
         if (!verdict.service.empty()) request.had_several.insert(verdict.service);
@@ -352,6 +357,10 @@ void Gate::set_unmended(std::vector<std::string> services) {
 }
 
 const HostPermits& Gate::own() const { return state_->own->held(); }
+
+Problems Gate::problems() const {
+    return state_->waiters.notices(std::chrono::steady_clock::now());
+}
 
 std::vector<coord::Metric> Gate::metrics() const { return state_->metrics.read(); }
 

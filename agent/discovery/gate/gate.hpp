@@ -81,8 +81,7 @@ public:
     void set_unmended(std::vector<std::string> services);  // see HostPermits
 
     [[nodiscard]] const HostPermits& own() const;
-    // Those who wait say so themselves.
-    [[nodiscard]] Problems problems() const { return {}; }
+    [[nodiscard]] Problems problems() const;                   // a notice for each who waits
     [[nodiscard]] std::vector<coord::Metric> metrics() const;  // from any thread
 
 private:

@@ -7,6 +7,7 @@ import {reconnect} from './live.js';
 import {command, note} from './parts.js';
 import {shellWord} from './words.js';
 
+const UNSAFE = 412; // The gate does not allow the drain.
 const DURATIONS = {'': 'Until it is undrained', '15m': '15 minutes', '1h': '1 hour', '4h': '4 hours', '24h': '1 day'};
 
 const dialog = document.getElementById('dialog');
@@ -71,14 +72,16 @@ function askToDrain(target) {
   const typed = {reason: '', until: ''};
   let failure = obstacle(target);
   let isSent = false;
+  let isWarned = false;
   const submit = async () => {
     if (isSent || obstacle(target)) return;
     isSent = true;
     paint();
-    const path = `drain${id ? `/${encodeURIComponent(id)}` : ''}${query({node: host, ...typed})}`;
+    const path = `drain${id ? `/${encodeURIComponent(id)}` : ''}${query({node: host, ...typed, if_safe: isDrained || isWarned ? '' : 'true'})}`;
     const error = await request(path, {method: isDrained ? 'DELETE' : 'PUT'}).then(() => null, refusal => refusal);
     isSent = false;
     failure = error && (error.status ? error.message : `${error.message}. It may have been done all the same.`);
+    if (error?.status === UNSAFE) [isWarned, failure] = [true, `Nothing is drained yet: ${error.message}.`];
     if (paint() !== false && !error) dialog.close();
     repaint();
   };
@@ -95,7 +98,7 @@ function askToDrain(target) {
     ],
     h('p.same', h('span.quiet', 'This command does the same:'), command(commandFor(verb, target, typed))),
     h('div', {key: 'failure', role: 'alert'}, failure && note('warning', failure)),
-    buttons(!obstacle(target) && h('button.primary', {'aria-disabled': isSent && 'true'}, label)),
+    buttons(!obstacle(target) && h('button.primary', {'aria-disabled': isSent && 'true'}, isWarned ? 'Drain anyway' : label)),
   ]);
 }
 

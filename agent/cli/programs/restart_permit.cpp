@@ -1,0 +1,80 @@
+// Tested by: tests/system/run_env_test.py
+#include "agent/cli/programs/restart_permit.hpp"
+
+#include "agent/cli/reply.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <utility>
+
+namespace agent::cli {
+namespace {
+
+constexpr std::chrono::seconds permit_patience{8};
+constexpr std::chrono::seconds permit_renewal_patience{2};
+
+struct PermitAnswer {
+    bool is_granted = false;
+    bool serves = false;
+    std::string why;
+    std::vector<std::string> after;
+};
+
+PermitAnswer read_permit_answer(const JsonReader& in) {
+    return {in.flag("Granted"), in.flag("Serves"), in.text("Why"), read_texts(in, "After")};
+}
+
+bool may_pass_soon(const ApiFailure& failure) {
+    return failure.code == exit_unreachable || failure.status == 429 || failure.status >= 500;
+}
+
+}  // namespace
+
+RestartPermit::RestartPermit(boost::asio::io_context& io, const Console& console, Options options)
+    : io_(io),
+      console_(console),
+      api_(std::move(options.http_addr)),
+      path_("/v1/roster/restarts/" + coord::percent_encode(options.service_id)),
+      is_forced_(options.is_forced) {}
+
+coord::Task<bool> RestartPermit::take(std::uint64_t change) {
+    if (std::exchange(change_, change) != change) {
+        after_.clear();
+        said_.clear();
+    }
+    auto path = path_ + "?reason=" + coord::percent_encode("key change " + std::to_string(change));
+    for (const auto& instance : after_) path += "&after=" + coord::percent_encode(instance);
+    if (is_forced_) path += "&force";
+    const auto reply = co_await api_.put(io_, std::move(path), std::string(), permit_patience);
+    auto read = read_object(reply, read_permit_answer);
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        read =
+            PermitAnswer{is_forced_ || !may_pass_soon(*failure), false, failure->message, after_};
+    auto& answer = std::get<PermitAnswer>(read);
+    after_ = std::move(answer.after);
+    if (!answer.why.empty())
+        say_once((answer.is_granted ? "warning: " : "a key has changed, but the restart waits: ") +
+                 answer.why);
+    co_return answer.is_granted;
+}
+
+coord::Task<bool> RestartPermit::renew() {
+    const auto reply =
+        co_await api_.put(io_, path_ + "?renew", std::string(), permit_renewal_patience);
+    const auto read = read_object(reply, read_permit_answer);
+    const auto* failure = std::get_if<ApiFailure>(&read);
+    co_return failure != nullptr ? may_pass_soon(*failure) : !std::get<PermitAnswer>(read).serves;
+}
+
+coord::Task<void> RestartPermit::release() {
+    auto request = api_.request(path_);
+    request.method = "DELETE";
+    request.timeout = permit_renewal_patience;
+    (void)co_await net::fetch(io_, std::move(request));  // Otherwise it runs out.
+}
+
+void RestartPermit::say_once(const std::string& text) {
+    if (std::exchange(said_, text) != text)
+        console_.err << "roster run: " << printable(text) << std::endl;
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,48 @@
+#pragma once
+// Asks the agent for the gate's permit to restart a service's program, and holds it.
+//
+// Fed by:  `roster run --env`.
+// Thread:  main's.
+// Holds:   the permit ends within ten seconds if this process does. An agent that has no gate, or
+//          refuses the request, holds up no restart.
+// Fails:   while the agent does not answer, there is no permit.
+
+#include "agent/cli/api_client.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace agent::cli {
+
+class RestartPermit {
+public:
+    struct Options {
+        std::string http_addr;
+        std::string service_id;
+        bool is_forced = false;
+    };
+    RestartPermit(boost::asio::io_context& io, const Console& console, Options options);
+
+    // Tries once. If it must wait, it prints for what, unless it has just done so. `change` is the
+    // index of the key's change, which is the same on all hosts.
+    coord::Task<bool> take(std::uint64_t change);
+    // Call it every few seconds at least. Returns whether the permit is still needed, because the
+    // instance has not served for a while.
+    coord::Task<bool> renew();
+    coord::Task<void> release();
+
+private:
+    void say_once(const std::string& text);
+
+    boost::asio::io_context& io_;
+    const Console& console_;
+    const ApiClient api_;
+    const std::string path_;
+    const bool is_forced_;
+    std::uint64_t change_ = 0;
+    std::vector<std::string> after_;  // instances that have restarted for it, and are not back
+    std::string said_;
+};
+
+}  // namespace agent::cli

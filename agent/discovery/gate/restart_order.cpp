@@ -1,0 +1,44 @@
+#include "agent/discovery/gate/restart_order.hpp"
+
+#include "agent/discovery/gate/rule.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace agent::gate {
+
+bool has_come_back(const catalog::ServiceView* service,
+                   const std::string& instance,
+                   std::int64_t now_ms) {
+    if (service == nullptr) return false;
+    return std::ranges::any_of(service->instances, [&](const catalog::InstanceView& one) {
+        const std::chrono::milliseconds age(now_ms - one.since_ms);
+        return serves(one) && std::chrono::abs(age) >= restart_proves_in &&
+               instance_name(one.record.id(), one.record.node()) == instance;
+    });
+}
+
+std::vector<std::string> find_earlier_restarts(const Restart& restart,
+                                               const AllPermits& held,
+                                               const catalog::ServiceView* service,
+                                               std::int64_t now_ms) {
+    std::set<std::string> earlier;
+    for (const auto& instance : restart.earlier)
+        if (!has_come_back(service, instance, now_ms)) earlier.insert(instance);
+    for (const auto& host : held) {
+        for (const auto& permit : host->permits) {
+            if (permit.work != Work::restart || permit.why != restart.change ||
+                permit.until_ms <= now_ms)
+                continue;
+            for (const auto& one : permit.instances)
+                if (one.served && fold_case(one.service) == fold_case(restart.service))
+                    earlier.insert(instance_name(one.id, host->host));
+        }
+    }
+    earlier.erase(restart.instance);
+    std::vector<std::string> first(earlier.begin(), earlier.end());
+    first.resize(std::min(first.size(), earlier_restarts_max));
+    return first;
+}
+
+}  // namespace agent::gate

@@ -1,0 +1,44 @@
+#pragma once
+// Remembers who waits at this host's gate, and for what, so that `roster status` can show it.
+//
+// Fed by:  Gate, with each verdict.
+// Read by: Gate::problems().
+// Thread:  any; pure code.
+// Holds:   who stops asking is forgotten. Each change of a notice is a write, so a short wait has
+//          none, and a reason is named only once it has lasted.
+
+#include "agent/base/model/problem.hpp"
+#include "agent/discovery/gate/rule.hpp"
+
+#include <chrono>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace agent::gate {
+
+inline constexpr std::string_view waits_at_gate = "waits_at_gate";  // Problem::name
+
+class Waiters {
+public:
+    using Time = std::chrono::steady_clock::time_point;
+    static constexpr std::chrono::seconds shown_after{2};
+    static constexpr std::chrono::seconds named_after{5};
+    static constexpr std::chrono::seconds forgotten_after{3};
+    static constexpr std::size_t waiters_max = 8;
+
+    void note(const Permit& wanted, const Verdict& verdict, Time now);
+    [[nodiscard]] Problems notices(Time now) const;
+
+private:
+    struct Waiter {
+        Time first;
+        Time last = {};
+        std::string work = {};
+        std::string why = {};
+        Time why_since = {};
+    };
+    std::map<std::string, Waiter> waiters_;  // by holder
+};
+
+}  // namespace agent::gate

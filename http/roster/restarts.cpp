@@ -1,0 +1,130 @@
+#include "http/roster/restarts.hpp"
+
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/gate/gate.hpp"
+#include "agent/discovery/gate/restart_order.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "http/server/api.hpp"
+#include "http/server/cross_origin.hpp"
+#include "http/server/gate.hpp"
+#include "http/server/json.hpp"
+
+#include <algorithm>
+
+namespace http {
+namespace {
+
+constexpr std::chrono::milliseconds restart_lease{10'000};
+// A renewal is a write that all agents see, so it is skipped while this much is left.
+constexpr std::chrono::milliseconds restart_lease_enough{7'000};
+constexpr std::size_t restart_reason_bytes_max = 200;
+
+std::string restart_holder(const Request& request) { return "restart of " + request.parameter; }
+
+// The service may be deregistered while it restarts.
+agent::registry::Verdict
+refuse_restart(Api& api, const Request& request, const std::string& service) {
+    using agent::rights::Access;
+    const auto& who = *request.principal;
+    const auto& services = api.stores.registrar.services();
+    const auto local = services.find(request.parameter);
+    const bool is_own = local == services.end() || local->second.belongs_to(who.owner());
+    return api.gate.refuse(
+        who, agent::rights::Resource::service, service, is_own ? Access::own : Access::write);
+}
+
+// Returns null if there is none. The pointer is valid until the gate changes.
+const agent::gate::Permit* find_restart_permit(const Api& api, const Request& request) {
+    const auto& permits = api.stores.gate.own().permits;
+    const auto found =
+        std::ranges::find(permits, restart_holder(request), &agent::gate::Permit::holder);
+    return found == permits.end() || found->instances.empty() ? nullptr : &*found;
+}
+
+coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
+    const auto& id = request.parameter;
+    const auto& registrar = api.stores.registrar;
+    const auto local = registrar.services().find(id);
+    if (local == registrar.services().end())
+        co_return plain(404, "Unknown service ID \"" + shown(id) + "\"");
+    const auto restart = std::make_shared<agent::gate::Restart>();
+    restart->service = local->second.definition.name;
+    restart->instance = agent::instance_name(id, api.options.node);
+    restart->change = request.query("reason");
+    restart->earlier = request.all("after");
+    if (const auto refused = refuse_restart(api, request, restart->service))
+        co_return reject(*refused);
+
+    agent::gate::Request wanted{.permit = {.holder = restart_holder(request),
+                                           .work = agent::gate::Work::restart,
+                                           .by = request.principal->describe(),
+                                           .why = restart->change,
+                                           .instances = {{restart->service, id}}},
+                                .lasts = restart_lease,
+                                .is_forced = request.has("force")};
+    wanted.find_obstacle = [&api, restart](const agent::gate::AllPermits& held) -> std::string {
+        const auto service = api.stores.catalog.find_service(restart->service);
+        restart->earlier =
+            find_earlier_restarts(*restart, held, service.get(), api.options.clock_ms());
+        if (restart->earlier.empty()) return {};
+        return restart->earlier.front() + " has restarted for the same change, and is not back";
+    };
+    agent::gate::Verdict verdict;
+    if (registrar.service_health(id) == agent::Health::critical)
+        api.stores.gate.seize(std::move(wanted));
+    else
+        verdict = co_await api.stores.gate.take(std::move(wanted));
+    json::array after;
+    for (const auto& instance : restart->earlier) after.emplace_back(text(instance));
+    co_return reply(request,
+                    json::object{{"Granted", verdict.may_go()},
+                                 {"Why", text(verdict.why)},
+                                 {"After", std::move(after)}});
+}
+
+Response renew_restart_permit(Api& api, const Request& request) {
+    const auto now_ms = api.options.clock_ms();
+    const auto* permit = find_restart_permit(api, request);
+    if (permit == nullptr)
+        return plain(404, "Service ID \"" + shown(request.parameter) + "\" has no permit");
+    const auto name = permit->instances.front().service;
+    if (const auto refused = refuse_restart(api, request, name)) return reject(*refused);
+    if (permit->until_ms - now_ms < restart_lease_enough.count())
+        api.stores.gate.renew(restart_holder(request), restart_lease);
+    const bool serves =
+        agent::gate::has_come_back(api.stores.catalog.find_service(name).get(),
+                                   agent::instance_name(request.parameter, api.options.node),
+                                   now_ms);
+    return reply(request, json::object{{"Granted", true}, {"Serves", serves}});
+}
+
+}  // namespace
+
+coord::Task<Response> put_restart(Api& api, const Request& request) {
+    if (request.query("reason").size() > restart_reason_bytes_max)
+        co_return plain(
+            400, "The reason exceeds " + std::to_string(restart_reason_bytes_max) + " bytes");
+    if (request.all("after").size() > agent::gate::earlier_restarts_max)
+        co_return plain(400,
+                        "More than " + std::to_string(agent::gate::earlier_restarts_max) +
+                            " values for after");
+    std::function<coord::Task<Response>()> work = [&api, request]() -> coord::Task<Response> {
+        if (request.has("renew")) co_return renew_restart_permit(api, request);
+        co_return co_await take_restart_permit(api, request);
+    };
+    co_return co_await on_agent(api, std::move(work));
+}
+
+coord::Task<Response> delete_restart(Api& api, const Request& request) {
+    std::function<coord::Task<Response>()> work = [&api, request]() -> coord::Task<Response> {
+        if (const auto* permit = find_restart_permit(api, request)) {
+            const auto refused = refuse_restart(api, request, permit->instances.front().service);
+            if (refused) co_return reject(*refused);
+            api.stores.gate.release(restart_holder(request));
+        }
+        co_return reply(request, json::value(true));
+    };
+    co_return co_await on_agent(api, std::move(work));
+}
+
+}  // namespace http
