@@ -213,7 +213,7 @@ struct Server::Parts {
     ServerOptions options;
     const AgentParts behind;
     CatalogView catalog;
-    agent::overview::Picture picture{options.dns_question};
+    agent::overview::Picture picture{options.dns_question, options.clock_ms};
     KvView kv;
     ConsulView consul;
     BlockingQueries queries;
@@ -360,6 +360,7 @@ coord::Task<void> Server::Parts::sweep() {
         co_await timer.async_wait(coord::use_tuple);
         const auto now = Connection::Clock::now();
         for (const auto& client : connections) client->close_if_late(now);
+        if (picture.take_deadline()) overview_changed();
     }
 }
 
@@ -466,6 +467,13 @@ void Server::publish(const std::shared_ptr<const agent::expectations::Expectatio
 void Server::publish(const std::shared_ptr<const agent::overview::OwnState>& own) {
     parts_->door.post([&parts = *parts_, own] {
         parts.picture.apply(*own);
+        parts.overview_changed();
+    });
+}
+
+void Server::publish(const std::shared_ptr<const agent::gate::PlannedWork>& planned) {
+    parts_->door.post([&parts = *parts_, planned] {
+        parts.picture.apply(*planned);
         parts.overview_changed();
     });
 }

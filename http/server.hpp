@@ -27,6 +27,9 @@ struct ConsulPublication;
 namespace agent::expectations {
 struct Expectations;
 }
+namespace agent::gate {
+struct PlannedWork;
+}
 namespace agent::journal {
 struct News;
 }
@@ -55,6 +58,7 @@ public:
     void publish(const std::shared_ptr<const agent::bulletins::Bulletins>& bulletins);
     void publish(const std::shared_ptr<const agent::expectations::Expectations>& expectations);
     void publish(const std::shared_ptr<const agent::overview::OwnState>& own);
+    void publish(const std::shared_ptr<const agent::gate::PlannedWork>& planned);
     void publish(const std::shared_ptr<const agent::journal::News>& news);
     void publish(const std::shared_ptr<const agent::rights::Permissions>& permissions);
     void publish(const std::shared_ptr<const agent::rights::AclTable>& tokens);

@@ -103,6 +103,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         jobs_.publish(*restored_);
         if (stands_for_master()) hosts_.publish(*restored_);
         if (stands_for_master()) services_.publish(*restored_);
+        observation_.restore(*restored_);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
     registrar_.on_checks_changed([this](const auto& checks) {
@@ -179,7 +180,11 @@ void Agent::list_parts() {
     parts_.add(sink_reports_);
     parts_.add(polling_sinks_);
     parts_.add(sinks_);
+    if (stands_for_master()) observation_.stand_for_master();
     parts_.add(observation_);
+    if (core_.is_embedded())
+        parts_.make<alerts::MajorityWatch>(
+            io_, disk_, observation_.alert_command(), majority_options());
     parts_.add(gate_);
     parts_.add(files_);
     parts_.add(jobs_);
@@ -285,6 +290,18 @@ overview::StuckMasterOptions Agent::stuck_master_options() {
                     const auto node = catalog_.find_node(name);
                     return node ? node->record.raft_id : std::string();
                 }};
+}
+
+alerts::MajorityWatchOptions Agent::majority_options() {
+    return {.node = node_.name,
+            .member = core_.member(),
+            .file = config_.data_dir / "majority-lost",
+            .has_leader = [this] { return core_.has_leader(); },
+            .has_session = [this] { return client_.state() == coord::SessionState::connected; },
+            .list_servers = host_keeper_options().list_servers,
+            .record = [this](auto entry) { journal_.add({std::move(entry)}); },
+            .note = [this](auto entry) { notes_.write(std::move(entry)); },
+            .clock_ms = [this] { return clock_.now_ms(); }};
 }
 
 // In a cluster of ours, only agents of servers may write what the master tells. On an existing

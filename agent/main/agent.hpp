@@ -47,6 +47,7 @@
 #include "agent/main/options.hpp"
 #include "agent/main/parts.hpp"
 #include "agent/main/repairs.hpp"
+#include "agent/status/alerts/majority_watch.hpp"
 #include "agent/status/journal/notes.hpp"
 #include "agent/status/overview/host_keeper.hpp"
 #include "agent/status/overview/service_keeper.hpp"
@@ -89,6 +90,7 @@ private:
     NodeRecord know_core();
     [[nodiscard]] overview::HostKeeperOptions host_keeper_options();
     [[nodiscard]] overview::StuckMasterOptions stuck_master_options();
+    alerts::MajorityWatchOptions majority_options();
     [[nodiscard]] bool stands_for_master() const;
     [[nodiscard]] bool is_alone() const;
     [[nodiscard]] bool follows_all() const;

@@ -3,6 +3,7 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/main/options.hpp"
 
+#include <limits>
 #include <utility>
 
 namespace agent::main {
@@ -12,7 +13,8 @@ Observation::Observation(Surroundings surroundings)
       host_(around_.client.io(), host_options()),
       witness_(around_.client, ill_, witness_options()),
       alerts_(around_.client.io(), around_.config.alerts),
-      investigation_(around_.client, ill_, around_.bulletins, alerts_, investigation_options()),
+      alerter_(around_.client.io(), around_.bulletins, alerts_, alerter_options()),
+      investigation_(around_.client, ill_, around_.bulletins, investigation_options()),
       questions_(around_.client, questions_options()) {}
 
 void Observation::start() {
@@ -22,7 +24,7 @@ void Observation::start() {
 
 void Observation::stop() {
     questions_.stop();
-    investigation_.stop();
+    end();
     alerts_.stop();
     witness_.stop();
     host_.stop();
@@ -37,11 +39,47 @@ void Observation::publish(const catalog::Publication& publication) {
     ill_.publish(publication);
     witness_.publish(publication);
     investigation_.publish(publication);
+    if (picture_) picture_->apply(publication);
 }
 
 void Observation::publish(const bulletins::Bulletins& bulletins) {
     witness_.publish(bulletins);
     investigation_.publish(bulletins);
+    alerter_.publish(bulletins);
+    if (picture_) picture_->apply(bulletins);
+}
+
+void Observation::publish(const expectations::Expectations& expectations) {
+    if (picture_) picture_->apply(expectations);
+}
+
+void Observation::publish(const gate::PlannedWork& planned) {
+    if (picture_) picture_->apply(planned);
+}
+
+void Observation::stand_for_master() {
+    picture_.emplace(catalog::dns_question(around_.config.dns, around_.config.zone),
+                     [this] { return around_.clock.now_ms(); });
+}
+
+void Observation::restore(const catalog::Publication& saved) {
+    if (picture_) picture_->apply(saved);
+}
+
+void Observation::begin(coord::Zxid fence) {
+    investigation_.begin(fence);
+    alerter_.begin(fence);
+}
+
+void Observation::end() {
+    alerter_.end();
+    investigation_.end();
+}
+
+alerts::AlerterOptions Observation::alerter_options() {
+    constexpr auto all = std::numeric_limits<std::size_t>::max();
+    return {.look = [this] { return picture_.value().look({}, all); },
+            .clock_ms = [this] { return around_.clock.now_ms(); }};
 }
 
 std::vector<coord::Metric> Observation::metrics() const {
@@ -51,7 +89,7 @@ std::vector<coord::Metric> Observation::metrics() const {
     return all;
 }
 
-overview::HostWatchOptions Observation::host_options() const {
+overview::HostWatchOptions Observation::host_options() {
     overview::HostWatchOptions options{
         .node = around_.node.name,
         .version = around_.node.version,
@@ -68,7 +106,11 @@ overview::HostWatchOptions Observation::host_options() const {
             },
         .publish = [this](auto now) { around_.registrar.set_conditions(std::move(now)); },
         .failed_repair = [this] { return failed_repair(); },
-        .show = around_.show};
+        .show =
+            [this](overview::OwnState own) {
+                if (picture_) picture_->apply(own);
+                around_.show(std::move(own));
+            }};
     if (!around_.core.is_embedded()) options.try_write = [this] { return try_write(); };
     return options;
 }

@@ -1,8 +1,8 @@
 #pragma once
 // Connects what observes this host and the ill ones with the parts of the agent that know of them.
 //
-// Fed by:  Agent, with publications and the states of the session; Master, whose duty the
-//          investigation is.
+// Fed by:  Agent, with publications and the states of the session; Master, whose duties the
+//          investigation and the alerts are.
 // Read by: http, which asks hosts for their facts.
 // Thread:  agent. metrics() may be called from any thread.
 // Holds:   it decides nothing: see agent/status/overview.
@@ -16,16 +16,19 @@
 #include "agent/discovery/sources/declared_services.hpp"
 #include "agent/fleet/repair/repairer.hpp"
 #include "agent/main/core.hpp"
+#include "agent/status/alerts/alerter.hpp"
 #include "agent/status/alerts/alerts.hpp"
 #include "agent/status/diagnosis/ill_list.hpp"
 #include "agent/status/diagnosis/investigation.hpp"
 #include "agent/status/diagnosis/witness.hpp"
 #include "agent/status/overview/host_watch.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/questions.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/ensemble_clock.hpp"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -62,11 +65,17 @@ public:
     void on_session_state(coord::SessionState state);
     void publish(const catalog::Publication& publication);
     void publish(const bulletins::Bulletins& bulletins);
+    void publish(const expectations::Expectations& expectations);
+    void publish(const gate::PlannedWork& planned);
 
-    void begin(coord::Zxid fence) { investigation_.begin(fence); }
-    void end() { investigation_.end(); }
+    // Call it before the first publication, on an agent that may become the master.
+    void stand_for_master();
+    void restore(const catalog::Publication& saved);
+    void begin(coord::Zxid fence);
+    void end();
 
     void configure(const config::AlertsConfig& alerts) { alerts_.configure(alerts); }
+    [[nodiscard]] alerts::Alerts& alert_command() { return alerts_; }
     [[nodiscard]] overview::Questions& questions() { return questions_; }
     [[nodiscard]] overview::HostWatch& this_host() { return host_; }
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
@@ -77,7 +86,8 @@ public:
     [[nodiscard]] const diagnosis::IllList& ill() const { return ill_; }
 
 private:
-    [[nodiscard]] overview::HostWatchOptions host_options() const;
+    [[nodiscard]] overview::HostWatchOptions host_options();
+    [[nodiscard]] alerts::AlerterOptions alerter_options();
     [[nodiscard]] diagnosis::WitnessOptions witness_options();
     [[nodiscard]] diagnosis::InvestigationOptions investigation_options() const;
     [[nodiscard]] overview::QuestionsOptions questions_options();
@@ -90,7 +100,9 @@ private:
     diagnosis::IllList ill_;
     overview::HostWatch host_;
     diagnosis::Witness witness_;
+    std::optional<overview::Picture> picture_;  // for the alerts; that of HTTP has another thread
     alerts::Alerts alerts_;
+    alerts::Alerter alerter_;
     diagnosis::Investigation investigation_;
     overview::Questions questions_;
 };

@@ -92,13 +92,41 @@ bool shows_findings(const Api& api) {
            });
 }
 
-void append_findings(const Api& api, std::vector<coord::Metric>& samples) {
+void append_problems(const agent::overview::Overview& overview,
+                     std::vector<coord::Metric>& samples) {
+    const auto kinds = words(agent::overview::Subject());
+    for (std::size_t i = 0; i < kinds.size(); ++i)
+        samples.push_back({coord::MetricKind::gauge,
+                           "roster_problems",
+                           "Problems that 'roster status' shows on this host, without notices, "
+                           "planned work and starts.",
+                           static_cast<double>(overview.problems.at(i)),
+                           {{"kind", std::string(kinds.at(i))}}});
+}
+
+// Whether the overview has the finding's service or host only as out on purpose.
+bool is_planned(const agent::overview::Overview& overview,
+                const agent::bulletins::Finding& finding) {
+    using agent::overview::Subject;
+    const auto is_about = [&](const agent::overview::Line& line) {
+        return finding.service.empty()
+                   ? line.subject == Subject::host && line.name == finding.host
+                   : line.subject == Subject::service && line.name == finding.service;
+    };
+    return std::any_of(overview.on_purpose.begin(), overview.on_purpose.end(), is_about) &&
+           std::none_of(overview.wrong.begin(), overview.wrong.end(), is_about);
+}
+
+void append_findings(const Api& api,
+                     const agent::overview::Overview& overview,
+                     std::vector<coord::Metric>& samples) {
     if (!shows_findings(api)) return;
     using Labels = std::tuple<std::string_view, std::string, std::string>;
     std::map<Labels, double> counts;
     for (const auto& finding : api.picture.bulletins().ill.findings) {
         const auto kind = words(finding.kind).at(static_cast<std::size_t>(finding.kind));
-        if (finding.ended_ms == 0) counts[{kind, finding.service, finding.host}] += finding.hosts;
+        if (finding.ended_ms == 0 && !is_planned(overview, finding))
+            counts[{kind, finding.service, finding.host}] += finding.hosts;
     }
     // The master may never hear of that, or be unable to tell.
     if (api.picture.own().conditions.contains(std::string(agent::overview::disk_is_full)))
@@ -161,7 +189,9 @@ std::vector<coord::Metric> collect(const Api& api) {
                        {{"version", api.options.version}, {"commit", api.options.commit}}});
     append_catalog(api, samples);
     append_connections(api, samples);
-    append_findings(api, samples);
+    const auto overview = api.picture.look();
+    append_problems(overview, samples);
+    append_findings(api, overview, samples);
     for (const auto& source : api.options.metrics) {
         for (auto& sample : source()) samples.push_back(std::move(sample));
     }

@@ -37,6 +37,14 @@ groups:
             }}{{ or $labels.host "Several hosts" }}{{ end }}: {{ $labels.kind | reReplaceAll "_" " " }}
           action: Run 'roster status' on any host. It shows since when, what the witnesses saw, and what to do next.
 
+      - alert: RosterProblem
+        expr: max by (kind) (roster_problems) > 0  # without notices, planned work and starts
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Problems of the kind {{ $labels.kind }}: {{ $value }}"
+          action: Run 'roster status'. It says what is wrong, since when, why, and what to do next.
+
       - alert: RosterAgentDown
         expr: up{job="roster"} == 0
         for: 5m

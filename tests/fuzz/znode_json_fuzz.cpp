@@ -10,6 +10,7 @@
 #include "agent/discovery/expectations/failures.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
+#include "agent/status/alerts/open_alerts.hpp"
 #include "agent/status/diagnosis/findings.hpp"
 #include "agent/status/journal/changes.hpp"
 #include "agent/status/journal/packing.hpp"
@@ -108,7 +109,7 @@ agent::InstanceRecord usual_instance() {
     return record;
 }
 
-// The first lines are the three bulletins. The others are reports of witnesses, or records of hosts.
+// The first lines are bulletins. The others are reports of witnesses, or records of hosts.
 void show_overview(std::string_view lines) {
     namespace overview = agent::overview;
     constexpr std::int64_t now_ms = 1'800'000'000'000;
@@ -123,6 +124,7 @@ void show_overview(std::string_view lines) {
             agent::bulletins::core_part, agent::bulletins::hosts_part, agent::bulletins::ill_part};
         if (number < part.size()) {
             take(part.at(number), line, bulletins);
+            take(agent::bulletins::alerts_part, line, bulletins);
             agent::bulletins::may_replace(line, 7, 5);
             continue;
         }
@@ -150,7 +152,14 @@ void show_overview(std::string_view lines) {
     overview::Picture picture({});
     picture.apply(step);
     picture.apply(bulletins);
-    expect(!picture.look().text.empty());
+    const auto looked = picture.look();
+    expect(!looked.text.empty());
+
+    const agent::alerts::Moment at{{}, now_ms};
+    agent::alerts::OpenAlerts open(bulletins.alerts.alerts, bulletins.ill.findings, looked, at);
+    open.review(looked, {}, at);
+    const auto alerts = encode(agent::bulletins::AlertsBulletin{.alerts = open.all()});
+    expect(take(agent::bulletins::alerts_part, alerts, bulletins).empty());
 
     agent::diagnosis::IllList ill;
     ill.publish(step);

@@ -41,6 +41,17 @@ tests:
               action: Run 'roster status' on any host. It shows since when, what the witnesses saw, and what to do next.
       - {eval_time: 8m, alertname: RosterFinding, exp_alerts: *findings}
 
+  - name: a problem that all agents report is one alert
+    interval: 30s
+    input_series:
+      - {series: 'roster_problems{kind="service",instance="a"}', values: '2x20'}
+      - {series: 'roster_problems{kind="service",instance="b"}', values: '2x20'}
+      - {series: 'roster_problems{kind="host",instance="a"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RosterProblem",alertstate="firing"}) by (kind)
+        eval_time: 2m
+        exp_samples: [{labels: '{kind="service"}', value: 1}]
+
   - name: a service is gone when every server says so
     interval: 30s
     input_series:

@@ -121,6 +121,7 @@ void read_alerts(TableReader& in, AlertsConfig& alerts) {
     constexpr milliseconds longest{300'000};
     in.take_list("command", alerts.command, text());
     in.take("timeout", alerts.timeout, duration(milliseconds(100), longest));
+    in.take("after", alerts.after, duration(milliseconds(0), std::chrono::hours(24)));
     if (!alerts.command.empty() && !alerts.command.front().starts_with('/'))
         in.report("\"command\" must begin with the absolute path of a program", "command");
     in.finish();

@@ -256,6 +256,10 @@ inline constexpr std::string_view servers_service = "consul";
 
 // With the service's id, the check of an instance that clients cannot reach: see checks/reach_watch.
 inline constexpr std::string_view reach_check_prefix = "_service_reachable:";
+// Whether this check keeps an instance out until its unit, which has just started, listens.
+inline bool awaits_start(const CheckDefinition& check) {
+    return check.id.starts_with(reach_check_prefix) && check.start_period.count() > 0;
+}
 
 // "<id>@<node>": the znode's name, and Curator's `id`.
 std::string instance_name(std::string_view id, std::string_view node);

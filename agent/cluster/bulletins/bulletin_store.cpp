@@ -168,6 +168,7 @@ void BulletinStore::end() {
 void BulletinStore::put(CoreBulletin bulletin) { state_->put(core_part, std::move(bulletin)); }
 void BulletinStore::put(HostsBulletin bulletin) { state_->put(hosts_part, std::move(bulletin)); }
 void BulletinStore::put(IllBulletin bulletin) { state_->put(ill_part, std::move(bulletin)); }
+void BulletinStore::put(AlertsBulletin bulletin) { state_->put(alerts_part, std::move(bulletin)); }
 
 const Bulletins& BulletinStore::now() const { return state_->known; }
 std::vector<coord::Metric> BulletinStore::metrics() const { return state_->metrics.read(); }

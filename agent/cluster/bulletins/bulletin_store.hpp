@@ -39,6 +39,7 @@ public:
     void put(CoreBulletin bulletin);
     void put(HostsBulletin bulletin);
     void put(IllBulletin bulletin);
+    void put(AlertsBulletin bulletin);
 
     // As last read from the core.
     [[nodiscard]] const Bulletins& now() const;

@@ -49,12 +49,17 @@ std::string encode(HostsBulletin bulletin) {
 std::string encode(IllBulletin bulletin) {
     return write(std::move(bulletin), &IllBulletin::findings);
 }
+std::string encode(AlertsBulletin bulletin) {
+    for (auto& alert : bulletin.alerts) alert.evidence.clear();  // It would take most of the room.
+    return write(std::move(bulletin), &AlertsBulletin::alerts);
+}
 
 std::string take(std::string_view part, std::string_view json, Bulletins& to) {
     if (json.size() > bulletin_bytes_max) return "it is too large";
     if (part == core_part) return replace(to.core, json, &CoreBulletin::servers);
     if (part == hosts_part) return replace(to.hosts, json, &HostsBulletin::absent);
     if (part == ill_part) return replace(to.ill, json, &IllBulletin::findings);
+    if (part == alerts_part) return replace(to.alerts, json, &AlertsBulletin::alerts);
     return {};  // of a later release
 }
 
@@ -62,6 +67,7 @@ void drop(std::string_view part, Bulletins& from) {
     if (part == core_part) from.core = {};
     if (part == hosts_part) from.hosts = {};
     if (part == ill_part) from.ill = {};
+    if (part == alerts_part) from.alerts = {};
 }
 
 bool may_replace(std::string_view there, std::int64_t written_at, std::int64_t fence) {

@@ -1,6 +1,6 @@
 #pragma once
-// The master's reports to all agents: the core's servers, absent hosts, and the problems of
-// instances.
+// The master's reports to all agents: the core's servers, absent hosts, the problems of instances,
+// and the open alerts.
 //
 // Fed by:  BulletinStore, from /roster/findings/<part>.
 // Read by: Picture, on every agent.
@@ -118,7 +118,8 @@ struct Finding {
     std::int64_t since_ms = 0;
     std::string cause = {};  // "killed for memory"
     std::vector<Evidence> evidence = {};
-    std::uint32_t hosts = 1;    // more than one: all of them have this problem
+    std::uint32_t hosts = 1;  // more than one: all of them have this problem
+    // Only a master of release 0.3.0 sets these. It has no AlertsBulletin.
     std::int64_t told = 0;      // the fence of the master that notified a person; 0: none has
     std::int64_t ended_ms = 0;  // it is over, but a person has not been told yet; 0: it is not over
 
@@ -134,16 +135,46 @@ struct IllBulletin {
     bool operator==(const IllBulletin&) const = default;
 };
 
+// What the command of [alerts] gets about one problem, or about many alike.
+struct Alert {
+    std::string id = {};
+    std::string kind = {};  // that of a finding, or another word
+    std::string service = {};
+    std::string instance = {};
+    std::string host = {};
+    std::int64_t since_ms = 0;
+    std::string cause = {};
+    std::vector<Evidence> evidence = {};
+    std::uint32_t hosts = 1;    // the number of its problems
+    std::int64_t ended_ms = 0;  // 0: it is not over
+    bool is_down = false;       // nothing of the service, host or core works
+    // Only for the next master:
+    std::string key = {};  // of its problem; for many alike, of their group
+    bool is_told = false;  // a person knows that it has begun
+
+    bool operator==(const Alert&) const = default;
+};
+
+struct AlertsBulletin {
+    std::int64_t fence = 0;
+    std::string by = {};
+    std::vector<Alert> alerts = {};
+
+    bool operator==(const AlertsBulletin&) const = default;
+};
+
 struct Bulletins {
     CoreBulletin core;
     HostsBulletin hosts;
     IllBulletin ill;
+    AlertsBulletin alerts = {};
 };
 
 inline constexpr std::string_view findings_root = "/roster/findings";
 inline constexpr std::string_view core_part = "core";
 inline constexpr std::string_view hosts_part = "hosts";
 inline constexpr std::string_view ill_part = "ill";
+inline constexpr std::string_view alerts_part = "alerts";
 inline constexpr std::size_t bulletin_bytes_max = 32U << 10U;
 inline constexpr std::size_t bulletin_entries_max = 200;
 
@@ -151,6 +182,7 @@ inline constexpr std::size_t bulletin_entries_max = 200;
 std::string encode(CoreBulletin bulletin);
 std::string encode(HostsBulletin bulletin);
 std::string encode(IllBulletin bulletin);
+std::string encode(AlertsBulletin bulletin);
 
 // Stores the bulletin `part` in `to`. Returns the error, and then changes nothing; empty: none.
 std::string take(std::string_view part, std::string_view json, Bulletins& to);
@@ -228,6 +260,30 @@ constexpr auto fields_of(const IllBulletin*) {
         Field{&IllBulletin::by, {.znode = "by"}},
         Field{&IllBulletin::findings, {.znode = "findings"}},
         Field{&IllBulletin::more, {.znode = "more"}},
+    };
+}
+constexpr auto fields_of(const Alert*) {
+    return std::tuple{
+        Field{&Alert::id, {.znode = "id"}},
+        Field{&Alert::kind, {.znode = "kind"}},
+        Field{&Alert::service, {.znode = "service"}},
+        Field{&Alert::instance, {.znode = "instance"}},
+        Field{&Alert::host, {.znode = "host"}},
+        Field{&Alert::since_ms, {.znode = "since"}},
+        Field{&Alert::cause, {.znode = "cause"}},
+        Field{&Alert::evidence, {.znode = "evidence"}},
+        Field{&Alert::hosts, {.znode = "hosts"}},
+        Field{&Alert::ended_ms, {.znode = "ended"}},
+        Field{&Alert::is_down, {.znode = "down"}},
+        Field{&Alert::key, {.znode = "key"}},
+        Field{&Alert::is_told, {.znode = "told"}},
+    };
+}
+constexpr auto fields_of(const AlertsBulletin*) {
+    return std::tuple{
+        Field{&AlertsBulletin::fence, {.znode = "fence"}},
+        Field{&AlertsBulletin::by, {.znode = "by"}},
+        Field{&AlertsBulletin::alerts, {.znode = "alerts"}},
     };
 }
 

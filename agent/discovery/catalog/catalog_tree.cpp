@@ -37,6 +37,16 @@ auto state_of(const InstanceView& instance) {
     return std::tuple(instance.health, instance.maintenance, instance.draining);
 }
 
+// An instance that has passed starts again with its unit, or if a check awaits its first result.
+void note_start(InstanceView& now, const InstanceView& before) {
+    if (!now.is_starting || before.is_starting) return;
+    const auto checks = now.record.checks();
+    now.is_starting = std::any_of(checks.begin(), checks.end(), [](const Check& check) {
+        return awaits_start(check.definition) ||
+               (is_polled(check.definition.kind) && check.status == CheckStatus());
+    });
+}
+
 Parsed<NodeView> read_node(const std::string& name, const coord::CachedZnode& znode) {
     auto read = decode_node(znode.data);
     if (!read.value) return {std::nullopt, std::move(read.error)};
@@ -90,6 +100,7 @@ void CatalogTree::put_instance(const std::string& service, const coord::CachedZn
                           .create_index = to_index(znode.stat.czxid),
                           .modify_index = to_index(znode.stat.mzxid),
                           .since_ms = znode.stat.mtime};
+    change->is_starting = !read.value->external && change->record.health() == Health::critical;
 }
 
 void CatalogTree::removed_below_services(std::string_view path, coord::Zxid zxid) {
@@ -389,6 +400,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
             // Every write changes the znode's time, but only a new state counts.
             if (state_of(*change->second) == state_of(instance))
                 change->second->since_ms = instance.since_ms;
+            note_start(*change->second, instance);
         }
     }
     std::vector<InstanceView> comes;

@@ -47,6 +47,7 @@ struct InstanceView {
     bool maintenance = false;                   // it or its node is out of service: see Drain::now
     bool draining = false;
     Hold hold = Hold::none;
+    bool is_starting = false;  // its checks have not passed since it came, or since they began anew
     CatalogIndex create_index{};
     CatalogIndex modify_index{};
     // When health, maintenance or draining last changed, in milliseconds since 1970. If that was

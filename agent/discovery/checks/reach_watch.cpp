@@ -48,7 +48,9 @@ void ReachWatch::stop() {
 void ReachWatch::tell(const std::string& id) {
     if (is_stopped_) return;
     const auto start = starts_.find(id);
-    if (start != starts_.end()) return registrar_.set_unreachable(id, start->second.why);
+    constexpr std::chrono::seconds start_period{30};
+    if (start != starts_.end())
+        return registrar_.set_unreachable(id, start->second.why, start_period);
     const auto fault = faults_.find(id);
     registrar_.set_unreachable(id, fault == faults_.end() ? std::string() : fault->second);
 }

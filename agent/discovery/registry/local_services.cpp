@@ -411,13 +411,18 @@ void Registrations::set_awaiting_files(std::map<std::string, std::string> reason
     awaiting_files_ = std::move(reasons);
 }
 
-void Registrations::set_unreachable(const std::string& id, std::string reason) {
+void Registrations::set_unreachable(const std::string& id,
+                                    std::string reason,
+                                    std::chrono::milliseconds start_period) {
+    const bool is_reachable = reason.empty();
+    auto check = failed_check(reach_check_prefix, "Reachable", id, std::move(reason));
+    check.definition.start_period = start_period;
     const auto known = unreachable_.find(id);
-    if (known == unreachable_.end() ? reason.empty() : known->second == reason) return;
-    if (reason.empty())
+    if (known == unreachable_.end() ? is_reachable : known->second == check) return;
+    if (is_reachable)
         unreachable_.erase(known);
     else
-        unreachable_[id] = std::move(reason);
+        unreachable_[id] = std::move(check);
     touch_owner(id);
 }
 
@@ -536,8 +541,7 @@ InstanceRecord Registrations::instance(const LocalService& service) const {
         record.checks.push_back(
             failed_check("_service_files:", "Files", record.service.id, std::move(reason)));
     if (const auto found = unreachable_.find(record.service.id); found != unreachable_.end())
-        record.checks.push_back(
-            failed_check(reach_check_prefix, "Reachable", found->first, found->second));
+        record.checks.push_back(found->second);
     return record;
 }
 

@@ -98,7 +98,10 @@ public:
     void set_awaiting_files(std::map<std::string, std::string> reasons);
     // Gives the service a critical check with this reason, also if it is registered later. An empty
     // reason ends that, and so does a restart.
-    void set_unreachable(const std::string& id, std::string reason);
+    // `start_period`: for so long, that is a part of its start.
+    void set_unreachable(const std::string& id,
+                         std::string reason,
+                         std::chrono::milliseconds start_period = {});
     // Replaces the host's former address in the services and checks that the API has registered.
     void move_from(const std::string& former);
     // Replaces everything that files declared before. A rejected entry stays as it was; the others
@@ -183,7 +186,7 @@ private:
     bool has_recent_drains_ = false;  // lines that the line with all drains does not include
     std::optional<Drain> shutdown_;
     std::map<std::string, std::string> awaiting_files_;
-    std::map<std::string, std::string> unreachable_;  // reasons by service id
+    std::map<std::string, Check> unreachable_;  // by service id
     std::size_t services_max_;
     std::size_t checks_max_;
     coord::EphemeralRoom room_;

@@ -610,8 +610,10 @@ void Registrar::set_awaiting_files(std::map<std::string, std::string> reasons) {
     state_->apply();
 }
 
-void Registrar::set_unreachable(const std::string& id, std::string reason) {
-    state_->registrations.set_unreachable(id, std::move(reason));
+void Registrar::set_unreachable(const std::string& id,
+                                std::string reason,
+                                std::chrono::milliseconds start_period) {
+    state_->registrations.set_unreachable(id, std::move(reason), start_period);
     state_->apply();
 }
 

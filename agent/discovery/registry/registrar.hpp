@@ -121,7 +121,10 @@ public:
     // Replaces the services that are critical until they have their files: reasons by name or id.
     void set_awaiting_files(std::map<std::string, std::string> reasons);
     // Makes the service critical with this reason; an empty one ends that.
-    void set_unreachable(const std::string& id, std::string reason);
+    // `start_period`: for so long, that is a part of its start.
+    void set_unreachable(const std::string& id,
+                         std::string reason,
+                         std::chrono::milliseconds start_period = {});
 
     // Called when services have been registered.
     void on_registered(std::function<void()> told);

@@ -19,10 +19,10 @@ constexpr std::chrono::minutes retry_after{1};
 
 }  // namespace
 
-std::string encode_alert(const bulletins::Finding& finding) {
-    boost::json::object out{{"state", finding.ended_ms == 0 ? "found" : "ended"}};
-    for (auto& [key, value] : fields_json(finding, &Keys::znode, Defaults::written))
-        if (key != "told") out[key] = std::move(value);
+std::string encode_alert(const bulletins::Alert& alert) {
+    boost::json::object out{{"state", alert.ended_ms == 0 ? "found" : "ended"}};
+    for (auto& [key, value] : fields_json(alert, &Keys::znode, Defaults::written))
+        if (key != "told" && key != "key") out[key] = std::move(value);
     return boost::json::serialize(out) + "\n";
 }
 
@@ -30,8 +30,8 @@ struct Alerts::State : std::enable_shared_from_this<State> {
     State(boost::asio::io_context& context, config::AlertsConfig given)
         : io(context), config(std::move(given)) {}
 
-    void tell(const bulletins::Finding& finding, std::function<void()> told) {
-        const auto key = (finding.ended_ms == 0 ? "found " : "ended ") + finding.id;
+    void tell(const bulletins::Alert& alert, std::function<void()> told) {
+        const auto key = (alert.ended_ms == 0 ? "found " : "ended ") + alert.id;
         const auto now = Clock::now();
         std::erase_if(not_before, [&](const auto& one) { return one.second <= now; });
         if (config.command.empty() || is_stopped || running >= commands_max ||
@@ -39,17 +39,17 @@ struct Alerts::State : std::enable_shared_from_this<State> {
             return;
         ++running;
         not_before[key] = Clock::time_point::max();
-        coord::spawn(io, "alert", run(shared_from_this(), key, finding, std::move(told)));
+        coord::spawn(io, "alert", run(shared_from_this(), key, alert, std::move(told)));
     }
 
     static coord::Task<void> run(std::shared_ptr<State> self,
                                  std::string key,
-                                 bulletins::Finding finding,
+                                 bulletins::Alert alert,
                                  std::function<void()> told) {
         host::Command command;
         command.args = self->config.command;
         command.timeout = self->config.timeout;
-        command.input = encode_alert(finding);
+        command.input = encode_alert(alert);
         const auto ran = co_await host::run_command(self->io, std::move(command));
         --self->running;
         self->not_before.erase(key);
@@ -62,17 +62,17 @@ struct Alerts::State : std::enable_shared_from_this<State> {
         self->failed.add();
         self->not_before[key] = Clock::now() + retry_after;
         coord::logger("agent.alerts")
-            .error("alert not delivered finding=\"{}\" why=\"{}\"", finding.id, ran.why());
+            .error("alert not delivered finding=\"{}\" why=\"{}\"", alert.id, ran.why());
     }
 
     boost::asio::io_context& io;
     config::AlertsConfig config;
-    std::map<std::string, Clock::time_point> not_before;  // by finding and state
+    std::map<std::string, Clock::time_point> not_before;  // by alert and state
     std::size_t running = 0;
     bool is_stopped = false;
     coord::MetricSet metrics;
     coord::Counter sent{
-        metrics, "roster_alerts_total", "Findings and ends that the command of [alerts] took."};
+        metrics, "roster_alerts_total", "Problems and ends that the command of [alerts] took."};
     coord::Counter failed{
         metrics, "roster_alerts_failed_total", "Failed runs of the command of [alerts]."};
 };
@@ -85,8 +85,10 @@ void Alerts::configure(config::AlertsConfig config) { state_->config = std::move
 
 bool Alerts::is_on() const { return !state_->config.command.empty(); }
 
-void Alerts::tell(const bulletins::Finding& finding, std::function<void()> told) {
-    state_->tell(finding, std::move(told));
+std::chrono::milliseconds Alerts::after() const { return state_->config.after; }
+
+void Alerts::tell(const bulletins::Alert& alert, std::function<void()> told) {
+    state_->tell(alert, std::move(told));
 }
 
 void Alerts::stop() { state_->is_stopped = true; }

@@ -1,9 +1,9 @@
 #pragma once
-// Tells a person about findings and their ends, with the command of [alerts].
+// Tells a person about problems and their ends, with the command of [alerts].
 //
-// Fed by:  Investigation, on the master.
+// Fed by:  Alerter, on the master; MajorityWatch, on each server.
 // Thread:  agent; the commands are processes of their own.
-// Holds:   the command gets one finding as JSON on its standard input. No shell runs it. It is
+// Holds:   the command gets one alert as JSON on its standard input. No shell runs it. It is
 //          killed at its timeout, and at most four run at a time.
 // Fails:   a failure is counted and logged, and the command is tried again after a minute.
 
@@ -21,7 +21,7 @@
 namespace agent::alerts {
 
 // {"state":"found","id":"web/1@host1","kind":"hung","service":"web",…}; for an end: "ended".
-std::string encode_alert(const bulletins::Finding& finding);
+std::string encode_alert(const bulletins::Alert& alert);
 
 class Alerts {
 public:
@@ -32,9 +32,10 @@ public:
 
     void configure(config::AlertsConfig config);
     [[nodiscard]] bool is_on() const;  // there is a command
+    [[nodiscard]] std::chrono::milliseconds after() const;
     // Calls `told` when the command has succeeded. Does nothing without a command, and while one
-    // runs or waits for this finding.
-    void tell(const bulletins::Finding& finding, std::function<void()> told);
+    // runs or waits for this alert.
+    void tell(const bulletins::Alert& alert, std::function<void()> told);
     void stop();
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;

@@ -10,7 +10,6 @@ namespace agent::diagnosis {
 namespace {
 
 constexpr std::int64_t together_ms = 60'000;  // hosts lost within this time may have one cause
-constexpr std::int64_t ends_kept_ms = 3'600'000;
 
 struct Witnesses {
     const Sighting* own = nullptr;
@@ -153,7 +152,10 @@ const std::vector<bulletins::Finding>& Findings::conclude(const Inquiry& inquiry
     });
     add_stuck(inquiry, now);
     join_lost(now);
-    findings_ = carry_over(findings_, summarize(std::move(now)), inquiry.now_ms);
+    now = summarize(std::move(now));
+    for (auto& one : now)
+        if (const auto* old = find(one.id)) one.since_ms = std::min(one.since_ms, old->since_ms);
+    findings_ = std::move(now);
     return findings_;
 }
 
@@ -236,17 +238,13 @@ bool Findings::is_ready(const Inquiry& inquiry, const Patient& patient, std::siz
 const bulletins::Finding* Findings::find(const std::string& id) const {
     const auto found = std::find_if(
         findings_.begin(), findings_.end(), [&](const auto& one) { return one.id == id; });
-    return found == findings_.end() || found->ended_ms != 0 ? nullptr : &*found;
+    return found == findings_.end() ? nullptr : &*found;
 }
 
-void Findings::told(const std::string& id, std::int64_t fence) {
-    const auto found = std::find_if(
-        findings_.begin(), findings_.end(), [&](const auto& one) { return one.id == id; });
-    if (found == findings_.end()) return;
-    if (found->ended_ms != 0)
-        findings_.erase(found);
-    else
-        found->told = fence;
+void Findings::restore(std::vector<bulletins::Finding> findings) {
+    findings_ = std::move(findings);
+    std::erase_if(findings_, [](const auto& one) { return one.ended_ms != 0; });
+    for (auto& one : findings_) one.told = 0;  // Alerter has taken that over.
 }
 
 std::vector<bulletins::Finding> summarize(std::vector<bulletins::Finding> findings) {
@@ -272,33 +270,6 @@ std::vector<bulletins::Finding> summarize(std::vector<bulletins::Finding> findin
         all.push_back(std::move(one));
     }
     return all;
-}
-
-std::vector<bulletins::Finding> carry_over(const std::vector<bulletins::Finding>& before,
-                                           std::vector<bulletins::Finding> now,
-                                           std::int64_t now_ms) {
-    // A finding continues as itself, in a summary, or after one.
-    const auto continues = [](const bulletins::Finding& old, const bulletins::Finding& one) {
-        return old.id == one.id ||
-               ((old.hosts > 1 || one.hosts > 1) && group_of(old) == group_of(one));
-    };
-    std::vector<bulletins::Finding> ended;
-    for (const auto& old : before) {
-        bool goes_on = false;
-        for (auto& one : now) {
-            if (!continues(old, one)) continue;
-            goes_on = true;
-            one.told = std::max(one.told, old.told);
-            if (old.id == one.id && old.ended_ms == 0)
-                one.since_ms = std::min(one.since_ms, old.since_ms);
-        }
-        if (goes_on || old.told == 0) continue;
-        if (old.ended_ms != 0 && now_ms - old.ended_ms > ends_kept_ms) continue;
-        ended.push_back(old);
-        if (old.ended_ms == 0) ended.back().ended_ms = now_ms;
-    }
-    std::move(ended.begin(), ended.end(), std::back_inserter(now));
-    return now;
 }
 
 bool is_cut_off(const std::string& node, const Reports& reports) {

@@ -4,8 +4,7 @@
 // Fed by:  Investigation, on the master.
 // Thread:  agent; it has no clock.
 // Holds:   a case waits up to three seconds for its witnesses before it becomes a finding. A
-//          finding keeps its id and its start, also when the master changes. Many alike are one. If
-//          a person was told about a finding, its end stays in the list until the person knows.
+//          finding keeps its id and its start, also when the master changes. Many alike are one.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/status/diagnosis/diagnosis.hpp"
@@ -40,11 +39,9 @@ public:
     static constexpr std::size_t alike_max = 5;         // more of one service and kind are one
 
     // Takes what an earlier master has published.
-    void restore(std::vector<bulletins::Finding> findings) { findings_ = std::move(findings); }
+    void restore(std::vector<bulletins::Finding> findings);
 
     const std::vector<bulletins::Finding>& conclude(const Inquiry& inquiry);
-    // A person knows about the finding, or about its end.
-    void told(const std::string& id, std::int64_t fence);
 
     [[nodiscard]] const std::vector<bulletins::Finding>& all() const { return findings_; }
     // Whether a case waits for its witnesses.
@@ -74,11 +71,6 @@ private:
 
 // Replaces many findings of one service and kind by one.
 std::vector<bulletins::Finding> summarize(std::vector<bulletins::Finding> findings);
-
-// Takes over what was known of the findings before, and adds the ends that a person must be told.
-std::vector<bulletins::Finding> carry_over(const std::vector<bulletins::Finding>& before,
-                                           std::vector<bulletins::Finding> now,
-                                           std::int64_t now_ms);
 
 // Whether this host is cut off itself: it reaches no port that others reach.
 bool is_cut_off(const std::string& node, const Reports& reports);

@@ -18,10 +18,9 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds review_within{250};
-constexpr std::chrono::milliseconds heard_within{
-    50};                                         // witnesses that write together are heard together
-constexpr std::chrono::seconds retell_every{5};  // alerts that have not been delivered
-constexpr std::chrono::minutes tenure{10};       // before an ill master hands over again
+// Witnesses that write together are heard together.
+constexpr std::chrono::milliseconds heard_within{50};
+constexpr std::chrono::minutes tenure{10};  // before an ill master hands over again
 constexpr auto never = Clock::time_point::max();
 
 }  // namespace
@@ -30,12 +29,10 @@ struct Investigation::State : std::enable_shared_from_this<State> {
     State(coord::Client& its_client,
           const IllList& all_ill,
           bulletins::BulletinStore& store,
-          alerts::Alerts& its_alerts,
           InvestigationOptions given)
         : client(its_client),
           ill(all_ill),
           bulletins(store),
-          alerts(its_alerts),
           options(std::move(given)),
           timer(client.io()) {}
 
@@ -88,11 +85,9 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         if (!is_in_touch || !hosts) return;
         if (!std::exchange(is_restored, true)) findings.restore(bulletins.now().ill.findings);
         const auto& reports = hearing->reports.entries();
-        // First, so that the next master does not repeat an alert that this one has begun.
         if (hand_over_if_ill(reports)) return;
         findings.conclude({ill, reports, *hosts, options.clock_ms(), Clock::now(), servers});
         publish();
-        tell();
         if (findings.is_waiting()) review_soon();
     }
 
@@ -100,23 +95,6 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         if (last == findings.all()) return;
         last = findings.all();
         bulletins.put(bulletins::IllBulletin{.findings = *last});
-    }
-
-    void tell() {
-        if (!alerts.is_on()) return;
-        bool is_any_untold = false;
-        for (const auto& finding : findings.all()) {
-            if (finding.told != 0 && finding.ended_ms == 0) continue;
-            is_any_untold = true;
-            alerts.tell(finding, [weak = weak_from_this(), id = finding.id, fence = fence] {
-                const auto self = weak.lock();
-                if (!self || self->fence != fence) return;
-                self->findings.told(id, fence);
-                self->publish();
-                self->review_soon();
-            });
-        }
-        if (is_any_untold && !findings.is_waiting()) review_soon(retell_every);
     }
 
     // Returns why another agent would be a better master; empty if none would.
@@ -146,7 +124,6 @@ struct Investigation::State : std::enable_shared_from_this<State> {
     coord::Client& client;
     const IllList& ill;
     bulletins::BulletinStore& bulletins;
-    alerts::Alerts& alerts;
     const InvestigationOptions options;
     std::int64_t fence = 0;  // 0: this agent is not the master
     Findings findings;
@@ -169,9 +146,8 @@ struct Investigation::State : std::enable_shared_from_this<State> {
 Investigation::Investigation(coord::Client& client,
                              const IllList& ill,
                              bulletins::BulletinStore& bulletins,
-                             alerts::Alerts& alerts,
                              InvestigationOptions options)
-    : state_(std::make_shared<State>(client, ill, bulletins, alerts, std::move(options))) {}
+    : state_(std::make_shared<State>(client, ill, bulletins, std::move(options))) {}
 Investigation::~Investigation() { end(); }
 
 void Investigation::begin(coord::Zxid fence) { state_->begin(fence); }

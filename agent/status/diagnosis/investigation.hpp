@@ -2,14 +2,13 @@
 // Finds out why instances and hosts are ill, while this agent is the master, and tells all agents.
 //
 // Fed by:  IllList; the reports of all witnesses; the list of absent hosts.
-// Read by: every agent, through BulletinStore; a person, through Alerts.
+// Read by: every agent, through BulletinStore.
 // Thread:  agent.
 // Holds:   findings are reviewed only after news, or while a case waits. A master whose own check
 //          fails, whose disk is full, or that reaches no port that others reach, hands over, but not
 //          twice in ten minutes.
 
 #include "agent/cluster/bulletins/bulletin_store.hpp"
-#include "agent/status/alerts/alerts.hpp"
 #include "agent/status/diagnosis/findings.hpp"
 #include "coord/client/client.hpp"
 
@@ -33,7 +32,6 @@ public:
     Investigation(coord::Client& client,
                   const IllList& ill,
                   bulletins::BulletinStore& bulletins,
-                  alerts::Alerts& alerts,
                   InvestigationOptions options);
     ~Investigation();
     Investigation(const Investigation&) = delete;

@@ -35,6 +35,13 @@ std::string of_services(const Overview& overview) {
         return name_some(down, overview.down) +
                (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
                " no instance in service.";
+    std::vector<std::string> planned;
+    for (const auto& line : overview.on_purpose)
+        if (line.subject == Subject::service && line.level == Level::down)
+            planned.push_back(line.name);
+    if (!planned.empty())
+        return name_some(planned) + (planned.size() == 1 ? " has" : " have") +
+               " no instance in service, because of planned work or a start.";
     const auto ill = overview.few + overview.trouble;
     if (ill == 1) {
         const auto line =

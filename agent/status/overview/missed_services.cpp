@@ -67,14 +67,15 @@ bool MissedServices::apply(const expectations::Expectations& expectations) {
 }
 
 MissedServices::Lines MissedServices::list(const NameFilter& is_wanted,
-                                           const NameFilter& sees_host) const {
+                                           const NameFilter& sees_host,
+                                           std::size_t lines_max) const {
     Missed wrong;
     Missed notices;
     for (const auto& [service, stored] : records_) {
         if (!stored->expectation.is_missed() || !is_wanted(service)) continue;
         (stored->expectation.is_notice() ? notices : wrong).push_back(stored.get());
     }
-    Lines lines{list_newest(wrong, wrong_max, sees_host),
+    Lines lines{list_newest(wrong, lines_max, sees_host),
                 list_newest(notices, notices_max, sees_host),
                 wrong.size()};
     lines.left_out = wrong.size() + notices.size() - lines.wrong.size() - lines.notices.size();

@@ -40,7 +40,9 @@ public:
     bool apply(const expectations::Expectations& expectations);
 
     // `is_wanted`: the service has no instance, and the reader may see it.
-    [[nodiscard]] Lines list(const NameFilter& is_wanted, const NameFilter& sees_host) const;
+    [[nodiscard]] Lines list(const NameFilter& is_wanted,
+                             const NameFilter& sees_host,
+                             std::size_t lines_max = wrong_max) const;
     // An empty record if the service has neither a number nor is missed.
     [[nodiscard]] const expectations::Expectation& find(std::string_view service) const;
     // Those that have a number, or are missed.

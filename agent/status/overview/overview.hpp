@@ -8,6 +8,7 @@
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/status/overview/service_sum.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -39,6 +40,8 @@ struct Line {
     std::string next = {};      // the command that shows more or ends it
     std::string problem = {};   // if a part of an agent reports it: Problem::name
     std::string about = {};     // Problem::about. With `host`, these two identify such a line.
+    bool is_under_way =
+        false;  // planned work goes on, or the instance has not passed since its start
 };
 
 struct Core {
@@ -66,14 +69,20 @@ struct Overview {
     std::size_t hosts = 0;
     std::size_t absent = 0;
     std::vector<Line> wrong;       // the worst first, then the oldest
-    std::vector<Line> on_purpose;  // out of service
+    std::vector<Line> on_purpose;  // drains, planned work and starts
     std::vector<Line> soon;        // expected problems
     std::vector<Line> notices;     // worth a look, but no client is harmed
     std::size_t left_out = 0;
+    std::array<std::size_t, 3> problems = {};  // lines of `wrong` by subject, also those left out
     Core core;
     std::string master;
 
-    [[nodiscard]] bool is_well() const { return wrong.empty(); }
+    // A service that clients cannot use is not well, even if that is planned.
+    [[nodiscard]] bool is_well() const {
+        return wrong.empty() && std::none_of(on_purpose.begin(), on_purpose.end(), [](auto& line) {
+                   return line.subject == Subject::service && line.level == Level::down;
+               });
+    }
 };
 
 }  // namespace agent::overview

@@ -25,7 +25,8 @@ Line line_of(const std::string& name, const ServiceSum& sum) {
             .why = worst.why,
             .since_ms = worst.since_ms,
             .until_ms = worst.until_ms,
-            .next = "roster services " + shell_word(name)};
+            .next = "roster services " + shell_word(name),
+            .is_under_way = sum.is_under_way};
 }
 
 Line line_of(const std::string& host, const std::string& condition, std::int64_t since_ms) {
@@ -72,14 +73,21 @@ bool comes_first(const Line& a, const Line& b) {
            std::tuple(a.level, b.since_ms, b.subject, b.name);
 }
 
-// `lines` is a heap with the least urgent on top, which makes room if the list is full.
-void put(std::vector<Line>& lines, Line line, std::size_t& left_out) {
-    lines.push_back(std::move(line));
-    std::push_heap(lines.begin(), lines.end(), comes_first);
-    if (lines.size() <= Picture::list_max) return;
-    std::pop_heap(lines.begin(), lines.end(), comes_first);
-    lines.pop_back();
-    ++left_out;
+void put(std::vector<Line>& lines, Line line, std::size_t&) { lines.push_back(std::move(line)); }
+
+// Keeps the most urgent lines, in order. Returns the number of the others.
+std::size_t keep_first(std::vector<Line>& lines, std::size_t lines_max) {
+    const auto more = lines.size() - std::min(lines.size(), lines_max);
+    const auto end = lines.end() - static_cast<std::ptrdiff_t>(more);
+    std::partial_sort(lines.begin(), end, lines.end(), comes_first);
+    lines.erase(end, lines.end());
+    return more;
+}
+
+void take_excuse(Line& line, Excuse excuse) {
+    line.why = std::move(excuse.why);
+    line.until_ms = excuse.until_ms;
+    line.is_under_way = true;
 }
 
 bool sees(const std::function<bool(std::string_view)>& may, std::string_view name) {
@@ -125,10 +133,36 @@ bool Picture::apply(const expectations::Expectations& expectations) {
     return true;
 }
 
+void Picture::apply(gate::PlannedWork planned) {
+    planned_ = std::move(planned);
+    changed_.insert(noted_.begin(), noted_.end());
+}
+
+void Picture::pass_time() {
+    if (clock_ms_) now_ms_ = clock_ms_();
+    if (deadline_ms_ == 0 || now_ms_ < deadline_ms_) return;
+    deadline_ms_ = 0;
+    has_passed_deadline_ = true;
+    changed_.insert(noted_.begin(), noted_.end());
+}
+
+void Picture::await_deadline(std::int64_t until_ms) {
+    if (until_ms > now_ms_ && (deadline_ms_ == 0 || until_ms < deadline_ms_))
+        deadline_ms_ = until_ms;
+}
+
+bool Picture::take_deadline() {
+    pass_time();
+    return std::exchange(has_passed_deadline_, false);
+}
+
 void Picture::sum_up_changed() {
+    pass_time();
     for (const auto& name : std::exchange(changed_, {})) {
         auto& service = services_.at(name);
-        service.sum = overview::sum_up(*service.view, question_, expected_.find(name));
+        service.sum =
+            overview::sum_up(*service.view, question_, expected_.find(name), planned_, now_ms_);
+        await_deadline(service.sum.until_ms);
         if (service.sum.level == Level::well)
             noted_.erase(name);
         else
@@ -159,10 +193,12 @@ void Picture::add_services(const Reader& reader, Overview& to) const {
     }
 }
 
-void Picture::add_missed(const Reader& reader, Overview& to) const {
+void Picture::add_missed(const Reader& reader, std::size_t lines_max, Overview& to) const {
     auto lines = expected_.list(
         [&](auto name) { return !services_.contains(name) && sees(reader.sees_service, name); },
-        [&](auto name) { return sees(reader.sees_host, name); });
+        [&](auto name) { return sees(reader.sees_host, name); },
+        lines_max / 2);
+    to.problems.at(static_cast<std::size_t>(Subject::service)) += lines.missed - lines.wrong.size();
     to.services += lines.missed;
     to.down += lines.missed;
     to.left_out += lines.left_out;
@@ -246,9 +282,130 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
     }
 }
 
+Picture::GoneServices Picture::find_gone() const {
+    GoneServices all;
+    for (const auto& host : bulletins_.hosts.absent) {
+        const auto excuse = find_excuse(host, now_ms_);
+        if (!excuse || hosts_.contains(host.node) || planned_.find_host(host.node) != nullptr)
+            continue;
+        for (const auto& service : host.services) {
+            auto& gone = all[fold_case(service)];
+            gone = {0, gone.with_host + 1, *excuse, host.node};
+        }
+    }
+    const auto is_registered = [this](const std::string& host, const gate::Instance& instance) {
+        const auto service = services_.find(instance.service);
+        if (service == services_.end()) return false;
+        const auto& instances = service->second.view->instances;
+        return std::any_of(instances.begin(), instances.end(), [&](const auto& one) {
+            return one.record.node() == host && one.record.id() == instance.id;
+        });
+    };
+    for (const auto& held : planned_.hosts) {
+        for (const auto& permit : held->permits) {
+            for (const auto& one : permit.instances) {
+                if (planned_.find_instance(held->host, one.service, one.id, now_ms_) != &permit ||
+                    is_registered(held->host, one))
+                    continue;
+                auto& gone = all[fold_case(one.service)];
+                gone = {gone.with_permit + 1, gone.with_host, excuse_of(permit), held->host};
+            }
+        }
+    }
+    return all;
+}
+
+// Returns whether all that the service lacks is out on purpose. If so, the line says why.
+bool Picture::excuse_service(Line& line, const GoneServices& all_gone) const {
+    const auto service = services_.find(line.name);
+    const auto sum = service == services_.end() ? ServiceSum() : service->second.sum;
+    // What a part reports about a service may follow from its having no instance in service.
+    if (sum.has_fault || (!line.problem.empty() && sum.serving > 0)) return false;
+    const auto wanted = std::max<std::size_t>(line.expected, 1);
+    if (sum.all >= wanted) {
+        line.why = sum.worst.why;
+        line.until_ms = sum.worst.until_ms;
+        line.is_under_way = sum.is_under_way;
+        return true;
+    }
+    const auto found = all_gone.find(fold_case(line.name));
+    if (found == all_gone.end()) return false;
+    const auto& gone = found->second;
+    // A service is missed if its last host was stopped.
+    if (sum.all + gone.with_permit + (sum.all == 0 ? 0 : gone.with_host) < wanted) return false;
+    take_excuse(line, gone.excuse);
+    line.host = gone.host;
+    return true;
+}
+
+// Whoever has added a line to `wrong`, it is no problem if planned work explains it.
+void Picture::move_planned(const Reader& reader, Overview& to) const {
+    const auto gone = find_gone();
+    for (auto& line : std::exchange(to.wrong, {})) {
+        const bool is_absent = line.subject == Subject::host && line.level == Level::down &&
+                               !hosts_.contains(line.name);
+        const auto* reboot = is_absent ? planned_.find_reboot(line.name, now_ms_) : nullptr;
+        if (reboot != nullptr) {
+            take_excuse(line, excuse_of(*reboot));
+        } else if (line.subject != Subject::service || !excuse_service(line, gone)) {
+            to.wrong.push_back(std::move(line));
+            continue;
+        } else if (!line.problem.empty()) {
+            continue;  // The service has a line of its own.
+        } else if (line.level != Level::down) {
+            --(line.level == Level::few ? to.few : to.trouble);
+            ++to.off;
+            line.level = Level::off;
+        }
+        if (!sees(reader.sees_host, line.host)) line.host.clear();
+        to.on_purpose.push_back(std::move(line));
+    }
+}
+
+// Adds the planned work that has no line yet: it takes nothing out, or a service is gone for it.
+void Picture::add_permits(const Reader& reader, Overview& to) const {
+    if (planned_.hosts.empty()) return;
+    std::set<std::pair<Subject, std::string>> shown;
+    for (const auto* list : {&to.wrong, &to.on_purpose})
+        for (const auto& line : *list)
+            if (line.subject == Subject::service || list == &to.on_purpose)
+                shown.emplace(line.subject, fold_case(line.name));
+    for (const auto& held : planned_.hosts) {
+        for (const auto& permit : held->permits) {
+            for (auto& line : lines_of(held->host, permit)) {
+                const auto& may =
+                    line.subject == Subject::host ? reader.sees_host : reader.sees_service;
+                if (!sees(may, line.name) ||
+                    !shown.emplace(line.subject, fold_case(line.name)).second)
+                    continue;
+                line.host = sees(reader.sees_host, held->host) ? held->host : "";
+                take_excuse(line, excuse_of(permit));
+                to.on_purpose.push_back(std::move(line));
+            }
+        }
+    }
+}
+
+std::vector<Line> Picture::lines_of(const std::string& host, const gate::Permit& permit) const {
+    std::vector<Line> lines;
+    if (permit.work == gate::Work::repair || permit.until_ms <= now_ms_) return lines;
+    if (permit.is_whole_host) lines.emplace_back(line_of(host, "", 0)).level = Level::off;
+    for (const auto& one : permit.instances) {
+        const auto service = services_.find(one.service);
+        const bool is_gone = service == services_.end();
+        if (!one.served || (permit.is_whole_host && !is_gone)) continue;
+        auto& line =
+            lines.emplace_back(line_of(one.service, is_gone ? ServiceSum() : service->second.sum));
+        line.level = is_gone ? Level::down : Level::off;
+        line.instance = one.id;
+    }
+    return lines;
+}
+
 // The master knows the cause better than the check that failed.
 void Picture::add_findings(const Reader& reader, Overview& to) const {
     for (auto& line : to.wrong) {
+        if (line.subject == Subject::service && line.all == 0 && line.host.empty()) continue;
         const bulletins::Finding* best = nullptr;
         for (const auto& finding : bulletins_.ill.findings)
             if (closeness(line, finding) > (best == nullptr ? 0 : closeness(line, *best)))
@@ -283,18 +440,23 @@ void Picture::add_advice(Overview& to) const {
     put(to.soon, std::move(line), to.left_out);
 }
 
-Overview Picture::look(const Reader& reader) {
+Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     sum_up_changed();
     Overview overview;
     add_services(reader, overview);
-    add_missed(reader, overview);
+    add_missed(reader, lines_max, overview);
     add_hosts(reader, overview);
     add_own_host(reader, overview);
     add_core(reader, overview);
+    move_planned(reader, overview);
+    add_permits(reader, overview);
+    for (const auto& line : overview.on_purpose) await_deadline(line.until_ms);
+    for (const auto& line : overview.wrong)
+        ++overview.problems.at(static_cast<std::size_t>(line.subject));
     add_findings(reader, overview);
     if (reader.sees_core) add_advice(overview);
     for (auto* list : {&overview.wrong, &overview.on_purpose, &overview.soon, &overview.notices})
-        std::sort(list->begin(), list->end(), comes_first);
+        overview.left_out += keep_first(*list, lines_max);
     overview.text = headline(overview);
     return overview;
 }

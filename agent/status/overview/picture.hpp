@@ -1,14 +1,15 @@
 #pragma once
 // Tells whether everything is well. If not: what is wrong, since when and why, and what to do.
 //
-// Fed by:  the catalog's publications, the master's bulletins, and HostWatch.
-// Read by: /v1/roster/overview, for `roster status`, the web page and monitoring.
-// Thread:  the reader's. No clock: all times are absolute.
+// Fed by:  the catalog's publications, the master's bulletins, the gate's planned work, and HostWatch.
+// Read by: /v1/roster/overview, for `roster status`, the web page and monitoring; Alerter.
+// Thread:  the reader's. All times are absolute; the clock only ends excuses.
 // Holds:   every agent has the same picture of the same catalog, plus what it knows of its own
 //          host. A changed service is summed up only when somebody looks. Lists have at most
 //          list_max lines; the rest is counted.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/status/overview/excuse.hpp"
 #include "agent/status/overview/missed_services.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
@@ -40,15 +41,20 @@ public:
     static constexpr std::size_t list_max = 200;
 
     // `question`: decides whether an instance serves, as for DNS.
-    explicit Picture(catalog::Question question) : question_(std::move(question)) {}
+    // `clock_ms`: the core's time.
+    explicit Picture(catalog::Question question, std::function<std::int64_t()> clock_ms = {})
+        : question_(std::move(question)), clock_ms_(std::move(clock_ms)) {}
 
     void apply(const catalog::Publication& publication);
     // Returns whether that may change the overview.
     bool apply(const expectations::Expectations& expectations);
     void apply(bulletins::Bulletins bulletins) { bulletins_ = std::move(bulletins); }
     void apply(OwnState own) { own_ = std::move(own); }
+    void apply(gate::PlannedWork planned);
+    // Returns whether an excuse has ended since the last call, so that the picture has changed.
+    bool take_deadline();
 
-    [[nodiscard]] Overview look(const Reader& reader = {});
+    [[nodiscard]] Overview look(const Reader& reader = {}, std::size_t lines_max = list_max);
     // One service, also if it is well; nothing if it has no instances.
     [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
     [[nodiscard]] const bulletins::Bulletins& bulletins() const { return bulletins_; }
@@ -61,9 +67,26 @@ private:
         ServiceSum sum;
     };
 
+    // The instances of a service that are no longer registered, because of planned work.
+    struct Gone {
+        std::size_t with_permit = 0;
+        std::size_t with_host = 0;  // that was stopped
+        Excuse excuse = {};
+        std::string host = {};
+    };
+    using GoneServices = std::map<std::string, Gone>;  // by their names in lower case
+
+    void pass_time();
+    void await_deadline(std::int64_t until_ms);
     void sum_up_changed();
+    [[nodiscard]] GoneServices find_gone() const;
+    bool excuse_service(Line& line, const GoneServices& all_gone) const;
+    void move_planned(const Reader& reader, Overview& to) const;
+    void add_permits(const Reader& reader, Overview& to) const;
+    [[nodiscard]] std::vector<Line> lines_of(const std::string& host,
+                                             const gate::Permit& permit) const;
     void add_services(const Reader& reader, Overview& to) const;
-    void add_missed(const Reader& reader, Overview& to) const;
+    void add_missed(const Reader& reader, std::size_t lines_max, Overview& to) const;
     void add_hosts(const Reader& reader, Overview& to) const;
     void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
@@ -71,6 +94,11 @@ private:
     void add_findings(const Reader& reader, Overview& to) const;
 
     catalog::Question question_;
+    std::function<std::int64_t()> clock_ms_;
+    std::int64_t now_ms_ = 0;
+    std::int64_t deadline_ms_ = 0;  // the first of all excuses; 0: there is none
+    bool has_passed_deadline_ = false;
+    gate::PlannedWork planned_;
     std::map<std::string, Service, std::less<>> services_;  // those with instances
     std::map<std::string, std::shared_ptr<const catalog::NodeView>, std::less<>> hosts_;
     std::set<std::string> changed_;             // services to sum up

@@ -1,6 +1,10 @@
 #include "agent/status/overview/service_sum.hpp"
 
+#include "agent/status/overview/excuse.hpp"
+
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 namespace agent::overview {
 namespace {
@@ -17,9 +21,11 @@ bool is_well(const InstanceView& instance) {
 
 bool is_off(const InstanceView& instance) { return instance.maintenance || instance.draining; }
 
+constexpr int off_rank = 1;
+
 // Ranks how bad this is for the service: off on purpose, a warning, held after a loss, failed.
 int rank(const InstanceView& instance) {
-    if (is_off(instance)) return 1;
+    if (is_off(instance)) return off_rank;
     if (instance.hold != Hold::none) return 3;
     if (instance.health == Health::warning) return 2;
     return instance.health == Health::critical ? 4 : 0;
@@ -58,6 +64,38 @@ std::size_t count_serving(const catalog::ServiceView& service, catalog::Question
     return static_cast<std::size_t>(serving);
 }
 
+// Finds the worst instance. Returns how many are out on purpose, or start.
+std::size_t judge_instances(const catalog::ServiceView& service,
+                            const gate::PlannedWork& planned,
+                            std::int64_t now_ms,
+                            ServiceSum& to) {
+    const InstanceView* worst = nullptr;
+    std::pair<int, std::int64_t> worst_rank;  // The older one of a rank is worse.
+    std::optional<Excuse> worst_excuse;
+    std::size_t off = 0;
+    for (const auto& instance : service.instances) {
+        if (is_well(instance)) continue;
+        auto excuse = find_excuse(instance, planned, now_ms);
+        if (excuse && (to.until_ms == 0 || excuse->until_ms < to.until_ms))
+            to.until_ms = excuse->until_ms;
+        const std::pair its_rank(excuse ? off_rank : rank(instance), -instance.since_ms);
+        if (its_rank.first == off_rank) ++off;
+        if (worst != nullptr && its_rank <= worst_rank) continue;
+        worst = &instance;
+        worst_rank = its_rank;
+        worst_excuse = std::move(excuse);
+    }
+    if (worst == nullptr) return off;
+    to.worst = describe(*worst);
+    if (worst_excuse) {
+        to.worst.why = std::move(worst_excuse->why);
+        to.worst.until_ms = worst_excuse->until_ms;
+    }
+    to.has_fault = worst_rank.first != off_rank;
+    to.is_under_way = to.has_fault ? worst->is_starting : to.until_ms != 0;
+    return off;
+}
+
 Worst describe_lack(const ServiceSum& sum, std::int64_t since_ms) {
     Worst lack;
     lack.why = std::to_string(sum.expected) + " instances are expected, but only " +
@@ -70,29 +108,22 @@ Worst describe_lack(const ServiceSum& sum, std::int64_t since_ms) {
 
 ServiceSum sum_up(const catalog::ServiceView& service,
                   const catalog::Question& question,
-                  const expectations::Expectation& expectation) {
+                  const expectations::Expectation& expectation,
+                  const gate::PlannedWork& planned,
+                  std::int64_t now_ms) {
     const auto& instances = service.instances;
     ServiceSum sum{.serving = instances.size(), .all = instances.size()};
     sum.expected = expectation.number().value_or(0);
     const bool is_short = !instances.empty() && sum.all < sum.expected;
     if (!is_short && std::all_of(instances.begin(), instances.end(), is_well)) return sum;
     sum.serving = count_serving(service, question);
-    const auto worst =
-        std::min_element(instances.begin(), instances.end(), [](const auto& a, const auto& b) {
-            const auto rank_a = rank(a);
-            const auto rank_b = rank(b);
-            return rank_a != rank_b ? rank_a > rank_b : a.since_ms < b.since_ms;
-        });
-    const bool only_lacks = is_short && rank(*worst) <= 1;
-    sum.worst = only_lacks ? describe_lack(sum, expectation.short_ms) : describe(*worst);
-    const auto off =
-        static_cast<std::size_t>(std::count_if(instances.begin(), instances.end(), is_off));
-    const bool only_off = !is_short && rank(*worst) == 1;
+    const auto off = judge_instances(service, planned, now_ms, sum);
+    if (is_short && !sum.has_fault) sum.worst = describe_lack(sum, expectation.short_ms);
     const auto wanted = std::max(sum.all, sum.expected) - off;
-    sum.level = sum.serving == 0           ? Level::down
-                : only_off                 ? Level::off
-                : 2 * sum.serving < wanted ? Level::few
-                                           : Level::trouble;
+    sum.level = sum.serving == 0              ? Level::down
+                : !is_short && !sum.has_fault ? Level::off
+                : 2 * sum.serving < wanted    ? Level::few
+                                              : Level::trouble;
     return sum;
 }
 

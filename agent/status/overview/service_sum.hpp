@@ -10,6 +10,7 @@
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
+#include "agent/discovery/gate/planned_work.hpp"
 
 #include <array>
 #include <cstddef>
@@ -22,7 +23,7 @@ namespace agent::overview {
 // From the best to the worst.
 enum class Level : std::uint8_t {
     well,
-    off,      // some instances are out of service on purpose, the others serve
+    off,      // some instances are out on purpose or start, the others serve
     trouble,  // an instance warns, fails, or is held although its host is lost, or is lacking
     few,      // fewer than half of those that should serve do
     down,     // none serves
@@ -47,8 +48,11 @@ struct ServiceSum {
     Level level = Level::well;
     std::size_t serving = 0;
     std::size_t all = 0;
-    std::size_t expected = 0;  // the number in force
-    Worst worst = {};          // unless the level is `well`
+    std::size_t expected = 0;   // the number in force
+    Worst worst = {};           // unless the level is `well`
+    bool has_fault = false;     // an instance is neither well, nor out on purpose, nor starting
+    bool is_under_way = false;  // as in Line
+    std::int64_t until_ms = 0;  // when the first excuse ends; 0: there is none
 
     bool operator==(const ServiceSum&) const = default;
 };
@@ -57,6 +61,8 @@ struct ServiceSum {
 // counts towards the expected number.
 ServiceSum sum_up(const catalog::ServiceView& service,
                   const catalog::Question& question,
-                  const expectations::Expectation& expectation = {});
+                  const expectations::Expectation& expectation = {},
+                  const gate::PlannedWork& planned = {},
+                  std::int64_t now_ms = 0);
 
 }  // namespace agent::overview

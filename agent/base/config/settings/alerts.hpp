@@ -1,5 +1,5 @@
 #pragma once
-// [alerts] of roster.toml: the program that gets each finding.
+// [alerts] of roster.toml: the program that gets each problem.
 
 #include <chrono>
 #include <string>
@@ -10,6 +10,7 @@ namespace agent::config {
 struct AlertsConfig {
     std::vector<std::string> command;  // the program first; empty: none
     std::chrono::milliseconds timeout{10'000};
+    std::chrono::milliseconds after{30'000};  // a problem must last, unless a service is down
 };
 
 }  // namespace agent::config

@@ -183,6 +183,27 @@ TEST_F(CatalogTreeTest, knows_since_when_an_instance_is_in_its_state) {
     EXPECT_EQ(since(), 4000);
 }
 
+TEST_F(CatalogTreeTest, an_instance_starts_until_its_checks_have_passed) {
+    const auto is_starting_with = [&](CheckStatus status) {
+        InstanceRecord record;
+        record.service.name = record.service.id = "web";
+        record.node = "host1";
+        auto& check = record.checks.emplace_back();
+        check.status = std::move(status);
+        check.definition.id = "port";
+        check.definition.kind = CheckKind::tcp;
+        put("/services/web/web@host1", encode(record));
+        settle();
+        return tree.find_service("web")->instances.at(0).is_starting;
+    };
+
+    EXPECT_TRUE(is_starting_with({}));
+    EXPECT_TRUE(is_starting_with({Health::critical, "refused"}));
+    EXPECT_FALSE(is_starting_with({Health::passing, "open"}));
+    EXPECT_FALSE(is_starting_with({Health::critical, "refused"}));
+    EXPECT_TRUE(is_starting_with({})) << "the check has begun anew";
+}
+
 class LostHost : public CatalogTreeTest {
 protected:
     LostHost() {

@@ -13,27 +13,27 @@ namespace {
 
 using coord::run_until;
 
-const bulletins::Finding hung_web{.id = "web/1@host1",
-                                  .kind = bulletins::FindingKind::hung,
-                                  .service = "web",
-                                  .instance = "1",
-                                  .host = "host1",
-                                  .since_ms = 5,
-                                  .cause = "its \"process\" hangs",
-                                  .told = 3};
+const bulletins::Alert hung_web{.id = "web/1@host1",
+                                .kind = "hung",
+                                .service = "web",
+                                .instance = "1",
+                                .host = "host1",
+                                .since_ms = 5,
+                                .cause = "its \"process\" hangs",
+                                .key = "service web"};
 
 std::string text_in(const std::filesystem::path& path) {
     std::ifstream in(path);
     return {std::istreambuf_iterator<char>(in), {}};
 }
 
-TEST(Alerts, the_command_gets_the_finding_on_its_standard_input) {
+TEST(Alerts, the_command_gets_the_alert_on_its_standard_input) {
     const coord::TemporaryDirectory directory;
     const auto file = directory / "told";
     boost::asio::io_context io;
     Alerts alerts(io, {{"/usr/bin/tee", "-a", file}, std::chrono::seconds(10)});
     int told = 0;
-    const auto tell = [&](const bulletins::Finding& one) { alerts.tell(one, [&] { ++told; }); };
+    const auto tell = [&](const bulletins::Alert& one) { alerts.tell(one, [&] { ++told; }); };
 
     tell(hung_web);
     tell(hung_web);  // The command runs already.
@@ -46,7 +46,7 @@ TEST(Alerts, the_command_gets_the_finding_on_its_standard_input) {
     EXPECT_EQ(text_in(file),
               R"({"state":"found","id":"web/1@host1","kind":"hung","service":"web","instance":"1",)"
               R"("host":"host1","since":5,"cause":"its \"process\" hangs","evidence":[],"hosts":1,)"
-              R"("ended":0})"
+              R"("ended":0,"down":false})"
               "\n" +
                   encode_alert(ended));
     EXPECT_NE(encode_alert(ended).find(R"("state":"ended")"), std::string::npos);

@@ -205,54 +205,14 @@ TEST(SummarizeFindings, makes_one_of_many_alike) {
     EXPECT_EQ(all[1].id, "x");
 }
 
-TEST(CarryOver, keeps_what_a_person_knows) {
-    auto known = make("1");
-    known.told = 7;
-    known.since_ms = 10;
-    auto again = make("1", process_ended);
-    again.since_ms = 20;
+TEST_F(FindingsTest, keeps_the_start_that_an_earlier_master_knew) {
+    fail_web();
+    findings.restore({{.id = "web/web-1@host1", .since_ms = 10, .told = 7},
+                      {.id = "over", .told = 7, .ended_ms = 20}});
 
-    const auto result = carry_over({known}, {again, make("2")}, today_ms);
-
-    ASSERT_EQ(result.size(), 2U);
-    EXPECT_EQ(result[0].told, 7);
-    EXPECT_EQ(result[0].since_ms, 10);
-    EXPECT_EQ(result[1].told, 0);
-}
-
-TEST(CarryOver, keeps_an_end_until_it_is_told) {
-    auto told = make("1");
-    told.told = 7;
-    const auto ended = carry_over({told, make("2")}, {}, today_ms);
-
-    ASSERT_EQ(ended.size(), 1U) << "nobody was told about the second";
-    EXPECT_EQ(ended[0].ended_ms, today_ms);
-    EXPECT_EQ(carry_over(ended, {}, today_ms + 5), ended);
-    EXPECT_TRUE(carry_over(ended, {}, today_ms + 7'200'000).empty());
-
-    const auto back = carry_over(ended, {make("1")}, today_ms);
-    ASSERT_EQ(back.size(), 1U);
-    EXPECT_EQ(back[0].ended_ms, 0);
-    EXPECT_EQ(back[0].told, 7);
-
-    Findings findings;
-    findings.restore(ended);
-    findings.told("1", 8);
-    EXPECT_TRUE(findings.all().empty());
-}
-
-TEST(CarryOver, a_summary_continues_its_parts) {
-    auto part = make("1");
-    part.told = 7;
-    auto all = make("web: hung");
-    all.hosts = 9;
-
-    const auto joined = carry_over({part}, {all}, today_ms);
-    ASSERT_EQ(joined.size(), 1U) << "the part has not ended";
-    EXPECT_EQ(joined[0].told, 7);
-    const auto parted = carry_over(joined, {make("2")}, today_ms);
-    ASSERT_EQ(parted.size(), 1U);
-    EXPECT_EQ(parted[0].told, 7);
+    ASSERT_EQ(conclude().size(), 1U) << "also while it waits for the witnesses";
+    EXPECT_EQ(findings.all()[0].told, 0);
+    EXPECT_EQ(conclude(Findings::patience).at(0).since_ms, 10);
 }
 
 TEST(IsCutOff, needs_others_that_reach_what_this_host_does_not) {

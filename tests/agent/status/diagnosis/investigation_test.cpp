@@ -50,13 +50,11 @@ protected:
     coord::Client client{io, {.connect = address_of(core), .resume = {}}};
     IllList ill;
     bulletins::BulletinStore bulletins{client, "host1"};
-    alerts::Alerts alerts{io, {{"/usr/bin/true"}, std::chrono::seconds(10)}};
     bool is_full = false;
     int stepped_down = 0;
     Investigation investigation{client,
                                 ill,
                                 bulletins,
-                                alerts,
                                 {.node = "host1",
                                  .clock_ms = [] { return 1000; },
                                  .has_full_disk = [this] { return is_full; },
@@ -66,7 +64,7 @@ protected:
     catalog::Publication step = support::publication(1);
 };
 
-TEST_F(InvestigationTest, tells_all_agents_the_cause_and_a_person_once) {
+TEST_F(InvestigationTest, tells_all_agents_the_cause) {
     const Report report{{{.service = "web",
                           .instance = "web-1",
                           .host = "host2",
@@ -80,10 +78,9 @@ TEST_F(InvestigationTest, tells_all_agents_the_cause_and_a_person_once) {
 
     begin();
 
-    ASSERT_TRUE(run_until(io, [&] { return !found().empty() && found()[0].told != 0; }));
+    ASSERT_TRUE(run_until(io, [&] { return !found().empty(); }));
     EXPECT_EQ(found()[0].kind, bulletins::FindingKind::hung);
     EXPECT_EQ(found()[0].id, "web/web-1@host2");
-    EXPECT_EQ(alerts.metrics().at(0).value, 1);
     EXPECT_EQ(stepped_down, 0);
 
     investigation.end();  // The next master takes over.
@@ -92,7 +89,6 @@ TEST_F(InvestigationTest, tells_all_agents_the_cause_and_a_person_once) {
     ill.publish(step);
     investigation.publish(step);
     EXPECT_TRUE(run_until(io, [&] { return found().empty(); }));
-    EXPECT_EQ(alerts.metrics().at(0).value, 2) << "the end, and the beginning only once";
 }
 
 TEST_F(InvestigationTest, a_master_with_a_full_disk_hands_over_once) {

@@ -1,0 +1,94 @@
+#include "agent/status/alerts/alerter.hpp"
+
+#include "agent/status/alerts/open_alerts.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace agent::alerts {
+
+struct Alerter::State : std::enable_shared_from_this<State> {
+    State(boost::asio::io_context& io,
+          bulletins::BulletinStore& store,
+          Alerts& its_alerts,
+          AlerterOptions given)
+        : bulletins(store), alerts(its_alerts), options(std::move(given)), timer(io) {}
+
+    void review_later() {
+        timer.expires_after(options.pause);
+        timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
+            const auto self = weak.lock();
+            if (!self || cancelled || self->fence == 0) return;
+            self->review();
+            self->review_later();
+        });
+    }
+
+    void review() {
+        if (!alerts.is_on() || !earlier_findings) return;
+        const auto overview = options.look();
+        if (!overview.core.is_reachable) return;
+        const Moment at{options.now(), options.clock_ms()};
+        if (!open) {
+            published = bulletins.now().alerts.alerts;
+            open.emplace(published, *earlier_findings, overview, at);
+            earlier_findings->clear();
+        }
+        open->review(overview, alerts.after(), at);
+        tell();
+    }
+
+    void tell() {
+        if (auto all = open->all(); all != published) {
+            published = all;
+            bulletins.put(bulletins::AlertsBulletin{.alerts = std::move(all)});
+        }
+        for (const auto& alert : open->untold()) {
+            alerts.tell(alert, [weak = weak_from_this(), alert] {
+                const auto self = weak.lock();
+                if (!self || !self->open) return;
+                self->open->told(alert);
+                self->tell();
+            });
+        }
+    }
+
+    bulletins::BulletinStore& bulletins;
+    Alerts& alerts;
+    const AlerterOptions options;
+    std::int64_t fence = 0;  // 0: this agent is not the master
+    // Of the last other master; empty: the bulletins have not been read.
+    std::optional<std::vector<bulletins::Finding>> earlier_findings;
+    std::optional<OpenAlerts> open;  // from the first review of this master
+    std::vector<bulletins::Alert> published;
+    boost::asio::steady_timer timer;
+};
+
+Alerter::Alerter(boost::asio::io_context& io,
+                 bulletins::BulletinStore& bulletins,
+                 Alerts& alerts,
+                 AlerterOptions options)
+    : state_(std::make_shared<State>(io, bulletins, alerts, std::move(options))) {}
+Alerter::~Alerter() { end(); }
+
+void Alerter::begin(coord::Zxid fence) {
+    state_->fence = static_cast<std::int64_t>(fence);
+    state_->review_later();
+}
+
+void Alerter::end() {
+    state_->fence = 0;
+    state_->open.reset();
+    state_->timer.cancel();
+}
+
+// Investigation may replace the findings before the first review.
+void Alerter::publish(const bulletins::Bulletins& bulletins) {
+    if (!state_->earlier_findings || bulletins.ill.fence != state_->fence)
+        state_->earlier_findings = bulletins.ill.findings;
+}
+
+}  // namespace agent::alerts

@@ -1,0 +1,209 @@
+#include "agent/status/alerts/majority_watch.hpp"
+
+#include "agent/base/net/duration.hpp"
+#include "coord/base/file.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+namespace agent::alerts {
+namespace {
+
+constexpr std::chrono::seconds steady_after{2};  // A leader that lasts less has not ended the loss.
+
+// What one server sees of the voters.
+struct Voters {
+    std::size_t all = 0;
+    std::vector<std::string> unreachable = {};  // their addresses
+    bool is_first = true;                       // it has the lowest id of those that it reaches
+};
+
+Voters count_voters(const coord::MembershipAnswer& answer, std::uint64_t self) {
+    Voters voters;
+    for (const auto& server : answer.servers) {
+        if (server.role == coord::ListedServer::Role::waiting) continue;
+        const bool is_reached = server.connected || server.member == self;
+        if (is_reached && server.member < self) voters.is_first = false;
+        if (server.role != coord::ListedServer::Role::voter) continue;
+        ++voters.all;
+        if (!is_reached) voters.unreachable.push_back(server.address);
+    }
+    return voters;
+}
+
+std::string describe_loss(const std::string& node, const Voters& voters) {
+    auto text = fmt::format("{} finds no leader and reaches {} of {} voters, so it cannot write",
+                            node,
+                            voters.all - voters.unreachable.size(),
+                            voters.all);
+    if (voters.unreachable.empty()) return text;
+    return fmt::format("{}; unreachable: {}", text, fmt::join(voters.unreachable, ", "));
+}
+
+// Returns nothing if there is no such file, or if it is damaged.
+std::optional<bulletins::Alert> load_told(const std::filesystem::path& path) {
+    bulletins::Bulletins read;
+    try {
+        const coord::File file(path, coord::File::Mode::read);
+        if (file.size() <= bulletins::bulletin_bytes_max)
+            take(bulletins::alerts_part, file.read(0, file.size()), read);
+    } catch (const std::system_error&) {
+        return std::nullopt;
+    }
+    if (read.alerts.alerts.empty()) return std::nullopt;
+    return read.alerts.alerts.front();
+}
+
+void save_told(const std::filesystem::path& path, const std::optional<bulletins::Alert>& alert) {
+    try {
+        if (alert)
+            coord::replace_file(path, encode(bulletins::AlertsBulletin{.alerts = {*alert}}));
+        else
+            std::filesystem::remove(path);
+    } catch (const std::system_error& failure) {
+        coord::logger("agent.alerts")
+            .warn("alert not kept for a restart why=\"{}\"", failure.what());
+    }
+}
+
+}  // namespace
+
+struct MajorityWatch::State : std::enable_shared_from_this<State> {
+    using Time = std::chrono::steady_clock::time_point;
+
+    struct Loss {
+        Time since;
+        Time seen;  // last
+        std::int64_t since_ms = 0;
+        std::string cause = {};   // empty: it may still be an election
+        bool is_first = false;    // see Voters
+        bool is_decided = false;  // who tells
+    };
+
+    State(boost::asio::io_context& context,
+          boost::asio::thread_pool& its_disk,
+          Alerts& its_alerts,
+          MajorityWatchOptions given)
+        : io(context), disk(its_disk), alerts(its_alerts), options(std::move(given)), pause(io) {}
+
+    static coord::Task<void> watch(std::shared_ptr<State> self) {
+        const auto load = [&file = self->options.file] { return load_told(file); };
+        auto told = co_await coord::on_disk(self->disk, load);
+        self->resume(std::move(told));
+        while (!self->is_stopped) {
+            if (self->options.has_leader()) {
+                self->see_leader();
+            } else {
+                const auto answer = co_await self->options.list_servers();
+                if (self->is_stopped) co_return;
+                self->miss_leader(count_voters(answer, self->options.member));
+            }
+            self->tell();
+            self->pause.expires_after(self->options.pause);
+            co_await self->pause.async_wait(coord::use_tuple);
+        }
+    }
+
+    void resume(std::optional<bulletins::Alert> told) {
+        alert = std::move(told);
+        const auto now = options.now();
+        if (alert) loss = Loss{now, now, alert->since_ms, alert->cause, true, true};
+    }
+
+    void miss_leader(const Voters& voters) {
+        if (voters.all < 2) return;  // It has no cluster yet, or needs nobody.
+        const auto now = options.now();
+        if (!loss) loss = Loss{now, now, options.clock_ms()};
+        loss->seen = now;
+        if (now - loss->since < election_max || loss->is_decided) return;
+        const bool is_new = loss->cause.empty();
+        loss->cause = describe_loss(options.node, voters);
+        loss->is_first = voters.is_first;
+        if (is_new) options.record(entry("majority lost", loss->since_ms, loss->cause));
+        if (now - loss->since < alerts.after()) return;
+        loss->is_decided = true;
+        if (!loss->is_first || !alerts.is_on()) return;
+        // If the end of the last loss has not been told, that alert goes on.
+        alert = bulletins::Alert{.id = "core: no majority on " + options.node,
+                                 .kind = "majority_lost",
+                                 .host = options.node,
+                                 .since_ms = loss->since_ms,
+                                 .cause = loss->cause,
+                                 .is_down = true,
+                                 .is_told = alert && alert->is_told};
+    }
+
+    void see_leader() {
+        if (!loss || options.now() - loss->seen < steady_after || !options.has_session()) return;
+        const auto over = *std::exchange(loss, std::nullopt);
+        if (over.cause.empty()) return;
+        const auto now_ms = options.clock_ms();
+        const auto ended_ms = now_ms - std::chrono::milliseconds(steady_after).count();
+        const std::chrono::seconds lasted(std::max<std::int64_t>(ended_ms - over.since_ms, 0) /
+                                          1000);
+        if (over.is_first)
+            options.note(entry("majority back",
+                               now_ms,
+                               "lost for " + net::format_duration(lasted) + ": " + over.cause));
+        if (alert && alert->ended_ms == 0) alert->ended_ms = ended_ms;
+    }
+
+    void tell() {
+        if (!alert || (alert->is_told && alert->ended_ms == 0)) return;
+        auto news = *alert;
+        if (!news.is_told) news.ended_ms = 0;
+        alerts.tell(news, [weak = weak_from_this(), is_end = news.is_told] {
+            if (const auto self = weak.lock()) self->told(is_end);
+        });
+    }
+
+    void told(bool is_end) {
+        if (!alert || is_stopped) return;
+        alert->is_told = !is_end;
+        if (is_end && alert->ended_ms != 0) alert.reset();
+        boost::asio::post(disk, [file = options.file, kept = is_end ? std::nullopt : alert] {
+            save_told(file, kept);
+        });
+    }
+
+    static journal::Entry entry(std::string what, std::int64_t time_ms, std::string why) {
+        return {.time_ms = time_ms,
+                .origin = static_cast<std::uint64_t>(time_ms),
+                .kind = journal::Subject::cluster,
+                .what = std::move(what),
+                .why = std::move(why)};
+    }
+
+    boost::asio::io_context& io;
+    boost::asio::thread_pool& disk;
+    Alerts& alerts;
+    const MajorityWatchOptions options;
+    std::optional<Loss> loss;
+    std::optional<bulletins::Alert> alert;  // until its end is told
+    boost::asio::steady_timer pause;
+    bool is_stopped = false;
+};
+
+MajorityWatch::MajorityWatch(boost::asio::io_context& io,
+                             boost::asio::thread_pool& disk,
+                             Alerts& alerts,
+                             MajorityWatchOptions options)
+    : state_(std::make_shared<State>(io, disk, alerts, std::move(options))) {}
+MajorityWatch::~MajorityWatch() { stop(); }
+
+void MajorityWatch::start() { coord::spawn(state_->io, "majority watch", State::watch(state_)); }
+
+void MajorityWatch::stop() {
+    state_->is_stopped = true;
+    state_->pause.cancel();
+}
+
+}  // namespace agent::alerts

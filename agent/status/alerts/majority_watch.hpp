@@ -1,0 +1,62 @@
+#pragma once
+// Tells a person and the journal that the core has lost its majority. There is no master then.
+//
+// Fed by:  this host's server, once a second.
+// Read by: a person, through Alerts; Journal, and afterwards all journals, through Notes.
+// Thread:  agent. The file is written on the disk thread.
+// Holds:   an election is no loss. Of the servers that reach each other, the one with the lowest id
+//          tells. It remembers that in a file, so that it tells the end also after a restart.
+// Fails:   without the file, a restart repeats the alert or loses its end. That is logged.
+
+#include "agent/status/alerts/alerts.hpp"
+#include "agent/status/journal/entry.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/membership.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace agent::alerts {
+
+struct MajorityWatchOptions {
+    std::string node;
+    std::uint64_t member = 0;  // this host's server
+    std::filesystem::path file;
+    std::function<bool()> has_leader;
+    std::function<bool()> has_session;  // this agent, so that it can write a note
+    std::function<coord::Task<coord::MembershipAnswer>()> list_servers;
+    std::function<void(journal::Entry)> record;  // in this agent's journal
+    std::function<void(journal::Entry)> note;    // in all journals
+    std::function<std::int64_t()> clock_ms;      // since 1970
+    std::chrono::milliseconds pause{1000};       // between two looks
+    std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
+};
+
+class MajorityWatch {
+public:
+    static constexpr std::chrono::seconds election_max{5};
+
+    MajorityWatch(boost::asio::io_context& io,
+                  boost::asio::thread_pool& disk,
+                  Alerts& alerts,
+                  MajorityWatchOptions options);
+    ~MajorityWatch();
+    MajorityWatch(const MajorityWatch&) = delete;
+    MajorityWatch& operator=(const MajorityWatch&) = delete;
+
+    void start();
+    void stop();
+
+private:
+    struct State;
+    std::shared_ptr<State> state_;
+};
+
+}  // namespace agent::alerts

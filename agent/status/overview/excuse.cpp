@@ -1,0 +1,46 @@
+#include "agent/status/overview/excuse.hpp"
+
+#include <algorithm>
+
+namespace agent::overview {
+
+Excuse excuse_of(const gate::Permit& permit) {
+    return {describe(permit) + (permit.by.empty() ? "" : " by " + permit.by), permit.until_ms};
+}
+
+std::int64_t end_of_start(const catalog::InstanceView& instance) {
+    using std::chrono::milliseconds;
+    constexpr milliseconds first_result_within = std::chrono::minutes(1);
+    milliseconds lasts{0};
+    for (const auto& [check, status] : instance.record.checks()) {
+        if (status.health != Health::critical) continue;
+        // A program or a unit that reports a failure does not start.
+        if (!is_polled(check.kind) && !status.output.empty() && !awaits_start(check)) return 0;
+        const auto next_result = std::min(check.interval + check.ttl, first_result_within);
+        lasts = std::max({lasts, milliseconds(start_lasts_min), check.start_period + next_result});
+    }
+    return instance.since_ms + lasts.count();
+}
+
+std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
+                                  const gate::PlannedWork& planned,
+                                  std::int64_t now_ms) {
+    const auto& record = instance.record;
+    if (const auto* permit =
+            planned.find_instance(record.node(), record.service(), record.id(), now_ms))
+        return excuse_of(*permit);
+    const bool is_drained = instance.draining || instance.maintenance;
+    const auto until_ms = instance.is_starting && !is_drained ? end_of_start(instance) : 0;
+    if (now_ms >= until_ms) return std::nullopt;
+    return Excuse{"it starts: its checks have not passed yet", until_ms};
+}
+
+std::optional<Excuse> find_excuse(const bulletins::AbsentHost& host, std::int64_t now_ms) {
+    constexpr auto lasts_ms = std::chrono::milliseconds(reboot_lasts_max).count();
+    const auto gone_ms = now_ms - host.since_ms;
+    if (host.why != bulletins::Absence::stopped || gone_ms >= lasts_ms || gone_ms < -lasts_ms)
+        return std::nullopt;
+    return Excuse{"a host was stopped", host.since_ms + lasts_ms};
+}
+
+}  // namespace agent::overview

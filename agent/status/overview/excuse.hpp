@@ -1,0 +1,41 @@
+#pragma once
+// Why an instance, a service or a host may be out for a while, without being a problem.
+//
+// Fed by:  the gate's PlannedWork; the catalog's views; the master's list of absent hosts.
+// Read by: sum_up(), Picture.
+// Thread:  any; pure functions.
+// Holds:   every excuse has a deadline.
+
+#include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/gate/planned_work.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace agent::overview {
+
+inline constexpr std::chrono::seconds start_lasts_min{15};
+inline constexpr std::chrono::minutes reboot_lasts_max{10};
+
+struct Excuse {
+    std::string why;  // "job 17 (restart-web) by user deploy on host1"
+    std::int64_t until_ms = 0;
+};
+
+Excuse excuse_of(const gate::Permit& permit);
+
+// When the start of an instance is over, even if its checks have not passed.
+std::int64_t end_of_start(const catalog::InstanceView& instance);
+
+// For an instance that is not well: a permit, or its start.
+std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
+                                  const gate::PlannedWork& planned,
+                                  std::int64_t now_ms);
+
+// For the instances of a host that was stopped on purpose, and may be rebooting.
+std::optional<Excuse> find_excuse(const bulletins::AbsentHost& host, std::int64_t now_ms);
+
+}  // namespace agent::overview

@@ -1,0 +1,111 @@
+#include "agent/status/alerts/majority_watch.hpp"
+
+#include "tests/support/run_until.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+#include <gtest/gtest.h>
+
+#include <optional>
+
+namespace agent::alerts {
+namespace {
+
+// Server 2 of five voters. Each look takes a second of its clock.
+class MajorityWatchTest : public testing::Test {
+protected:
+    MajorityWatchTest() {
+        for (std::uint64_t member = 1; member <= 5; ++member)
+            answer.servers.push_back({member, "address", coord::ListedServer::Role::voter});
+        restart();
+    }
+
+    coord::Task<coord::MembershipAnswer> list() const { co_return answer; }
+    void restart() {
+        watch.emplace(io,
+                      disk,
+                      alerts,
+                      MajorityWatchOptions{
+                          .node = "host2",
+                          .member = 2,
+                          .file = directory / "lost",
+                          .has_leader =
+                              [this] {
+                                  ++second;
+                                  return has_leader;
+                              },
+                          .has_session = [] { return true; },
+                          .list_servers = [this] { return list(); },
+                          .record = [this](auto entry) { recorded.push_back(std::move(entry)); },
+                          .note = [this](auto entry) { noted.push_back(std::move(entry)); },
+                          .clock_ms = [this] { return 1000 * second; },
+                          .pause = std::chrono::milliseconds(1),
+                          .now =
+                              [this] {
+                                  return std::chrono::steady_clock::time_point(
+                                      std::chrono::seconds(second));
+                              }});
+        watch->start();
+    }
+    void pass(int seconds, bool with_leader) {
+        has_leader = with_leader;
+        const auto until = second + seconds;
+        while (second < until) io.run_one();
+    }
+    bool has_told(int count) {
+        return coord::run_until(io, [&] { return alerts.metrics().at(0).value == count; });
+    }
+
+    coord::TemporaryDirectory directory;
+    boost::asio::io_context io;
+    boost::asio::thread_pool disk{1};
+    Alerts alerts{io, {{"/usr/bin/true"}}};
+    coord::MembershipAnswer answer;
+    bool has_leader = true;
+    std::int64_t second = 0;
+    std::vector<journal::Entry> recorded;
+    std::vector<journal::Entry> noted;
+    std::optional<MajorityWatch> watch;
+};
+
+TEST_F(MajorityWatchTest, an_election_leaves_no_trace_and_a_short_loss_only_in_the_journal) {
+    pass(3, false);
+    pass(5, true);
+    EXPECT_TRUE(recorded.empty() && noted.empty());
+
+    pass(20, false);
+    pass(50, true);
+    EXPECT_EQ(recorded.size(), 1U);
+    EXPECT_EQ(noted.size(), 1U);
+    EXPECT_TRUE(has_told(0));
+}
+
+TEST_F(MajorityWatchTest, tells_a_loss_once_and_its_end_also_after_a_restart) {
+    for (int i = 0; i < 5; ++i) {
+        pass(20, false);
+        pass(1, true);
+    }
+    has_leader = false;
+    ASSERT_TRUE(coord::run_until(io, [&] { return std::filesystem::exists(directory / "lost"); }));
+    restart();
+    pass(100, false);
+    EXPECT_TRUE(has_told(1));
+
+    pass(5, true);
+    EXPECT_TRUE(has_told(2));
+    EXPECT_EQ(recorded.size(), 1U);
+    EXPECT_EQ(noted.size(), 1U);
+    EXPECT_TRUE(coord::run_until(io, [&] { return !std::filesystem::exists(directory / "lost"); }));
+}
+
+TEST_F(MajorityWatchTest, leaves_the_telling_to_a_server_with_a_lower_id) {
+    answer.servers.front().connected = true;
+    pass(100, false);
+    pass(50, true);
+
+    EXPECT_EQ(recorded.size(), 1U);
+    EXPECT_TRUE(noted.empty());
+    EXPECT_TRUE(has_told(0));
+}
+
+}  // namespace
+}  // namespace agent::alerts

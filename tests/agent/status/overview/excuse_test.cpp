@@ -1,0 +1,123 @@
+#include "agent/status/overview/excuse.hpp"
+
+#include "agent/status/overview/picture.hpp"
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+// The service "web", with its instances web-1, web-2 … on host1.
+class ExcuseTest : public testing::Test {
+protected:
+    void show(const catalog::ServiceView& service) {
+        auto step = support::publication(5);
+        step.nodes = {{.after = host}};
+        step.services = {{.after = std::make_shared<const catalog::ServiceView>(service)}};
+        picture.apply(step);
+    }
+    void show(const std::vector<support::Instance>& instances) {
+        show(*support::make_service("web", instances));
+    }
+    void permit(gate::Permit permit, const std::string& on = "host1") {
+        permit.holder = "job 7";
+        permit.by = "ann";
+        permit.until_ms = 5000;
+        picture.apply(gate::PlannedWork{{std::make_shared<const gate::HostPermits>(
+            gate::HostPermits{on, {std::move(permit)}})}});
+    }
+    // The first instance starts.
+    [[nodiscard]] catalog::ServiceView starting(const Check& check) const {
+        auto service = *support::make_service("web", {failing, good});
+        support::change_record(service.instances[0],
+                               [&](auto& record) { record.checks = {check}; });
+        service.instances[0].is_starting = true;
+        return service;
+    }
+
+    std::shared_ptr<const catalog::NodeView> host = support::make_node("host1", "10.0.0.1");
+    support::Instance good{.node = host};
+    support::Instance failing{.node = host, .health = Health::critical};
+    std::int64_t now_ms = 1000;
+    Picture picture{{}, [this] { return now_ms; }};
+};
+
+TEST_F(ExcuseTest, planned_work_is_no_problem_until_its_deadline) {
+    show({failing, good});
+    EXPECT_FALSE(picture.look().is_well());
+    permit({.instances = {{"web", "web-1"}}});
+
+    const auto overview = picture.look();
+    EXPECT_TRUE(overview.is_well());
+    ASSERT_EQ(overview.on_purpose.size(), 1U);
+    EXPECT_EQ(overview.on_purpose[0].why, "job 7 by ann");
+    EXPECT_EQ(overview.on_purpose[0].until_ms, 5000);
+    EXPECT_FALSE(picture.take_deadline());
+
+    now_ms = 5000;
+    EXPECT_EQ(picture.look().wrong.size(), 1U);
+    EXPECT_TRUE(picture.take_deadline());
+}
+
+TEST_F(ExcuseTest, a_permit_hides_no_other_fault_and_repair_hides_none) {
+    show({failing, failing, good});
+    permit({.instances = {{"web", "web-1"}}});
+    EXPECT_EQ(picture.look().wrong.at(0).instance, "web-2");
+
+    show({failing, good});
+    permit({.work = gate::Work::repair, .instances = {{"web", "web-1"}}});
+    EXPECT_EQ(picture.look().wrong.size(), 1U);
+    EXPECT_TRUE(picture.look().on_purpose.empty());
+}
+
+TEST_F(ExcuseTest, a_service_that_is_down_on_purpose_is_named_but_no_problem) {
+    const auto is_named = [this] {
+        const auto overview = picture.look();
+        return overview.wrong.empty() && overview.on_purpose.size() == 1 && !overview.is_well() &&
+               overview.text.starts_with("web ");
+    };
+    show({{.node = host, .draining = true}});
+    EXPECT_TRUE(is_named());
+
+    permit({.instances = {{"web", "web-1"}}});
+    show({failing});
+    EXPECT_TRUE(is_named());
+    show(std::vector<support::Instance>());
+    EXPECT_TRUE(is_named());
+    EXPECT_TRUE(picture.look({.sees_service = [](auto) { return false; }}).on_purpose.empty());
+}
+
+TEST_F(ExcuseTest, a_host_may_be_away_for_its_reboot) {
+    bulletins::Bulletins told;
+    told.hosts.absent = {{.node = "host2", .why = bulletins::Absence::lost}};
+    picture.apply(told);
+    show({good});
+    permit({.is_whole_host = true, .reboots = true}, "host2");
+
+    EXPECT_TRUE(picture.look().is_well());
+    EXPECT_EQ(picture.look().on_purpose.size(), 1U);
+    now_ms = 5000;
+    EXPECT_FALSE(picture.look().is_well());
+}
+
+TEST_F(ExcuseTest, a_start_lasts_as_long_as_the_checks_say) {
+    Check check;
+    check.definition.kind = CheckKind::tcp;
+    check.status.output = "connection refused";
+    show(starting(check));
+    EXPECT_TRUE(picture.look().is_well());
+    now_ms = std::chrono::milliseconds(start_lasts_min).count();
+    EXPECT_TRUE(picture.look().wrong.at(0).is_under_way);
+
+    check.definition.start_period = std::chrono::minutes(2);
+    show(starting(check));
+    EXPECT_EQ(picture.look().on_purpose.at(0).until_ms, 120'000);
+
+    check.definition.kind = CheckKind::ttl;
+    show(starting(check));
+    EXPECT_FALSE(picture.look().is_well()) << "it has reported a failure";
+}
+
+}  // namespace
+}  // namespace agent::overview
