@@ -83,10 +83,13 @@ def first_answers(instances):
                 agent = Agent(data_dir=folder / "agent", connect=core.coord, dns_listen=f"127.0.0.1:{port}")
                 core.kill()
                 agent.start(wait=False)
-                resolver = Resolver(port)
-                answered = resolver.until(f"{name}.service.roster.internal", A, lambda rcode, answers: answers > 0, 30)
-                took[name].append((answered - agent.started) * 1000)
-                agent.kill()
+                try:
+                    answered = Resolver(port).until(f"{name}.service.roster.internal", A, lambda rcode, answers: answers > 0, 30)
+                    took[name].append((answered - agent.started) * 1000)
+                    # An agent that ends before it has read the whole file does not trust it at the next start.
+                    wait_until("it has read the file", (folder / "agent" / "catalog").exists, 30)
+                finally:
+                    agent.kill()
                 agent.log_path.unlink()
     finally:
         shutil.rmtree(folder)
