@@ -63,6 +63,8 @@ struct ServerOptions {
 
 class Server {
 public:
+    static constexpr bool raises_faults = true;
+
     explicit Server(ServerOptions options);  // binds
     ~Server();
     Server(const Server&) = delete;

@@ -213,7 +213,7 @@ struct Server::Parts {
     ServerOptions options;
     const AgentParts behind;
     CatalogView catalog;
-    agent::overview::Picture picture{options.dns_question, options.clock_ms};
+    agent::overview::Picture picture{options.dns_question, options.clock_ms, options.has_dns_name};
     KvView kv;
     ConsulView consul;
     BlockingQueries queries;

@@ -44,6 +44,8 @@ namespace http {
 
 class Server {
 public:
+    static constexpr bool raises_faults = true;
+
     Server(ServerOptions options, AgentParts behind);  // binds
     ~Server();
     Server(const Server&) = delete;

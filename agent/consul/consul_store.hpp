@@ -42,6 +42,8 @@ struct QueryVerdict {
 
 class ConsulStore {
 public:
+    static constexpr bool has_no_problems = true;
+
     ConsulStore(coord::Client& client, keys::KvStore& kv);
     ~ConsulStore();
     ConsulStore(const ConsulStore&) = delete;

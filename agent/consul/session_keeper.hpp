@@ -23,6 +23,8 @@ namespace agent::consul {
 
 class SessionKeeper {
 public:
+    static constexpr bool has_no_problems = true;
+
     using TimePoint = std::chrono::steady_clock::time_point;
 
     SessionKeeper(coord::Client& client,

@@ -129,6 +129,8 @@ void Agent::list_parts() {
     }
     if (dns_) parts_.listen(*dns_, of_faces);  // It is running already, and stops last.
 
+    parts_.listen(status_);
+
     // These show what the agent knows, with or without a session.
     parts_.add(http_, of_faces);
     parts_.add(notes_);
@@ -384,13 +386,12 @@ Surroundings Agent::surroundings() {
             registrar_,
             runner_,
             declared_,
-            sinks_,
-            status_,
             repairer_,
             [this] { master_.step_down(); },
             [this](overview::OwnState own) {
                 http_.publish(std::make_shared<const overview::OwnState>(std::move(own)));
-            }};
+            },
+            [this] { return parts_.problems(); }};
 }
 
 jobs::JobEngineOptions Agent::job_engine_options() {

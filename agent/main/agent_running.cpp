@@ -99,6 +99,7 @@ coord::Task<std::string> Agent::reload() {
             failure += config::format(error) + "\n";
         }
         coord::logger("agent").error("configuration not reloaded: the old one stays");
+        status_.set_refused(failure.substr(0, failure.find('\n')));
     } else {
         auto next = std::get<config::Config>(configured);
         config::complete(next);
@@ -133,8 +134,9 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     coord::logger("agent").info("services, checks, sinks, rights and log levels reloaded "
                                 "services={}",
                                 next.services.size());
-    if (const auto keys = config_files_.awaiting_restart(); !keys.empty())
-        coord::logger("agent").warn("changes await a restart keys={}", fmt::join(keys, ","));
+    auto keys = fmt::format("{}", fmt::join(config_files_.awaiting_restart(), ","));
+    if (!keys.empty()) coord::logger("agent").warn("changes await a restart keys={}", keys);
+    status_.set_awaiting_restart(std::move(keys));
     co_return failure;
 }
 

@@ -29,6 +29,8 @@ namespace agent::main {
 
 class Core {
 public:
+    static constexpr bool raises_faults = true;
+
     using ServeHttp = std::function<void(std::shared_ptr<coord::EstablishedTls>)>;
 
     // Starts the embedded core. `serve_http` gets connections of the cluster's hosts to the HTTP

@@ -24,6 +24,8 @@ namespace agent::main {
 
 class Master {
 public:
+    static constexpr bool has_no_problems = true;
+
     // Each duty has void begin(coord::Zxid fence) or void begin(), and void end(), which may be
     // called twice. It must outlive this object.
     template <class... Duties>

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/main/options.hpp"
+#include "agent/status/overview/majority.hpp"
 
 #include <limits>
 #include <utility>
@@ -43,6 +44,8 @@ void Observation::publish(const catalog::Publication& publication) {
 }
 
 void Observation::publish(const bulletins::Bulletins& bulletins) {
+    const auto majority = overview::count_majority(bulletins.core.servers);
+    is_core_at_risk_ = majority.voters > 1 && majority.may_fail == 0;
     witness_.publish(bulletins);
     investigation_.publish(bulletins);
     alerter_.publish(bulletins);
@@ -96,22 +99,23 @@ overview::HostWatchOptions Observation::host_options() {
         .data_dir = around_.config.data_dir,
         .clock_ms = wall_clock_ms,
         .clock_ahead_ms = [this] { return around_.clock.ahead().count(); },
-        .failing_sinks = [this] { return failing_sinks(); },
-        .refused = [this] { return around_.status.refused(); },
         .metrics =
             [this] {
                 auto metrics = around_.core.metrics();
                 append(metrics, around_.client.metrics());
                 return metrics;
             },
-        .publish = [this](auto now) { around_.registrar.set_conditions(std::move(now)); },
-        .failed_repair = [this] { return failed_repair(); },
+        .problems = around_.problems,
+        .publish =
+            [this](const auto& now) { around_.registrar.set_problems(now, overview::sum_up(now)); },
         .show =
             [this](overview::OwnState own) {
                 if (picture_) picture_->apply(own);
                 around_.show(std::move(own));
-            }};
-    if (!around_.core.is_embedded()) options.try_write = [this] { return try_write(); };
+            },
+        .doubts_writes = [this] { return is_core_at_risk_ && around_.core.is_embedded(); }};
+    const bool is_alone = around_.core.is_embedded() && around_.config.coord.peer_listen.empty();
+    if (!is_alone) options.try_write = [this] { return try_write(); };
     return options;
 }
 
@@ -194,11 +198,10 @@ std::string Observation::failed_repair() const {
     return valid_utf8(failure, condition_bytes_max);
 }
 
-std::vector<std::string> Observation::failing_sinks() const {
-    std::vector<std::string> names;
-    for (const auto& sink : around_.sinks.all())
-        if (!sink->status().error.empty()) names.push_back(sink->config().name);
-    return names;
+Problems Observation::problems() const {
+    auto failure = failed_repair();
+    if (failure.empty()) return {};
+    return {{.name = repair_has_failed, .text = std::move(failure)}};
 }
 
 }  // namespace agent::main

@@ -8,11 +8,9 @@
 // Holds:   it decides nothing: see agent/status/overview.
 
 #include "agent/base/config/config.hpp"
-#include "agent/base/host/agent_status.hpp"
 #include "agent/cluster/bulletins/bulletin_store.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/registry/registrar.hpp"
-#include "agent/discovery/sinks/sinks.hpp"
 #include "agent/discovery/sources/declared_services.hpp"
 #include "agent/fleet/repair/repairer.hpp"
 #include "agent/main/core.hpp"
@@ -46,11 +44,10 @@ struct Surroundings {
     registry::Registrar& registrar;
     const checks::CheckRunner& runner;
     sources::DeclaredServices& declared;
-    const sinks::Sinks& sinks;
-    const host::AgentStatus& status;
     const repair::Repairer& repairer;
     std::function<void()> step_down;               // as the master
     std::function<void(overview::OwnState)> show;  // in the overview
+    std::function<Problems()> problems;            // of all parts
 };
 
 class Observation {
@@ -79,6 +76,7 @@ public:
     [[nodiscard]] overview::Questions& questions() { return questions_; }
     [[nodiscard]] overview::HostWatch& this_host() { return host_; }
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] Problems problems() const;
 
     // For repair. An empty id stands for the host.
     coord::Task<diagnosis::Sighting> examine(const std::string& service_id);
@@ -93,10 +91,10 @@ private:
     [[nodiscard]] overview::QuestionsOptions questions_options();
     [[nodiscard]] coord::Task<coord::Error> try_write() const;
     void look_at_process(const std::string& service_id, diagnosis::Sighting& saw) const;
-    [[nodiscard]] std::vector<std::string> failing_sinks() const;
     [[nodiscard]] std::string failed_repair() const;
 
     const Surroundings around_;
+    bool is_core_at_risk_ = false;  // one more failure ends its writes
     diagnosis::IllList ill_;
     overview::HostWatch host_;
     diagnosis::Witness witness_;

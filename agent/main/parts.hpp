@@ -12,8 +12,13 @@
 //            void publish(const P&);  or  void publish(const std::shared_ptr<const P>&);
 //            void subscribe(…);  // it publishes one of these: its publications reach all parts
 //          P is one of the types in Publications.
+//          Every part must say how `roster status` learns what is wrong with it, with one of these:
+//            Problems problems() const;                    // called every second
+//            static constexpr bool raises_faults = true;   // see coord/base/fault.hpp
+//            static constexpr bool has_no_problems = true;
 
 #include "agent/base/host/ending.hpp"
+#include "agent/base/model/problem.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/cluster/keys/kv.hpp"
 #include "agent/cluster/rights/acl_table.hpp"
@@ -69,9 +74,17 @@ public:
         add(*part);
         owned_.push_back(std::move(part));
     }
-    // For a part that starts first and stops last: connects only its metrics and publications.
+    // For a part that starts first and stops last: connects only its metrics, problems and
+    // publications.
     template <class Part>
     void listen(Part& part, Catalog catalog = Catalog::published) {
+        if constexpr (requires { part.problems(); })
+            problems_.emplace_back([&part] { return part.problems(); });
+        else
+            static_assert(
+                requires { requires Part::raises_faults; } ||
+                    requires { requires Part::has_no_problems; },
+                "a part needs problems(): see the top of this file");
         if constexpr (requires { part.metrics(); })
             metrics_.emplace_back([&part] { return part.metrics(); });
         auto& of_catalog = std::get<Readers<catalog::Publication>>(readers_).all;
@@ -98,6 +111,13 @@ public:
     [[nodiscard]] std::vector<coord::Metric> metrics() const {
         std::vector<coord::Metric> all;
         for (const auto& metrics : metrics_) append(all, metrics());
+        return all;
+    }
+    [[nodiscard]] Problems problems() const {
+        Problems all;
+        for (const auto& problems : problems_) add_problems(all, problems());
+        for (const auto& [name, severity, text] : coord::list_faults())
+            all.push_back({.name = name, .text = text, .severity = severity});
         return all;
     }
 
@@ -140,6 +160,7 @@ private:
     std::vector<std::function<coord::Task<void>(host::Ending)>> stops_;
     std::vector<std::function<void(coord::SessionState)>> sessions_;
     std::vector<coord::MetricSource> metrics_;
+    std::vector<std::function<Problems()>> problems_;
     Publications readers_;
     std::vector<std::shared_ptr<void>> owned_;
 };

@@ -1,5 +1,6 @@
 #include "coord/base/tls_context.hpp"
 
+#include "coord/base/fault.hpp"
 #include "coord/base/freed.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
@@ -7,6 +8,7 @@
 
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <fmt/format.h>
 
 #include <array>
 #include <atomic>
@@ -325,14 +327,14 @@ struct TlsContext::State : std::enable_shared_from_this<State> {
         auto loaded = load(role, options);
         if (const auto* fault = std::get_if<TlsFault>(&loaded)) {
             failed_reloads.add();
-            logger("coord.tls")
-                .error(
-                    "cannot reload certificate, keeping the old one for=\"{}\" file={} why=\"{}\"",
-                    name,
-                    path_of(fault->file, options).string(),
-                    fault->why);
+            unloaded.raise(fmt::format(
+                "cannot reload certificate, keeping the old one for=\"{}\" file={} why=\"{}\"",
+                name,
+                path_of(fault->file, options).string(),
+                fault->why));
             return false;
         }
+        unloaded.clear();
         reloads.add();
         take(std::get<ContextPtr>(std::move(loaded)));
         return true;
@@ -366,6 +368,7 @@ struct TlsContext::State : std::enable_shared_from_this<State> {
 
     MetricSet metrics;  // names without their prefix
     Counter reloads{metrics, "_reloads_total", "Changed certificates loaded."};
+    Fault unloaded{"coord.tls", "certificate_refused", Severity::soon};
     Counter failed_reloads{metrics,
                            "_failed_reloads_total",
                            "Changed certificates that could not be used; the old ones were kept."};

@@ -187,10 +187,8 @@ bool ClientSession::take(std::string_view frame) {
 // Before 3.6, ZooKeeper responds to addWatch with `unimplemented`, ahead of other replies, and
 // closes the connection.
 void ClientSession::check_server_version(const ReplyHeader& header) {
-    if (Errc{header.error} != Errc::unimplemented || std::exchange(logged_old_server_, true))
-        return;
-    logger("coord.client")
-        .error("this ZooKeeper ensemble is too old: upgrade its servers to 3.6 or newer");
+    if (Errc{header.error} != Errc::unimplemented) return;
+    old_server_.raise("this ZooKeeper ensemble is too old: upgrade its servers to 3.6 or newer");
 }
 
 bool ClientSession::take_reply(const ReplyHeader& header, std::string_view body) {

@@ -12,6 +12,7 @@
 
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/base/result.hpp"
@@ -168,7 +169,7 @@ private:
     ClientOptions options_;
     std::string chroot_;
     std::optional<TlsContext> tls_;
-    std::string last_tls_failure_;  // as last logged; empty after a successful handshake
+    Fault tls_failure_{"coord.client", "core_tls_failing", Severity::notice};
     HostCycle hosts_;
     Backoff backoff_;
     std::mt19937_64 random_;
@@ -187,7 +188,7 @@ private:
     bool muted_ = false;
     std::chrono::milliseconds timeout_;
     Zxid last_zxid_{};
-    bool logged_old_server_ = false;  // it was logged that the ensemble is too old
+    Fault old_server_{"coord.client", "ensemble_too_old", Severity::problem};
     WatchRegister watches_;
     bool has_feeds_ = false;  // of the last connection
     std::map<FeedId, ReceiveChanges> feeds_;

@@ -10,6 +10,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/error.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <openssl/ssl.h>
@@ -115,10 +116,7 @@ Task<bool> ClientSession::secure(std::shared_ptr<Link> link) {
 // Logs a failure only if it differs from the last one, not with every attempt.
 void ClientSession::log_tls_failure(const std::string& host, const std::string& why) {
     tls_failures_.add();
-    const auto failure = host + " " + why;
-    if (failure == last_tls_failure_) return;
-    last_tls_failure_ = failure;
-    logger("coord.client").warn("tls handshake failed host={} why=\"{}\"", host, why);
+    tls_failure_.raise(fmt::format("tls handshake failed host={} why=\"{}\"", host, why));
 }
 
 Task<bool> ClientSession::handshake(std::shared_ptr<Link> link) {
@@ -178,7 +176,7 @@ void ClientSession::joined(const ConnectResponse& response) {
     timeout_ = std::chrono::milliseconds(response.timeout_ms);
     joined_at_ = heard_ = sent_ = Clock::now();
     refused_since_ = {};
-    last_tls_failure_.clear();
+    tls_failure_.clear();
     tried_ = 0;
     next_xid_ = 1;
     state_ = SessionState::connected;

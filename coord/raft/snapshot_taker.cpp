@@ -4,6 +4,7 @@
 #include "coord/raft/log_store.hpp"
 
 #include <boost/asio/post.hpp>
+#include <fmt/format.h>
 
 #include <cassert>
 #include <exception>
@@ -48,7 +49,7 @@ void SnapshotTaker::write(std::string chunk, bool more) {
             current->writer->write(chunk);
             if (!more) current->writer->finish();
         } catch (const std::exception& failure) {
-            logger("coord.raft").error("snapshot failed reason={}", failure.what());
+            fault_.raise(fmt::format("snapshot failed reason={}", failure.what()));
             good = false;
         }
         boost::asio::post(io_, [this, weak = std::weak_ptr(current), good, more] {
@@ -62,6 +63,7 @@ void SnapshotTaker::write(std::string chunk, bool more) {
 void SnapshotTaker::written(bool good, bool more) {
     if (good && more) return next_slice();
     const auto finished = std::exchange(in_progress_, nullptr);
+    if (good) fault_.clear();
     finished->slices = nullptr;  // the state machine can discard its old images
     finished->done(good);
 }

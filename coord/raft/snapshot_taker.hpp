@@ -9,6 +9,7 @@
 // Fails:   a snapshot that cannot be written is cancelled and logged, and the log keeps its
 //          entries.
 
+#include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/raft/snapshot_store.hpp"
 #include "coord/raft/worker.hpp"
@@ -57,6 +58,7 @@ private:
     const std::filesystem::path directory_;
     const std::size_t slice_;
     std::shared_ptr<InProgress> in_progress_;
+    Fault fault_{"coord.raft", "snapshot_failing", Severity::soon};
     Worker worker_;
 };
 

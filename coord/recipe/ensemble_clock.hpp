@@ -21,6 +21,8 @@ namespace coord {
 
 class EnsembleClock {
 public:
+    static constexpr bool has_no_problems = true;
+
     // `own_ms`: this host's clock, in milliseconds since 1970 like all times here.
     // `told`: by how much this host's clock is ahead, whenever that changes by two seconds or more.
     EnsembleClock(Client& client,

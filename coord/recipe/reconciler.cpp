@@ -110,8 +110,9 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
 
     Entries entries;
     std::deque<std::string> queue;
-    std::vector<std::string> refused;   // for the next retry
-    std::set<std::string> crowded_out;  // wanted, but not in the ensemble for lack of room
+    std::vector<std::string> refused;          // for the next retry
+    std::set<std::string> crowded_out;         // wanted, but not in the ensemble for lack of room
+    std::map<std::string, Error> last_errors;  // of the last write of each path
     std::size_t counted_paths = 0;
     std::size_t counted_bytes = 0;
     bool claim_held = false;  // by this session; without a claim: from the start
@@ -253,6 +254,7 @@ void Reconciler::State::conclude(const std::string& path,
 
 void Reconciler::State::settle(Entries::iterator entry, std::uint64_t generation) {
     auto& [path, at] = *entry;
+    last_errors.erase(path);
     if (path == options.claim) {
         claim_held = true;
         if (options.on_claimed) options.on_claimed();
@@ -301,6 +303,7 @@ void Reconciler::State::retry_later(Entries::value_type& entry, const Error& err
 
 void Reconciler::State::complain(const std::string& path, const Error& error) {
     counts.refusals.add();
+    last_errors[path] = error;
     const auto refusals = complaints.add(Clock::now());
     if (refusals == 0) return;
     logger(options.logger)
@@ -573,6 +576,11 @@ Task<bool> Reconciler::withdraw(std::string farewell) {
 }
 
 bool Reconciler::settled() const { return state_->counts.unsettled.value() == 0; }
+
+std::string Reconciler::find_refusal() const {
+    if (!state_->crowded_out.empty()) return std::string(session_is_full);
+    return state_->last_errors.empty() ? "" : state_->last_errors.begin()->second.message();
+}
 
 const std::set<std::string>& Reconciler::crowded_out() const { return state_->crowded_out; }
 

@@ -89,6 +89,8 @@ public:
     [[nodiscard]] bool settled() const;
     // The paths that are not written for lack of room.
     [[nodiscard]] const std::set<std::string>& crowded_out() const;
+    // Says why a znode is not written, until it is; empty if none was refused.
+    [[nodiscard]] std::string find_refusal() const;
     // Callable from any thread.
     [[nodiscard]] const ReconcilerCounts& counts() const;
 

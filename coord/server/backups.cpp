@@ -1,5 +1,6 @@
 #include "coord/server/backups.hpp"
 
+#include "coord/base/fault.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 #include "coord/raft/disk_space_monitor.hpp"
@@ -96,6 +97,7 @@ struct Backups::State {
             logger("coord.backup")
                 .info("backup saved file={} bytes={}", backup.path.string(), saved.value().bytes);
             set_last_success(taken);
+            fault.clear();
             for (const auto& old :
                  find_outdated(find_backups(options.folder), backup, options.keep)) {
                 std::filesystem::remove(old.path);
@@ -136,8 +138,8 @@ struct Backups::State {
 
     milliseconds failed(const std::string& why) {
         metrics.failures.add();
-        logger("coord.backup")
-            .error("backup failed folder={} why=\"{}\"", options.folder.string(), why);
+        fault.raise(
+            fmt::format("backup failed folder={} why=\"{}\"", options.folder.string(), why));
         return retry();
     }
 
@@ -147,6 +149,7 @@ struct Backups::State {
     const Surroundings surroundings;
     asio::steady_timer timer;
     BackupMetrics metrics;
+    Fault fault{"coord.backup", "backup_failing", Severity::soon};
     std::atomic<bool> stopping = false;
     asio::thread_pool disk{1};
 };

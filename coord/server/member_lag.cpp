@@ -47,6 +47,7 @@ void MemberLag::tick(Time now) {
     if (!is_led_standby()) {
         trial_.reset();
         is_late_ = false;
+        fault_.clear();
         return;
     }
     const bool was_late = is_late_;
@@ -57,8 +58,9 @@ void MemberLag::tick(Time now) {
     if (!trial_) trial_ = Trial{now};
     if (now - trial_->begun >= patience) is_late_ = trial_->is_overdue = true;
     if (is_late_ && !was_late)
-        logger("coord.members").warn("this stand-by lags: its clients are sent to other servers");
-    if (was_late && !is_late_) logger("coord.members").info("this stand-by takes clients again");
+        fault_.raise("this stand-by lags: its clients are sent to other servers");
+    if (was_late && !is_late_ && fault_.clear())
+        logger("coord.members").info("this stand-by takes clients again");
     if (!trial_->goal && !is_asking_) ask();
 }
 

@@ -9,6 +9,7 @@
 //          of the other stand-bys have. So a load that slows all stand-bys does not drive their
 //          clients to the voters. A voter is never late, nor is a server without a leader.
 
+#include "coord/base/fault.hpp"
 #include "coord/server/member_orders.hpp"
 
 #include <chrono>
@@ -52,6 +53,7 @@ private:
     std::optional<Trial> trial_;
     bool is_asking_ = false;
     bool is_late_ = false;
+    Fault fault_{"coord.members", "standby_late", Severity::notice};
 };
 
 }  // namespace coord

@@ -8,6 +8,8 @@
 #include "coord/server/write_need.hpp"
 #include "coord/tree/entry_content.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cassert>
 #include <utility>
@@ -232,10 +234,10 @@ Errc RequestProcessor::find_shortage(OpCode op, std::string_view body) {
     if (disk_space_ == DiskSpace::low && need.purpose == Purpose::data) return Errc::system_error;
     if (need.growth <= 0 || bytes < bytes_max_for(need.purpose, bytes_max)) return Errc::ok;
     if (!std::exchange(is_full_, true))
-        logger("coord.server")
-            .error("memory for znodes full, refusing new data bytes={} data_bytes_max={}",
-                   bytes,
-                   bytes_max);
+        full_.raise(
+            fmt::format("memory for znodes full, refusing new data bytes={} data_bytes_max={}",
+                        bytes,
+                        bytes_max));
     return Errc::quota_exceeded;
 }
 
@@ -245,6 +247,7 @@ void RequestProcessor::log_free_memory() {
     const auto bytes = state_.data_bytes();
     if (!is_full_ || bytes > options_.data_bytes_max / 16 * 15) return;
     is_full_ = false;
+    full_.clear();
     logger("coord.server").info("memory for znodes available again bytes={}", bytes);
 }
 

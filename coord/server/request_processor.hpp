@@ -11,6 +11,7 @@
 // Fails:   if there is no leader for too long, the outcome of writes in flight is unknown, and
 //          their connections are closed.
 
+#include "coord/base/fault.hpp"
 #include "coord/proto/jute.hpp"
 #include "coord/raft/node.hpp"
 #include "coord/server/change_log.hpp"
@@ -270,6 +271,7 @@ private:
     Time applied_own_;  // when an entry of ours was last applied, or all were last sent
     DiskSpace disk_space_ = DiskSpace::plenty;  // on the disks
     bool is_full_ = false;                      // it was logged that the memory for znodes is full
+    Fault full_{"coord.server", "core_memory_full", Severity::problem};
     std::int32_t format_;
     std::int32_t written_format_ = 0;  // the newest in the log; 0: unknown
     bool woken_ = false;

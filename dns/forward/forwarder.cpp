@@ -1,11 +1,13 @@
 #include "dns/forward/forwarder.hpp"
 
+#include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 #include "dns/answering/counters.hpp"
 #include "dns/wire/octets.hpp"
 
 #include <ares.h>
 #include <boost/asio/ip/udp.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -312,11 +314,13 @@ private:
                     },
                 .forget = [this](auto attempt) { calls_.erase(attempt); },
                 .looped =
-                    [](const auto& server) {
-                        coord::logger("dns.forward")
-                            .warn("upstream server forwards to this agent; not used for 10 minutes "
-                                  "server={}",
-                                  format(server));
+                    [this](const auto& server) {
+                        loop_.raise(
+                            fmt::format(
+                                "upstream server forwards to this agent; not used for 10 minutes "
+                                "server={}",
+                                format(server)),
+                            std::chrono::minutes(10));
                     },
                 .random = [this] { return secrets_.next(); },
                 .hidden =
@@ -435,6 +439,7 @@ private:
     Poller poller_;
     ForwardCache cache_;
     std::unordered_map<PendingQueries::AttemptId, Call> calls_;
+    coord::Fault loop_{"dns.forward", "dns_forward_loop", coord::Severity::notice};
     PendingQueries table_;
     // Queries whose CNAMEs lead through our zones to another outside name. table_ takes them at the
     // end of the turn.

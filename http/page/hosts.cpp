@@ -33,8 +33,8 @@ struct HostRow {
 std::string problem_of(const agent::NodeRecord& host) {
     if (const auto* check = agent::overview::find_worst(host.checks))
         return agent::catalog::describe(*check);
-    for (const auto& [condition, words] : host.conditions)
-        if (agent::overview::is_wrong_now(condition)) return words;
+    for (const auto& problem : agent::overview::problems_of(host))
+        if (problem.severity == agent::Severity::problem) return problem.text;
     return {};
 }
 
@@ -75,7 +75,8 @@ json::object encode_row(const HostRow& row, const Principal& who) {
     const auto& host = row.node->record;
     const auto problem = problem_of(host);
     json::array conditions;
-    for (const auto& [name, words] : host.conditions) conditions.push_back(short_text(words));
+    for (const auto& one : agent::overview::problems_of(host))
+        conditions.push_back(short_text(one.text));
     json::object out{{"Name", text(host.name)},
                      {"Address", text(host.address)},
                      {"Zone", short_text(host.zone)},

@@ -114,8 +114,10 @@ void add_details(const Api& api,
     const auto& choice = choices.at(static_cast<std::size_t>(&instance - service.instances.data()));
     row["Checks"] = encode_checks(instance);
     row["Meta"] = std::move(meta);
-    row["Answered"] = catalog::is_in(choice.rule);
-    row["AnsweredWhy"] = short_text(catalog::explain(choice));
+    const bool has_name = api.options.has_dns_name(service.name);
+    row["Answered"] = has_name && catalog::is_in(choice.rule);
+    row["AnsweredWhy"] = short_text(has_name ? catalog::explain(choice)
+                                             : "DNS cannot answer for the service's name");
 }
 
 // The versions and checks of a service. They are slow to read, so only of its first instances.

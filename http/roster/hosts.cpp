@@ -1,6 +1,7 @@
 #include "http/roster/hosts.hpp"
 
 #include "agent/base/model/field_json.hpp"
+#include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/questions.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
@@ -28,8 +29,9 @@ json::object encode(const Api& api, const agent::overview::HostFacts& facts) {
     auto out = fields_json(facts, &agent::Keys::consul, agent::Defaults::written);
     json::object conditions;
     if (const auto node = api.catalog.find_node(facts.node))
-        for (const auto& [name, condition] : node->record.conditions)
-            conditions[text(name)] = text(condition);
+        for (const auto& one : agent::overview::problems_of(node->record))
+            conditions[text(conditions.contains(text(one.name)) ? one.name + " " + one.about
+                                                                : one.name)] = text(one.text);
     out["Conditions"] = std::move(conditions);
     return out;
 }

@@ -40,6 +40,8 @@ json::object encode_line(const overview::Line& line) {
             {"Evidence", std::move(evidence)},
             {"SinceMs", line.since_ms},
             {"UntilMs", line.until_ms},
+            {"Problem", text(line.problem)},
+            {"About", text(line.about)},
             {"Next", text(line.next)}};
 }
 
@@ -148,7 +150,7 @@ overview::Overview look(Api& api, const Who& who) {
 
 // The result reaches the picture before this returns, unless the agent is busy.
 coord::Task<void> look_at_this_host(StatusApi& api) {
-    constexpr std::chrono::milliseconds patience{250};
+    constexpr std::chrono::milliseconds patience{2'500};  // a write may get no answer
     std::function<coord::Task<bool>()> work = [&api]() -> coord::Task<bool> {
         co_await api.parts.look_at_this_host();
         co_return true;

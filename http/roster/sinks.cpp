@@ -35,6 +35,7 @@ json::object encode_sink(const agent::sinks::Follower& sink) {
             {"Live", static_cast<std::uint64_t>(status.live)},
             {"LiveSince", status.live_since_ms},
             {"Confirmed", status.is_confirmed},
+            {"Stopped", status.is_stopped},
             {"Note", text(status.note)},
             {"Error", text(status.error)},
             {"NextTry", status.next_try_ms},

@@ -34,6 +34,19 @@ bool AgentStatus::became_ready() {
     return true;
 }
 
+Problems AgentStatus::problems() const {
+    Problems all;
+    if (!refused_.empty())
+        all.push_back({.name = configuration_is_refused,
+                       .text = "its configuration is refused: " + refused_,
+                       .next_here = "roster reload"});
+    if (!awaiting_restart_.empty())
+        all.push_back({.name = "restart_awaited",
+                       .text = "changes await a restart of its agent: " + awaiting_restart_,
+                       .severity = Severity::notice});
+    return all;
+}
+
 void AgentStatus::reloaded() {
     manager_.ready();
     say();

@@ -8,6 +8,7 @@
 
 #include "agent/base/host/ending.hpp"
 #include "agent/base/host/service_manager.hpp"
+#include "agent/base/model/problem.hpp"
 #include "coord/client/client.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -47,7 +48,9 @@ public:
 
     // `refused`: the first error in the configuration files, if they are not in force; empty: they are.
     void set_refused(std::string refused) { refused_ = std::move(refused); }
-    [[nodiscard]] const std::string& refused() const { return refused_; }
+    // Keys whose new values take effect only at the next start, as one text.
+    void set_awaiting_restart(std::string keys) { awaiting_restart_ = std::move(keys); }
+    [[nodiscard]] Problems problems() const;
     void reloading() { manager_.reloading(); }
     void reloaded();
     void stopping(Ending ending);
@@ -63,6 +66,7 @@ private:
     boost::asio::steady_timer unready_;
     boost::asio::steady_timer watchdog_;
     std::string refused_;
+    std::string awaiting_restart_;
     std::atomic<bool> is_connected_ = false;
     bool is_ready_ = false;
 };

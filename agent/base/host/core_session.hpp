@@ -30,6 +30,8 @@ struct CoreSessionOptions {
 
 class CoreSession {
 public:
+    static constexpr bool has_no_problems = true;
+
     CoreSession(coord::Client& client,
                 DataDir& data,
                 boost::asio::thread_pool& disk,

@@ -6,6 +6,8 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
+#include <cerrno>
+#include <unistd.h>
 #include <utility>
 
 namespace agent::host {
@@ -30,6 +32,22 @@ Workers find_workers(const Reload& how) {
     if (program->is_service) return find_workers_of_service(program->name, how.control_groups);
     const auto master = find_nginx_master(program->name, program->config);
     return master ? find_workers_of_master(*master) : Workers();
+}
+
+std::string find_stopped(const Reload& how) {
+    if (!how.pid_file.empty()) {
+        const bool is_hidden = ::access(how.pid_file.c_str(), R_OK) != 0 && errno != ENOENT;
+        return is_hidden ? "" : "the program of " + how.pid_file.string();
+    }
+    const auto program = find_reloaded_program(how.command);
+    if (!program) return {};
+    if (!program->is_service) return may_run(program->name, program->config) ? "" : program->name;
+    const auto is_visible = [&](const char* slice) {
+        return ::access((how.control_groups / slice).c_str(), R_OK) == 0;
+    };
+    return is_visible("system.slice") || is_visible("unified/system.slice")
+               ? program->name + ".service"
+               : "";
 }
 
 coord::Task<coord::Fallible>

@@ -32,6 +32,9 @@ struct Reload {
 
 // Waits for the disk. A program that cannot be found counts as not running.
 Workers find_workers(const Reload& how);
+// Returns the name of the program if it certainly does not run; otherwise nothing. Call it if
+// find_workers() has not found it running. Waits for the disk.
+std::string find_stopped(const Reload& how);
 
 // `before` is the result of find_workers() before the program could read the new files.
 coord::Task<coord::Fallible>

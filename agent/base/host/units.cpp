@@ -4,6 +4,7 @@
 
 #include "agent/base/host/known_units.hpp"
 #include "agent/base/host/system_bus.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -147,6 +148,7 @@ struct Units::State {
         const auto of_units = signals + properties + "',path_namespace='" + unit_prefix + "'";
         ::sd_bus_add_match_async(to, nullptr, of_manager.c_str(), on_manager, on_done, this);
         ::sd_bus_add_match_async(to, nullptr, of_units.c_str(), on_properties, on_done, this);
+        fault.clear();
         call(systemd_path, manager, "Subscribe", on_done, "");
         list();
     }
@@ -154,7 +156,7 @@ struct Units::State {
     // Keeps the reported states: a lost connection does not mean that a unit has stopped.
     void lost() {
         if (std::exchange(is_followed, false))
-            coord::logger("agent.units").warn("connection to systemd lost: units keep their state");
+            fault.raise("connection to systemd lost: units keep their state");
         known.await_list();
         questions = 0;
         to_ask.clear();
@@ -323,7 +325,8 @@ struct Units::State {
 
     UnitReports reports;
     KnownUnits known;
-    bool is_followed = false;   // since the first list
+    bool is_followed = false;  // since the first list
+    coord::Fault fault{"agent.units", "systemd_unreachable", coord::Severity::notice};
     std::size_t questions = 0;  // unanswered
     std::set<std::string> to_ask;
     std::set<std::string> newcomers;  // loaded a moment ago

@@ -9,6 +9,7 @@
 #include <ctime>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <sstream>
 #include <string_view>
 #include <unistd.h>
@@ -74,6 +75,22 @@ bool is_in_container(const fs::path& process) {
     return false;
 }
 
+// Returns the processes of a program with their titles, such as
+// "nginx: master process /usr/sbin/nginx -c /etc/web.conf".
+std::map<::pid_t, std::string> find_titles(const std::string& program) {
+    std::map<::pid_t, std::string> titles;
+    std::error_code ended;
+    for (auto entry = fs::directory_iterator("/proc", ended);
+         !ended && entry != fs::directory_iterator();
+         entry.increment(ended)) {
+        ::pid_t process = 0;
+        std::istringstream(entry->path().filename().string()) >> process;
+        if (process == 0 || name_of(process) != program) continue;
+        std::getline(std::ifstream(entry->path() / "cmdline"), titles[process], '\0');
+    }
+    return titles;
+}
+
 }  // namespace
 
 bool Workers::has(::pid_t process) const {
@@ -124,16 +141,9 @@ Workers find_workers_of_service(const std::string& program, const fs::path& cont
 std::optional<::pid_t> find_nginx_master(const std::string& program, const std::string& config) {
     std::vector<::pid_t> all;
     std::vector<::pid_t> with_config;
-    std::error_code ended;
-    for (auto entry = fs::directory_iterator("/proc", ended);
-         !ended && entry != fs::directory_iterator();
-         entry.increment(ended)) {
-        ::pid_t process = 0;
-        std::istringstream(entry->path().filename().string()) >> process;
-        if (process == 0 || name_of(process) != program) continue;
-        std::string title;  // "nginx: master process /usr/sbin/nginx -c /etc/web.conf"
-        std::getline(std::ifstream(entry->path() / "cmdline"), title, '\0');
-        if (!title.starts_with(program + ": master process") || is_in_container(entry->path()))
+    for (const auto& [process, title] : find_titles(program)) {
+        if (!title.starts_with(program + ": master process") ||
+            is_in_container("/proc/" + std::to_string(process)))
             continue;
         all.push_back(process);
         if (!config.empty() && (title + " ").find(" -c " + config + " ") != std::string::npos)
@@ -141,6 +151,22 @@ std::optional<::pid_t> find_nginx_master(const std::string& program, const std::
     }
     const auto& masters = with_config.empty() ? all : with_config;
     return masters.size() == 1 ? std::optional(masters.front()) : std::nullopt;
+}
+
+bool may_run(const std::string& program, const std::string& config) {
+    if (name_of(1).empty()) return true;
+    const auto titles = find_titles(program);
+    return std::any_of(titles.begin(), titles.end(), [&](const auto& process) {
+        const auto& title = process.second;
+        if (!title.starts_with(program + ": master process"))
+            return !title.empty() && !title.starts_with(program + ": ");  // It has no workers.
+        const auto option = title.find(" -c /");
+        if (option == std::string::npos || !config.starts_with('/')) return true;
+        std::string file;
+        std::istringstream(title.substr(option + 4)) >> file;
+        std::error_code unknown;
+        return fs::equivalent(file, config, unknown) || static_cast<bool>(unknown);
+    });
 }
 
 std::string program_of(::pid_t process) {

@@ -42,6 +42,9 @@ Workers find_workers_of_service(const std::string& program,
 // one. Ignores those in containers. None if there is no such process, or more than one.
 std::optional<::pid_t> find_nginx_master(const std::string& program, const std::string& config);
 
+// Returns false only if /proc hides nothing, and has no such nginx or Angie that may read `config`.
+bool may_run(const std::string& program, const std::string& config);
+
 // Returns the name of the program that a process runs, or of its systemd service if /proc hides the
 // process. Empty: unknown.
 std::string program_of(::pid_t process);

@@ -6,6 +6,8 @@
 // Thread:  any; a value.
 // Holds:   a text has no figures that change all the time, because each change is a write.
 
+#include "coord/base/fault.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -13,11 +15,7 @@
 
 namespace agent {
 
-enum class Severity : std::uint8_t {
-    problem,  // `roster status` fails, and an alert follows
-    soon,     // it will be a problem
-    notice,   // it harms no client
-};
+using coord::Severity;
 
 struct Problem {
     std::string name = {};  // of its kind, the same in all releases: "sink_failing"
@@ -29,12 +27,23 @@ struct Problem {
     std::string next_here = {};  // a better one for its own host
     std::int64_t since_ms = 0;   // set by HostWatch
 
+    // Whether it is the same problem, though its text may have changed.
+    [[nodiscard]] bool is_same(const Problem& other) const {
+        return name == other.name && about == other.about && severity == other.severity;
+    }
     bool operator==(const Problem&) const = default;
 };
 using Problems = std::vector<Problem>;
 
 inline constexpr std::size_t problems_max = 32;        // of a node
 inline constexpr std::size_t problem_bytes_max = 400;  // each of its texts
+
+// Release 0.3.0 counts these names as problems, and all others as `soon`.
+inline constexpr const char* disk_is_full = "disk_full";
+inline constexpr const char* clock_is_wrong = "clock_wrong";
+inline constexpr const char* sink_fails = "sink_failing";
+inline constexpr const char* configuration_is_refused = "configuration_refused";
+inline constexpr const char* repair_has_failed = "repair_failed";
 
 inline void add_problems(Problems& problems, const Problems& more) {
     problems.insert(problems.end(), more.begin(), more.end());

@@ -134,6 +134,52 @@ void limit(std::map<std::string, std::string>& conditions) {
     while (conditions.size() > conditions_max) conditions.erase(std::prev(conditions.end()));
 }
 
+constexpr std::array<std::string_view, 3> severity_words{"problem", "soon", "notice"};
+
+// Problem::next_here stays on its host.
+void put_problems(json::object& out, const Problems& problems) {
+    if (problems.empty()) return;
+    auto& list = out["problems"].emplace_array();
+    for (const auto& problem : problems) {
+        list.emplace_back(json::object{
+            {"name", valid_utf8(problem.name)},
+            {"text", valid_utf8(problem.text)},
+            {"severity", severity_words.at(static_cast<std::size_t>(problem.severity))},
+            {"about", valid_utf8(problem.about)},
+            {"service", valid_utf8(problem.service)},
+            {"next", valid_utf8(problem.next)},
+            {"since", problem.since_ms}});
+    }
+}
+
+// A severity of a later release becomes a notice. People copy `next` into a shell, so another host
+// can name only a plain command of ours.
+Problems read_problems(const JsonReader& in) {
+    constexpr std::string_view plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                       "0123456789 ._-";
+    Problems out;
+    for (const auto& element : in.list("problems")) {
+        if (out.size() == problems_max) break;
+        const JsonReader one(element, in.error());
+        const auto text = [&](const char* key) {
+            return valid_utf8(one.text(key), problem_bytes_max);
+        };
+        const auto* const word =
+            std::find(severity_words.begin(), severity_words.end() - 1, text("severity"));
+        auto next = text("next");
+        if (!next.starts_with("roster ") || next.find_first_not_of(plain) != std::string::npos)
+            next.clear();
+        out.push_back({.name = text("name"),
+                       .text = text("text"),
+                       .severity = static_cast<Severity>(word - severity_words.begin()),
+                       .about = text("about"),
+                       .service = text("service"),
+                       .next = std::move(next),
+                       .since_ms = one.number("since")});
+    }
+    return out;
+}
+
 }  // namespace
 
 CheckDefinition public_part(CheckDefinition check) {
@@ -227,6 +273,7 @@ std::string encode(const NodeRecord& record) {
     auto out = fields_json(record, &Keys::znode);
     put_maintenance(out, record.drain);
     put_checks(out, record);
+    put_problems(out, record.problems);
     return json::serialize(out);
 }
 
@@ -250,6 +297,7 @@ Parsed<NodeRecord> decode_node(std::string_view text) {
         // Later releases begin with the id, which every agent has.
         record.follows_drains = record.id.empty() || !text.starts_with(R"({"name":)");
         limit(record.conditions);
+        record.problems = read_problems(in);
         require(in, "name", record.name);
         return record;
     });

@@ -12,6 +12,7 @@
 
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/field.hpp"
+#include "agent/base/model/problem.hpp"
 #include "coord/base/parsed.hpp"
 #include "coord/base/path_component.hpp"
 
@@ -120,7 +121,8 @@ struct NodeRecord {
     std::map<std::string, std::string> meta;
     std::vector<Check> checks;   // of the node itself, without serfHealth
     std::optional<Drain> drain;  // of all its instances
-    // Faults of the host itself, by name: see overview/conditions.
+    Problems problems;           // that its agent knows of; empty in records of release 0.3.0
+    // The first text of each name among its problems. Release 0.3.0 has only these.
     std::map<std::string, std::string> conditions;
     std::string version;  // of the agent
     std::string raft_id;  // of the core's server on this node, 16 hexadecimal digits; empty: none

@@ -24,6 +24,9 @@ std::string format_why(const Console& console, const JsonReader& line) {
     const auto instance = line.text("Instance");
     const auto host = line.text("Host");
     if (!instance.empty()) why += " (" + instance + (host.empty() ? "" : " on " + host) + ")";
+    if (instance.empty() && line.text("Kind") == "service" && !line.text("Problem").empty() &&
+        !host.empty())
+        why += " (on " + host + ")";
     return why + format_end(console, line.number("UntilMs"));
 }
 

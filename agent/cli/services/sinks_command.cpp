@@ -45,7 +45,7 @@ Row sink_row(const Console& console, const JsonReader& sink) {
     const auto wanted = sink.number("Wanted");
     const auto live = sink.number("Live");
     const bool is_live = live == wanted;
-    const bool has_failed = !sink.text("Error").empty();
+    const bool has_failed = !sink.text("Error").empty() || sink.flag("Stopped");
     const auto state = has_failed                      ? "failing"
                        : live == 0                     ? "waiting"
                        : !is_live                      ? "behind"

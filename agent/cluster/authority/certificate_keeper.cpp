@@ -5,6 +5,8 @@
 #include "agent/cluster/authority/cluster_config.hpp"
 #include "coord/base/log.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cassert>
 #include <utility>
@@ -47,10 +49,10 @@ CertifiedHost CertificateKeeper::self(std::uint64_t member) const {
 void CertificateKeeper::certify_server(std::uint64_t member) {
     if (credentials_.authority.key.empty()) return;
     if (!is_certifiable(node_)) {
-        coord::logger("agent.authority")
-            .error("no certificate can name this host, so its old one stays: change \"node\" in "
-                   "roster.toml node={}",
-                   node_);
+        unrenewed_.raise(fmt::format(
+            "no certificate can name this host, so its old one stays: change \"node\" in "
+            "roster.toml node={}",
+            node_));
         return;
     }
     const auto request = make_request(credentials_.key);
@@ -66,10 +68,10 @@ void CertificateKeeper::start(Surroundings surroundings) {
     const auto issued = std::chrono::milliseconds(issued_ms(credentials_.authority.certificate));
     const auto left = issued + authority_lasts - std::chrono::milliseconds(clock_ms_());
     if (credentials_.role == HostRole::server && left < authority_expires_soon)
-        coord::logger("agent.authority")
-            .warn("the cluster's authority expires days={} help=\"'roster authority replace' on a "
-                  "server creates a new one\"",
-                  left / std::chrono::hours(24));
+        expiring_.raise(fmt::format(
+            "the cluster's authority expires days={} help=\"'roster authority replace' on a "
+            "server creates a new one\"",
+            left / std::chrono::hours(24)));
 }
 
 // ---- a new authority
@@ -138,6 +140,7 @@ coord::Task<void> CertificateKeeper::work() {
     is_at_work_ = true;
     if (is_behind() && next_ && key_of(next_->certificate) == current_) co_await take_next();
     if (is_due()) co_await renew();
+    if (!is_due() && is_certifiable(node_)) unrenewed_.clear();
     const bool is_changing = credentials_.authority.former.has_value();
     if (is_changing) co_await around_->end_change();
     is_at_work_ = false;
@@ -165,11 +168,10 @@ coord::Task<void> CertificateKeeper::renew() {
         why = co_await ask(std::move(server));
         if (why.empty()) co_return;
     }
-    coord::logger("agent.authority")
-        .error(
-            "certificate not renewed why=\"{}\" help=\"a host that was off for too long must join "
-            "again: 'roster invite' on a server, 'roster join TOKEN' here\"",
-            why);
+    unrenewed_.raise(fmt::format(
+        "certificate not renewed why=\"{}\" help=\"a host that was off for too long must join "
+        "again: 'roster invite' on a server, 'roster join TOKEN' here\"",
+        why));
 }
 
 coord::Task<std::string> CertificateKeeper::ask(std::string server) {

@@ -12,6 +12,7 @@
 #include "agent/cluster/authority/admissions.hpp"
 #include "agent/cluster/authority/credentials.hpp"
 #include "coord/base/backoff.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/client/client.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -87,6 +88,8 @@ private:
     coord::Backoff backoff_{std::chrono::seconds(5), std::chrono::seconds(600)};
     bool is_at_work_ = false;
     bool is_taking_over_ = false;
+    coord::Fault expiring_{"agent.authority", "authority_ending", coord::Severity::soon};
+    coord::Fault unrenewed_{"agent.authority", "certificate_not_renewed", coord::Severity::soon};
     boost::asio::steady_timer timer_;  // until the next check
 };
 

@@ -36,6 +36,8 @@ namespace agent::authority {
 
 class HostMembership {
 public:
+    static constexpr bool raises_faults = true;
+
     struct Surroundings {
         coord::Client& client;
         std::function<std::uint64_t()> member;  // this server's id in the core

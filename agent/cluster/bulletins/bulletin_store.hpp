@@ -21,6 +21,8 @@ namespace agent::bulletins {
 
 class BulletinStore {
 public:
+    static constexpr bool has_no_problems = true;
+
     // `node`: of this agent, as the writer of its bulletins.
     BulletinStore(coord::Client& client, std::string node);
     ~BulletinStore();

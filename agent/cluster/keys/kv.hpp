@@ -51,6 +51,8 @@ Parsed<KvEntry> decode_kv(std::string_view znode);
 
 class KvStore {
 public:
+    static constexpr bool has_no_problems = true;
+
     explicit KvStore(coord::Client& client);
     ~KvStore();
     KvStore(const KvStore&) = delete;

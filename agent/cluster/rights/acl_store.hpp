@@ -27,6 +27,8 @@ enum class AclKind { token, policy, role };
 
 class AclStore {
 public:
+    static constexpr bool has_no_problems = true;
+
     // Policies and identities for other datacenters grant nothing. `datacenter` is this agent's.
     explicit AclStore(coord::Client& client, std::string datacenter = {});
     ~AclStore();

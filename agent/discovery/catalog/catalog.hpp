@@ -32,6 +32,8 @@ class ChosenPart;
 
 class Catalog {
 public:
+    static constexpr bool has_no_problems = true;
+
     explicit Catalog(coord::Client& client, CatalogOptions options = {});
     ~Catalog();
     Catalog(const Catalog&) = delete;

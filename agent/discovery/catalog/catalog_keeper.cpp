@@ -4,6 +4,7 @@
 #include "coord/base/log.hpp"
 
 #include <boost/asio/post.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <fstream>
@@ -98,11 +99,10 @@ void CatalogKeeper::write(SavedCatalog catalog) {
     const auto begin = std::chrono::steady_clock::now();
     try {
         coord::replace_file(options_.file, encode(catalog));
-        has_failed_ = false;
+        fault_.clear();
     } catch (const std::runtime_error& unwritable) {
-        if (!std::exchange(has_failed_, true))
-            coord::logger("agent").error("catalog not saved for the next start why=\"{}\"",
-                                         unwritable.what());
+        fault_.raise(
+            fmt::format("catalog not saved for the next start why=\"{}\"", unwritable.what()));
     }
     const auto took = std::chrono::steady_clock::now() - begin;
     pause_ = std::max<std::chrono::steady_clock::duration>(pause_min, 100 * took);

@@ -10,6 +10,7 @@
 
 #include "agent/discovery/catalog/saved_catalog.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "coord/base/fault.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -35,6 +36,8 @@ struct CatalogKeeperOptions {
 
 class CatalogKeeper {
 public:
+    static constexpr bool raises_faults = true;
+
     CatalogKeeper(boost::asio::io_context& io,
                   boost::asio::thread_pool& disk,
                   CatalogKeeperOptions options);
@@ -57,7 +60,7 @@ private:
     boost::asio::steady_timer timer_;
     bool is_complete_ = false;
     bool has_changed_ = false;
-    bool has_failed_ = false;  // the last write; used on the disk thread only
+    coord::Fault fault_{"agent", "catalog_not_saved", coord::Severity::soon};
     std::atomic<std::chrono::steady_clock::duration> pause_;  // until it may be saved again
 };
 

@@ -1,6 +1,6 @@
 #include "agent/discovery/catalog/cloned_host.hpp"
 
-#include "coord/base/log.hpp"
+#include <fmt/format.h>
 
 #include <utility>
 
@@ -14,11 +14,11 @@ void ClonedHost::publish(const Publication& publication) {
         if (!after || !is_clone(*after)) continue;
         if (std::exchange(is_noticed_, true)) return;
         if (forget_id_) forget_id_();
-        coord::logger("agent").warn(
+        fault_.raise(fmt::format(
             "another host has this host's node id, probably from a cloned image: {} id={} other={}",
             forget_id_ ? "the next start creates a new one" : "set another node_id in roster.toml",
             self_.id,
-            after->record.name);
+            after->record.name));
     }
 }
 

@@ -8,6 +8,7 @@
 //          our own address is this host under its former name.
 
 #include "agent/discovery/catalog/views.hpp"
+#include "coord/base/fault.hpp"
 
 #include <functional>
 #include <memory>
@@ -17,6 +18,8 @@ namespace agent::catalog {
 
 class ClonedHost {
 public:
+    static constexpr bool raises_faults = true;
+
     using FindNode = std::function<std::shared_ptr<const NodeView>(std::string_view name)>;
 
     // `forget_id` makes the next start create a new id; empty if the configuration sets the id.
@@ -31,6 +34,7 @@ private:
     const FindNode find_node_;
     const std::function<void()> forget_id_;
     bool is_noticed_ = false;
+    coord::Fault fault_{"agent", "node_id_shared", coord::Severity::notice};
 };
 
 }  // namespace agent::catalog

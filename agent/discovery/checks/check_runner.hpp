@@ -52,6 +52,8 @@ struct CheckReports {
 
 class CheckRunner {
 public:
+    static constexpr bool has_no_problems = true;
+
     CheckRunner(boost::asio::io_context& io, CheckRunnerOptions options, CheckReports reports);
     ~CheckRunner();
     CheckRunner(const CheckRunner&) = delete;

@@ -24,6 +24,8 @@ namespace agent::dns_updates {
 
 class LeaseReaper {
 public:
+    static constexpr bool has_no_problems = true;
+
     // `node` is this agent's and determines how long it waits. `clock_ms`: milliseconds since 1970.
     LeaseReaper(boost::asio::io_context& io,
                 coord::Client& client,

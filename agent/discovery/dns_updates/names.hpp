@@ -54,6 +54,8 @@ using DynamicSubscriber = coord::Mirror<DynamicName>::Subscriber;
 
 class DynamicNames {
 public:
+    static constexpr bool has_no_problems = true;
+
     explicit DynamicNames(coord::Client& client);
     ~DynamicNames();
     DynamicNames(const DynamicNames&) = delete;

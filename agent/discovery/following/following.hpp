@@ -63,6 +63,8 @@ struct FollowingOptions {
 
 class Following {
 public:
+    static constexpr bool has_no_problems = true;
+
     // The catalog must be one that does not follow all.
     Following(boost::asio::io_context& io, catalog::Catalog& catalog, FollowingOptions options);
     ~Following();

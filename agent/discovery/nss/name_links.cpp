@@ -3,6 +3,7 @@
 #include "coord/base/log.hpp"
 
 #include <boost/asio/post.hpp>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <ctime>
@@ -186,9 +187,10 @@ void NameLinks::tell(const std::string& failure) {
     const auto now = seconds_since_boot();
     if (failure.empty() || now < silent_until_) return;
     silent_until_ = now + silence;
-    coord::logger("agent.names")
-        .warn("cannot write links for libnss-roster, their names are left to DNS why=\"{}\"",
-              failure);
+    fault_.raise(
+        fmt::format("cannot write links for libnss-roster, their names are left to DNS why=\"{}\"",
+                    failure),
+        silence);
 }
 
 }  // namespace agent::nss

@@ -14,6 +14,7 @@
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/nss/name_link_folder.hpp"
 #include "agent/discovery/nss/name_link_table.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -42,6 +43,8 @@ struct NameLinkOptions {
 
 class NameLinks {
 public:
+    static constexpr bool raises_faults = true;
+
     // `publish_all` is called whenever links are switched on. It must publish the whole catalog.
     NameLinks(boost::asio::io_context& io,
               NameLinkOptions options,
@@ -91,6 +94,7 @@ private:
     std::optional<NameLinkTable> table_;  // while there are links
     std::optional<bool> is_wanted_;       // empty before the first look
     std::chrono::seconds silent_until_{0};
+    coord::Fault fault_{"agent.names", "name_links_failing", coord::Severity::notice};
     coord::MetricSet metrics_;
     coord::Gauge links_;
     coord::Gauge left_out_;

@@ -396,8 +396,9 @@ void Registrations::set_shutdown(std::optional<Drain> drain) {
 }
 
 // No instance's health depends on them.
-void Registrations::set_conditions(std::map<std::string, std::string> conditions) {
-    if (conditions == node_.conditions) return;
+void Registrations::set_problems(Problems problems, std::map<std::string, std::string> conditions) {
+    if (problems == node_.problems && conditions == node_.conditions) return;
+    node_.problems = std::move(problems);
     node_.conditions = std::move(conditions);
     changes_.paths.insert(own_path());
 }

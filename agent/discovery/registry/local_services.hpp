@@ -91,8 +91,8 @@ public:
     // Drains the host for a shutdown, or ends that drain. A regular drain of the host takes
     // precedence. A restart forgets it.
     void set_shutdown(std::optional<Drain> drain);
-    // Faults of this host itself, by name: see overview/conditions.
-    void set_conditions(std::map<std::string, std::string> conditions);
+    // See NodeRecord.
+    void set_problems(Problems problems, std::map<std::string, std::string> conditions);
     // Services that wait for their files, by name or id, with the reason. They get a critical
     // check, also if they are registered later. A restart forgets them.
     void set_awaiting_files(std::map<std::string, std::string> reasons);

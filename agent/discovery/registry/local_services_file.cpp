@@ -2,13 +2,14 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "coord/base/awaited.hpp"
-#include "coord/base/complaints.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/thread_pool.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <cstddef>
@@ -98,8 +99,8 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     Everything everything;
     std::shared_ptr<coord::File> file;  // a sync may outlast its replacement; null: none yet
     coord::Error failed;                // of the last write; a later line rewrites the file
-    coord::Complaints::Time failed_at;
-    coord::Complaints complaints;
+    std::chrono::steady_clock::time_point failed_at;
+    coord::Fault fault{"agent.registrar", "registrations_not_saved", coord::Severity::soon};
     std::size_t bytes = 0;
     std::size_t bytes_replaced = 0;  // size after the last rewrite
 
@@ -141,7 +142,7 @@ void RegistrationsFile::State::append(const std::string& line) {
     if (added) {
         *added += line;
     } else if (failed) {
-        if (coord::Complaints::Time::clock::now() - failed_at >= replace_again_after) replace();
+        if (std::chrono::steady_clock::now() - failed_at >= replace_again_after) replace();
         return;
     } else if (!file) {
         return replace();
@@ -170,19 +171,15 @@ void RegistrationsFile::State::put_in_place(Written next) {
     failed = next.error;
     if (!failed) failed = attempt([&] { std::filesystem::rename(next.file->path(), path); });
     if (failed) return complain();
+    fault.clear();
     file = std::move(next.file);
     bytes = bytes_replaced = next.bytes;
 }
 
 void RegistrationsFile::State::complain() {
-    failed_at = coord::Complaints::Time::clock::now();
-    const auto failures = complaints.add(failed_at);
-    if (failures == 0) return;
-    coord::logger("agent.registrar")
-        .error("registrations not written path={} why=\"{}\" failures={}",
-               path.string(),
-               failed.message(),
-               failures);
+    failed_at = std::chrono::steady_clock::now();
+    fault.raise(fmt::format(
+        "registrations not written path={} why=\"{}\"", path.string(), failed.message()));
 }
 
 // Lines that arrive during the rewrite go into both files. They are durable only after the next

@@ -19,6 +19,8 @@ namespace agent::registry {
 
 class MemberZnode {
 public:
+    static constexpr bool has_no_problems = true;
+
     // `folder`: the parent of the znode.
     MemberZnode(coord::Client& client, const std::string& folder, const NodeRecord& node)
         : writer_(

@@ -600,8 +600,8 @@ void Registrar::on_ttl_reported(std::function<void(const std::string&)> told) {
     state_->ttl_reported = std::move(told);
 }
 
-void Registrar::set_conditions(std::map<std::string, std::string> conditions) {
-    state_->registrations.set_conditions(std::move(conditions));
+void Registrar::set_problems(Problems problems, std::map<std::string, std::string> conditions) {
+    state_->registrations.set_problems(std::move(problems), std::move(conditions));
     state_->apply();
 }
 
@@ -642,6 +642,18 @@ Health Registrar::service_health(const std::string& id) const {
 }
 
 bool Registrar::settled() const { return state_->reconciler.settled(); }
+
+Problems Registrar::problems() const {
+    if (const auto& other = state_->namesake)
+        return {{.name = "node_name_taken",
+                 .text = "nothing is registered: the agent at " + other->address +
+                         " has this host's name",
+                 .next = "roster members"}};
+    const auto why = state_->reconciler.find_refusal();
+    if (why.empty()) return {};
+    return {{.name = "registration_refused",
+             .text = "the core does not take all of its registrations: " + why}};
+}
 
 std::vector<coord::Metric> Registrar::metrics() const {
     auto metrics = state_->metrics.read();

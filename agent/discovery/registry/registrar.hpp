@@ -117,7 +117,7 @@ public:
     // Sets a status that has passed the thresholds. Publishes it at once if the health changed.
     void set_check_status(const std::string& check_id, CheckStatus status);
     // Publishes what this agent notices about its host, if that changed.
-    void set_conditions(std::map<std::string, std::string> conditions);
+    void set_problems(Problems problems, std::map<std::string, std::string> conditions);
     // Replaces the services that are critical until they have their files: reasons by name or id.
     void set_awaiting_files(std::map<std::string, std::string> reasons);
     // Makes the service critical with this reason; an empty one ends that.
@@ -151,6 +151,7 @@ public:
     [[nodiscard]] bool settled() const;
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] Problems problems() const;
 
 private:
     struct State;

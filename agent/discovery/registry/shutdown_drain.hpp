@@ -21,6 +21,8 @@ namespace agent::registry {
 
 class ShutdownDrain {
 public:
+    static constexpr bool has_no_problems = true;
+
     // How long resolvers may cache an answer with the service.
     using LongestTtl = std::function<std::chrono::seconds(const std::string& service)>;
 

@@ -1,6 +1,9 @@
 #include "agent/discovery/sinks/follower.hpp"
 
+#include "agent/base/model/field_json.hpp"
 #include "coord/base/log.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
@@ -110,6 +113,7 @@ void Follower::take(const catalog::Publication& publication) {
     if (!is_known_ || !(is_new || is_first)) return;
     if (!released_.empty()) release(common(released_, drained_in(desired_set())));
     status_.wanted = publication.index;
+    if (!behind_since_) behind_since_ = Clock::now();
     behind_.set(1);
     left_out_.set(count_left_out());
     pace_.changed(Clock::now() + (is_first ? options_.settling : 0ms));
@@ -196,8 +200,9 @@ void Follower::settle(Outcome outcome, CatalogIndex index) {
     const bool failed = outcome.result.failed();
     const bool is_unfinished =
         outcome.is_unfinished || outcome.is_behind || !outcome.leaving.empty();
+    const auto failure = outcome.is_stopped ? Attempt::unserved : Attempt::failed;
     pace_.ended(Clock::now(),
-                failed          ? Attempt::failed
+                failed          ? failure
                 : is_unfinished ? Attempt::unfinished
                                 : Attempt::done);
     if (outcome.overwrote) {
@@ -214,12 +219,14 @@ void Follower::settle(Outcome outcome, CatalogIndex index) {
     status_.leaving = std::move(outcome.leaving);
     status_.is_confirmed = outcome.is_confirmed;
     status_.note = std::move(outcome.note);
+    status_.is_stopped = outcome.is_stopped;
     if (failed || outcome.is_behind) return;
     if (status_.live != index) {
         status_.live = index;
         status_.live_since_ms = options_.clock_ms();
     }
     behind_.set(status_.live == status_.wanted ? 0 : 1);
+    behind_since_ = status_.live == status_.wanted ? std::nullopt : std::optional(Clock::now());
 }
 
 std::size_t Follower::count_left_out() const {
@@ -261,6 +268,72 @@ SinkStatus Follower::status() const {
         remark("the core is unreachable, so newer changes are unknown");
     }
     return status;
+}
+
+// Returns why the target does not serve the newest set; empty if it does, or soon will.
+std::string Follower::find_failure() const {
+    if (status_.is_stopped && !status_.note.empty()) return status_.note;
+    if (!status_.error.empty()) return status_.error;
+    const auto patience = config_.wait_min + config_.wait_max + options_.behind_max;
+    if (behind_since_ && Clock::now() - *behind_since_ > patience)
+        return "it is behind: its target has not taken the newest change";
+    return {};
+}
+
+// Whether instances serve, but the target gets none. The overview has a line already for a service
+// whose instances do not serve, or that is missing.
+bool Follower::misses_all(const DesiredService& service) const {
+    const bool takes_addresses = config_.kind != "haproxy" && !service.addresses.empty();
+    if (!service.instances.empty() || takes_addresses || !service.drained.empty()) return false;
+    const auto is_serving = [](const auto& instance) {
+        return instance.health != Health::critical;
+    };
+    const auto spellings = catalog::spellings(views_, service.name);
+    return std::any_of(spellings.begin(), spellings.end(), [&](const auto& view) {
+        return std::any_of(view->instances.begin(), view->instances.end(), is_serving);
+    });
+}
+
+Problems Follower::problems() const {
+    Problems all;
+    const auto add = [&](const char* name, Severity severity, const std::string& text) -> Problem& {
+        return all.emplace_back(Problem{.name = name,
+                                        .text = "sink " + config_.name + text,
+                                        .severity = severity,
+                                        .about = config_.name,
+                                        .next_here = "roster sinks"});
+    };
+    const auto& followed = config_.services;
+    if (const auto failure = find_failure(); !failure.empty()) {
+        const bool has_one = followed.size() == 1 && !followed.front().ends_with('*');
+        const auto harmed = has_one ? "" : fmt::format(" for {}", fmt::join(followed, ", "));
+        auto& problem =
+            add(sink_fails, Severity::problem, valid_utf8(harmed, 100) + ": " + failure);
+        if (has_one) problem.service = followed.front();
+    }
+    if (!is_known_) return all;
+    for (const auto& entry : followed) {
+        if (entry.ends_with('*')) continue;
+        const auto found = services_.find(catalog::AnyCase{entry});
+        if (found == services_.end() || !misses_all(*found->second)) continue;
+        auto& problem = add("sink_empty",
+                            Severity::problem,
+                            " has no instance of " + entry +
+                                (found->second->left_out > 0
+                                     ? ": none has an IP address and a port"
+                                     : ": none fits its \"tags\" and \"only_passing\""));
+        problem.about += " " + entry;
+        problem.service = entry;
+    }
+    if (services_.empty())
+        add("sink_empty",
+            Severity::notice,
+            " has no instances: no service has a name that it follows");
+    if (left_out_.value() > 0 && all.empty())
+        add("sink_incomplete",
+            Severity::notice,
+            " leaves out instances: no IP address, no port, or a name above 250 bytes");
+    return all;
 }
 
 coord::Task<Parsed<std::string>> Follower::render(std::map<std::string, std::size_t> counts) {

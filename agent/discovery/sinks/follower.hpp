@@ -27,6 +27,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -45,6 +46,7 @@ struct SinkStatus {
     std::size_t left_out = 0;                         // instances that the target cannot take
     std::vector<std::string> unknown;                 // services that are not registered
     std::map<std::string, std::size_t> leaving = {};  // as in Outcome
+    bool is_stopped = false;                          // as in Outcome
 };
 
 struct SinkOptions {
@@ -54,6 +56,8 @@ struct SinkOptions {
     std::chrono::milliseconds settling{2'000};
     // Gets the drained instances that a sink has released, at its start and after each change.
     std::function<void(const std::string& sink, SinkReport)> report = [](const auto&, auto) {};
+    // How long a target may take no change, beyond the sink's own waits, before that is a problem.
+    std::chrono::milliseconds behind_max{30'000};
 };
 
 class Follower : public std::enable_shared_from_this<Follower> {
@@ -72,6 +76,7 @@ public:
 
     [[nodiscard]] const config::SinkConfig& config() const { return config_; }
     [[nodiscard]] SinkStatus status() const;
+    [[nodiscard]] Problems problems() const;
     // Returns what would be written if the services had these numbers of instances.
     coord::Task<Parsed<std::string>> render(std::map<std::string, std::size_t> counts);
 
@@ -83,6 +88,8 @@ private:
     void release(std::set<std::string> instances);
     [[nodiscard]] DesiredSet desired_set() const;
     [[nodiscard]] std::size_t count_left_out() const;
+    [[nodiscard]] std::string find_failure() const;
+    [[nodiscard]] bool misses_all(const DesiredService& service) const;
 
     config::SinkConfig config_;
     std::unique_ptr<Sink> sink_;
@@ -98,6 +105,8 @@ private:
     bool is_connected_ = false;
     bool is_stopped_ = false;
     SinkStatus status_;
+    // Since then the target lacks a change and has taken none.
+    std::optional<std::chrono::steady_clock::time_point> behind_since_;
     std::set<std::string> released_;  // as in SinkReport
     coord::Counter failures_;
     coord::Counter overwrites_;

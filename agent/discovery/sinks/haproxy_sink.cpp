@@ -160,6 +160,7 @@ coord::Task<Outcome> HaproxySink::apply(DesiredSet set) {
                     .leaving = lacks.leaving,
                     .busy = lacks.busy,
                     .is_old_served = processes_.any_left(process_.id)};
+    outcome.is_stopped = !steered.value;
     outcome.overwrote = std::exchange(file_->outcome.overwrote, false);
     outcome.is_unfinished = file_->is_busy || file_->set != set || !old.empty();
     if (!outcome.result.failed()) co_await make_up_for(std::move(needs), set, outcome);

@@ -39,6 +39,7 @@ coord::Task<Outcome> Placing::place(std::string content) {
     }
     outcome.is_confirmed = reading_->is_confirmed;
     outcome.note = reading_->note;
+    outcome.is_stopped = reading_->is_stopped;
     outcome.is_old_served = reading_->is_hidden || old_workers_.any_left();
     co_return outcome;
 }
@@ -49,10 +50,12 @@ Placing::Reading Placing::find_reading() {
     const auto& pid_file = placement_.reload.pid_file;
     if (pid_file.empty() && placement_.reload.command.empty()) return {};
     const auto workers = host::find_workers(placement_.reload);
+    if (const auto stopped = workers.is_running ? "" : host::find_stopped(placement_.reload);
+        !stopped.empty())
+        return {.note = stopped + " is not running", .is_stopped = true};
     if (pid_file.empty() && workers.all.empty())
         return {.note = "set \"pid_file\" to see whether the program uses the file"};
-    if (!workers.is_running)
-        return {.note = "the program of " + pid_file.string() + " is not running"};
+    if (!workers.is_running) return {.note = "the agent cannot read " + pid_file.string()};
     if (workers.is_hidden)
         return {.is_hidden = true,
                 .note = "the agent cannot see the processes of " + pid_file.string() +

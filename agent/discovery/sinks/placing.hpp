@@ -51,6 +51,7 @@ private:
         bool is_hidden = false;     // its workers are
         bool is_due = false;        // it has not read the file since that was written
         std::string note = {};
+        bool is_stopped = false;
     };
 
     coord::Task<coord::Fallible> replace(std::string content);

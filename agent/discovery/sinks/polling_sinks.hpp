@@ -38,6 +38,8 @@ struct PollingSink {
 
 class PollingSinks {
 public:
+    static constexpr bool has_no_problems = true;
+
     using Report = std::function<void(const std::string& sink, SinkReport)>;
 
     PollingSinks(boost::asio::io_context& io,

@@ -37,6 +37,7 @@ std::string encode(const Outcome& outcome) {
                                         {"overwrote", outcome.overwrote},
                                         {"is_old_served", outcome.is_old_served},
                                         {"is_confirmed", outcome.is_confirmed},
+                                        {"is_stopped", outcome.is_stopped},
                                         {"note", outcome.note}});
 }
 
@@ -55,7 +56,8 @@ std::optional<Outcome> parse_outcome(std::string_view text) {
                    .is_old_served = is_true("is_old_served"),
                    .is_confirmed = is_true("is_confirmed"),
                    .note = note != nullptr && note->is_string() ? std::string(note->get_string())
-                                                                : std::string()};
+                                                                : std::string(),
+                   .is_stopped = is_true("is_stopped")};
 }
 
 }  // namespace agent::sinks

@@ -36,6 +36,7 @@ struct Outcome {
     // The program that serves the set is known to use it. If not, `note` may say why, or what to do.
     bool is_confirmed = false;
     std::string note = {};
+    bool is_stopped = false;  // that program does not run; `note` or `result` says so
 };
 
 class Sink {

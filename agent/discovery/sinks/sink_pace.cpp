@@ -16,8 +16,9 @@ void SinkPace::began(TimePoint now) {
 void SinkPace::ended(TimePoint now, Attempt attempt) {
     const auto rest = std::min<TimePoint::duration>(rest_share * (now - began_at_), rest_max);
     rested_at_ = now + std::max<TimePoint::duration>(rest, wait_max_);
-    if (attempt == Attempt::failed) {
+    if (attempt == Attempt::failed || attempt == Attempt::unserved) {
         again_ = now + retry_.next();
+        if (attempt == Attempt::unserved) again_ = std::min(again_, now + recheck);
         return;
     }
     retry_.reset();

@@ -16,7 +16,12 @@
 namespace agent::sinks {
 
 // How an attempt ended.
-enum class Attempt { done, unfinished, failed };
+enum class Attempt {
+    done,
+    unfinished,
+    failed,
+    unserved,  // it failed, and the program does not run: its return should be noticed soon
+};
 
 class SinkPace {
 public:

@@ -43,6 +43,8 @@ std::vector<std::string> find_holders(const HostReports& reports, const DrainedI
 
 class SinkReports {
 public:
+    static constexpr bool has_no_problems = true;
+
     SinkReports(coord::Client& client, std::string_view node);
 
     void put(const std::string& sink, SinkReport report);  // without services: the sink is gone

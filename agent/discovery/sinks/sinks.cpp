@@ -64,6 +64,12 @@ std::vector<coord::Metric> Sinks::metrics() const {
     return metrics_->read();
 }
 
+Problems Sinks::problems() const {
+    Problems problems;
+    for (const auto& sink : all_) add_problems(problems, sink->problems());
+    return problems;
+}
+
 std::shared_ptr<Follower> Sinks::find(std::string_view name) const {
     const auto found = std::find_if(
         all_.begin(), all_.end(), [&](const auto& sink) { return sink->config().name == name; });

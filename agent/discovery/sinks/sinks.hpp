@@ -39,6 +39,7 @@ public:
     [[nodiscard]] const std::vector<std::shared_ptr<Follower>>& all() const { return all_; }
     [[nodiscard]] std::shared_ptr<Follower> find(std::string_view name) const;  // or null
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] Problems problems() const;
 
 private:
     void start(const std::vector<config::SinkConfig>& configs);

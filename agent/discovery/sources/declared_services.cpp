@@ -92,12 +92,30 @@ coord::Task<std::string> DeclaredServices::apply() {
     const auto verdict =
         co_await registrar_.apply_config(std::move(services), std::move(checks), undeclared);
     auto faults = find_repair_faults();
-    if (!faults.empty())
-        coord::logger("agent").warn("a repair cannot run: {}", faults.substr(0, faults.find('\n')));
+    file_fault_ = faults.substr(0, faults.find('\n'));
+    if (!faults.empty()) coord::logger("agent").warn("a repair cannot run: {}", file_fault_);
+    const bool is_refused = verdict && verdict->kind != registry::Rejection::Kind::unavailable;
+    unapplied_ = is_refused ? verdict->message : "";
     for (const auto& fault : unit_faults_) faults += coord::printable(fault) + "\n";
     if (!verdict) co_return directory_.find_errors() + faults;
     coord::logger("agent").warn("declared in files, but not applied: {}", verdict->message);
     co_return directory_.find_errors() + faults + coord::printable(verdict->message);
+}
+
+Problems DeclaredServices::problems() const {
+    auto all = directory_.problems();
+    add_problems(all, units_.followed().problems());
+    if (!unapplied_.empty())
+        all.push_back({.name = "declaration_refused",
+                       .text = "declared in files, but not applied: " + unapplied_,
+                       .next_here = "roster reload"});
+    for (const auto& [id, text] : unregistered_)
+        all.push_back({.name = "declaration_refused", .text = text, .about = id});
+    auto faults = unit_faults_;
+    if (!file_fault_.empty()) faults.insert(file_fault_);
+    for (const auto& fault : faults)
+        all.push_back({"repair_refused", "a repair cannot run: " + fault, Severity::soon, fault});
+    return all;
 }
 
 // The files of services.d are read without the commands, which are in roster.toml.
@@ -137,6 +155,7 @@ void DeclaredServices::carry_out(const UnitOrders& orders) {
     for (const auto& id : orders.to_deregister) {
         const auto failed = orders.failures.find(id);
         const auto failure = failed == orders.failures.end() ? otherwise : failed->second;
+        unregistered_.erase(id);
         // It looks at the registrar only now, because an earlier order may still be waiting.
         coord::spawn(io_, "deregister unit", [this, id, failure]() -> coord::Task<void> {
             const auto known = registrar_.services().find(id);
@@ -157,6 +176,7 @@ void DeclaredServices::carry_out(const UnitOrders& orders) {
 coord::Task<void> DeclaredServices::register_unit(ServiceDefinition service) {
     const auto id = service.id;
     const auto unit = service.unit;
+    unregistered_.erase(id);
     const auto known = registrar_.services().find(id);
     const bool is_configured =
         known != registrar_.services().end() && known->second.source == Source::config;
@@ -167,6 +187,7 @@ coord::Task<void> DeclaredServices::register_unit(ServiceDefinition service) {
         if (!refused && awaited_.contains(id)) co_await apply();  // adds its checks from files
         if (!refused || refused->kind == registry::Rejection::Kind::unavailable) co_return;
         why = refused->message;
+        unregistered_[id] = "service \"" + id + "\" of " + unit + " is not registered: " + why;
     }
     coord::logger("agent.units")
         .error("service not registered unit={} id={} why=\"{}\"", unit, id, why);

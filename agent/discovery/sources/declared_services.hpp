@@ -18,6 +18,7 @@
 #include <chrono>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -64,6 +65,7 @@ public:
     void hold_unit(const std::string& name, bool is_held) { units_.hold(name, is_held); }
     // Everything for which files or units allow a repair.
     [[nodiscard]] std::vector<config::Repairable> list_repairables() const;
+    [[nodiscard]] Problems problems() const;
 
 private:
     [[nodiscard]] std::string find_repair_faults() const;
@@ -81,6 +83,9 @@ private:
     std::vector<config::Repairable> repairables_;  // of both, but not of units
     std::set<std::string> unit_faults_;            // in the Repair= of loaded units
     std::set<std::string> awaited_;  // services that checks name, but no file declares
+    std::string file_fault_;         // the first in the repairs of files
+    std::string unapplied_;          // why the registrar has refused what files declare
+    std::map<std::string, std::string> unregistered_;  // the same for units, by service id
     ServicesDir directory_;
     SystemdUnits units_;
 };

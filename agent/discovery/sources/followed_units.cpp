@@ -1,5 +1,7 @@
 #include "agent/discovery/sources/followed_units.hpp"
 
+#include "agent/base/model/shell_word.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <fnmatch.h>
@@ -108,6 +110,7 @@ void FollowedUnits::set_checks(const std::vector<Check>& checks) {
 void FollowedUnits::load(const host::Unit& unit, config::UnitDeclaration declared) {
     auto& followed = units_[unit.name];
     followed.repairs = std::move(declared.repairs);
+    followed.refusal = declared.fault;
     if (declared.fault.empty())
         followed.declared = std::move(declared.service);
     else
@@ -133,6 +136,7 @@ void FollowedUnits::change(const host::Unit& unit) {
         followed.open_ports.clear();
         followed.port = 0;
         followed.looks = 0;
+        followed.no_port.clear();
         const bool is_told = has_failed(unit) && !followed.ids.empty();
         if (is_told && std::has_single_bit(++followed.failures)) {
             complain(followed,
@@ -183,14 +187,16 @@ bool FollowedUnits::take_ports(const std::string& name, const std::set<std::uint
     const bool is_settled = !ports.empty() && ports == followed.ports;
     followed.ports = ports;
     const auto set_port = "set it with 'roster register --unit " + name + " --port PORT'";
-    if (++followed.looks == looks_before_complaint && ports.empty())
-        complain(followed, name + " is not registered: it listens on no port; " + set_port);
+    if (++followed.looks == looks_before_complaint && ports.empty()) {
+        followed.no_port = name + " is not registered: it listens on no port; " + set_port;
+        complain(followed, followed.no_port);
+    }
     if (!is_settled) return false;
     followed.port = ports.size() == 1 ? *ports.begin() : 0;
     if (followed.port == 0) {
-        complain(followed,
-                 name + " is not registered: it listens on the ports " + join(ports) + "; " +
-                     set_port);
+        followed.no_port =
+            name + " is not registered: it listens on the ports " + join(ports) + "; " + set_port;
+        complain(followed, followed.no_port);
     }
     refresh(name);
     return true;
@@ -202,8 +208,10 @@ bool FollowedUnits::take_open_ports(const std::string& name, const std::set<std:
     auto& followed = found->second;
     followed.open_ports = ports;
     refresh(name);
-    if (followed.lacks_container && ++followed.looks == container_looks_before_complaint)
-        complain(followed, name + " is not registered: its container has not opened the port yet");
+    if (followed.lacks_container && ++followed.looks == container_looks_before_complaint) {
+        followed.no_port = name + " is not registered: its container has not opened the port yet";
+        complain(followed, followed.no_port);
+    }
     return !followed.lacks_container;
 }
 
@@ -293,6 +301,7 @@ std::vector<ServiceDefinition> FollowedUnits::services_of(const std::string& nam
 void FollowedUnits::offer(const std::string& name, Followed& followed) {
     std::set<std::string> ids;
     std::vector<ServiceDefinition> complete;
+    followed.clash.clear();
     followed.lacks_port = false;
     followed.lacks_container = false;
     const bool awaits_container = starts_container(*followed.unit);
@@ -300,9 +309,9 @@ void FollowedUnits::offer(const std::string& name, Followed& followed) {
     for (auto& service : services_of(name, followed)) {
         const auto [owner, is_new] = owners_.emplace(service.id, name);
         if (owner->second != name || !ids.insert(service.id).second) {
-            complain(followed,
-                     "service \"" + service.id + "\" of " + name +
-                         " is not registered: " + owner->second + " has one with this id");
+            followed.clash = "service \"" + service.id + "\" of " + name +
+                             " is not registered: " + owner->second + " has one with this id";
+            complain(followed, followed.clash);
             continue;
         }
         has_any_port = has_any_port || service.port == 0;
@@ -352,6 +361,30 @@ void FollowedUnits::withdraw(Followed& followed, const std::set<std::string>& ke
         owners_.erase(id);
         is_id_free_ = true;
     }
+}
+
+// A unit that does not run would offer nothing anyway. One without any port may still be starting.
+Problems FollowedUnits::problems() const {
+    Problems all;
+    for (const auto& entry : units_) {
+        const auto& followed = entry.second;
+        const auto add = [&](const char* kind, const std::string& text, bool is_harmful) {
+            if (text.empty()) return;
+            all.push_back({.name = kind,
+                           .text = text,
+                           .severity = is_harmful ? Severity::problem : Severity::notice,
+                           .about = entry.first,
+                           .next_here = "systemctl cat " + shell_word(entry.first)});
+        };
+        add("unit_refused", followed.refusal, is_active(followed.unit));
+        if (!is_active(followed.unit)) continue;
+        add("unit_id_taken", followed.clash, true);
+        if (followed.lacks_port || followed.lacks_container)
+            add("unit_without_port",
+                followed.no_port,
+                followed.lacks_port && !followed.ports.empty());
+    }
+    return all;
 }
 
 void FollowedUnits::complain(Followed& followed, std::string complaint) {

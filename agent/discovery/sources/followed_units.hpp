@@ -64,6 +64,7 @@ public:
     bool take_open_ports(const std::string& name, const std::set<std::uint16_t>& ports);
 
     UnitOrders take_orders();
+    [[nodiscard]] Problems problems() const;
 
 private:
     struct Followed {
@@ -75,6 +76,9 @@ private:
         std::uint32_t failures = 0;
         std::string failure;    // since it was last active; empty: it has not failed
         std::string complaint;  // the last one
+        std::string refusal;    // why its files are not in use
+        std::string clash;      // why it cannot have an id
+        std::string no_port;    // why its port is not known
 
         bool lacks_port = false;        // of a service
         std::uint16_t port = 0;         // as found

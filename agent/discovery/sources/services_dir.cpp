@@ -1,10 +1,13 @@
 #include "agent/discovery/sources/services_dir.hpp"
 
 #include "agent/base/config/file.hpp"
+#include "agent/base/model/shell_word.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -119,10 +122,9 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
         if (directory.empty()) return;
         const int descriptor = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
         if (descriptor < 0) {
-            coord::logger("agent.services_dir")
-                .error("directory not watched path={} why=\"{}\"",
-                       directory.string(),
-                       std::strerror(errno));
+            unwatched.raise(fmt::format("directory not watched path={} why=\"{}\"",
+                                        directory.string(),
+                                        std::strerror(errno)));
             return;
         }
         inotify.assign(descriptor);
@@ -227,19 +229,19 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
                 present.insert(entry->path().string());
         }
         if (error && error != std::errc::no_such_file_or_directory && !directory.empty()) {
-            coord::logger("agent.services_dir")
-                .warn("directory not read path={} why=\"{}\"", directory.string(), error.message());
+            unread.raise(fmt::format(
+                "directory not read path={} why=\"{}\"", directory.string(), error.message()));
             is_readable = false;
             is_all_due = true;
             return;  // Keeps the declarations: an unreadable directory does not mean that its files are gone.
         }
         is_readable = true;
+        if (present.size() <= files_max) unread.clear();
         if (present.size() > files_max) {
             is_all_due = true;  // When files are removed, others may take their place.
-            coord::logger("agent.services_dir")
-                .warn("too many files, ignoring the last ones files={} limit={}",
-                      present.size(),
-                      files_max);
+            unread.raise(fmt::format("too many files, ignoring the last ones files={} limit={}",
+                                     present.size(),
+                                     files_max));
             present.erase(std::next(present.begin(), files_max), present.end());
         }
         std::erase_if(files, [&](const auto& file) { return !present.contains(file.first); });
@@ -320,6 +322,8 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
     std::optional<Clock::time_point> first_event;  // since the files were last read
     Files files;
     bool is_readable = true;
+    coord::Fault unwatched{"agent.services_dir", "directory_not_watched", coord::Severity::notice};
+    coord::Fault unread{"agent.services_dir", "directory_not_read", coord::Severity::problem};
     std::vector<std::string> complaints;  // as last logged
     std::optional<config::ServicesFile>
         told;                 // the last argument of the callback; empty before start()
@@ -358,6 +362,21 @@ std::string ServicesDir::find_errors() const {
     std::string errors;
     for (const auto& [file, declared] : state_->files) errors += declared.error;
     return errors;
+}
+
+Problems ServicesDir::problems() const {
+    Problems all;
+    for (const auto& [file, declared] : state_->files) {
+        if (declared.error.empty()) continue;
+        all.push_back(
+            {.name = "file_refused",
+             .text = "a file is refused: " + declared.error.substr(0, declared.error.find('\n')),
+             .about = file,
+             .next_here = "roster validate " + shell_word(file)});
+    }
+    for (const auto& complaint : state_->complaints)
+        all.push_back({"declaration_ignored", complaint, Severity::notice, complaint});
+    return all;
 }
 
 void ServicesDir::stop() { state_->stop(); }

@@ -11,6 +11,7 @@
 //          files are read.
 
 #include "agent/base/config/settings/services.hpp"
+#include "agent/base/model/problem.hpp"
 
 #include <boost/asio/io_context.hpp>
 
@@ -44,6 +45,7 @@ public:
     [[nodiscard]] bool is_whole() const;
     // The faults in the files now, a line each: "web.toml:3: …"; empty: nothing.
     [[nodiscard]] std::string find_errors() const;
+    [[nodiscard]] Problems problems() const;
     void stop();
 
 private:

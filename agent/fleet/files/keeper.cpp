@@ -2,6 +2,7 @@
 
 #include "agent/base/host/async_mutex.hpp"
 #include "agent/base/host/root_helper.hpp"
+#include "agent/base/model/shell_word.hpp"
 #include "agent/fleet/files/install.hpp"
 #include "agent/fleet/files/rollout.hpp"
 #include "agent/fleet/files/root_install.hpp"
@@ -447,6 +448,28 @@ coord::Task<void> Keeper::perform(std::shared_ptr<jobs::ClaimedTask> claimed) {
 
 coord::Task<void> Keeper::resume(std::shared_ptr<jobs::ClaimedTask> claimed) {
     return perform(std::move(claimed));
+}
+
+Problems Keeper::problems() const {
+    Problems all;
+    for (const auto& [name, set] : state_->sets) {
+        Problem problem{.about = name, .next = "roster files status " + shell_word(name)};
+        if (!set->report.error.empty()) {
+            problem.name = "files_behind";
+            problem.text = "it cannot take the files \"" + name + "\": " + set->report.error;
+            const bool is_off = state_->engine.check_enabled().failed();
+            problem.severity = is_off ? Severity::notice : Severity::problem;
+            all.push_back(problem);
+        }
+        if (!set->report.edits.empty()) {
+            problem.name = "files_edited";
+            problem.text =
+                "the files \"" + name + "\" differ from their version: " + set->report.edits;
+            problem.severity = Severity::notice;
+            all.push_back(problem);
+        }
+    }
+    return all;
 }
 
 std::vector<coord::Metric> Keeper::metrics() const { return state_->metrics.read(); }

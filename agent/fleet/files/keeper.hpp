@@ -56,6 +56,7 @@ public:
     coord::Task<void> resume(std::shared_ptr<jobs::ClaimedTask> claimed) override;
 
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] Problems problems() const;
 
 private:
     struct State;

@@ -50,6 +50,8 @@ struct StoredVersion {
 
 class VersionStore {
 public:
+    static constexpr bool has_no_problems = true;
+
     // It does nothing unless `engine` has a cache. Call nothing but start() and stop() then.
     VersionStore(coord::Client& client, jobs::JobEngine& engine, VersionStoreOptions options);
     ~VersionStore();

@@ -8,6 +8,7 @@
 #include "agent/fleet/jobs/host_choice.hpp"
 #include "agent/fleet/jobs/job_cache.hpp"
 #include "agent/fleet/jobs/own_progress.hpp"
+#include "agent/fleet/jobs/stuck_jobs.hpp"
 #include "agent/fleet/jobs/task_receiver.hpp"
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
@@ -338,6 +339,13 @@ bool JobEngine::is_performing(Number number) const {
     return state_->receiver.is_performing(number);
 }
 OwnProgress& JobEngine::progress() const { return state_->progress; }
+
+Problems JobEngine::problems() const {
+    auto all = state_->progress.problems();
+    if (state_->dispatcher && state_->knows_hosts)
+        add_problems(all, find_stuck_jobs(state_->cache->index(), state_->options.clock_ms()));
+    return all;
+}
 
 std::vector<coord::Metric> JobEngine::metrics() const {
     auto all = state_->receiver.metrics();

@@ -79,6 +79,7 @@ public:
     [[nodiscard]] OwnProgress& progress() const;
 
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] Problems problems() const;
 
 private:
     struct State;

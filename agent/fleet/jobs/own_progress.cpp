@@ -55,6 +55,10 @@ bool OwnProgress::put(const std::string& name, Progress progress, Liveness liven
 
 bool OwnProgress::end(const std::string& name, ProgressState result, int process) {
     constexpr unsigned whole = 100;
+    if (result == ProgressState::failed)
+        failing_parts_.failed(name, process, Clock::now());
+    else
+        failing_parts_.ended(name);
     const auto found = entries_.find(progress_path({name, node_}));
     if (found == entries_.end()) return false;
     auto progress = found->second.progress;
@@ -64,6 +68,8 @@ bool OwnProgress::end(const std::string& name, ProgressState result, int process
     if (result == ProgressState::done) progress.percent = whole;
     return put(name, std::move(progress), {});
 }
+
+Problems OwnProgress::problems() const { return failing_parts_.problems(Clock::now(), is_alive); }
 
 bool OwnProgress::has_room_for(const std::string& path) const {
     if (entries_.size() >= own_progress_max) return false;

@@ -9,6 +9,7 @@
 
 #include "agent/fleet/jobs/job.hpp"
 #include "agent/fleet/jobs/progress.hpp"
+#include "agent/fleet/shares/failing_parts.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/reconciler.hpp"
 
@@ -46,6 +47,8 @@ public:
     // there is no such progress.
     bool end(const std::string& name, ProgressState result, int process = 0);
 
+    [[nodiscard]] Problems problems() const;
+
     void on_session_state(coord::SessionState state);
     void stop();
 
@@ -70,6 +73,7 @@ private:
     std::string node_;
     std::function<bool(Number)> is_performing_;
     std::map<std::string, Entry> entries_;  // by path
+    shares::FailingParts failing_parts_;
     boost::asio::steady_timer tick_;
     bool is_ticking_ = false;
     bool has_adopted_ = false;

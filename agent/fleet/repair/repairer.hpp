@@ -45,6 +45,8 @@ struct RepairHooks {
 
 class Repairer {
 public:
+    static constexpr bool has_no_problems = true;  // Observation reports its failures
+
     Repairer(coord::Client& client,
              gate::Gate& gate,
              RepairHooks hooks,

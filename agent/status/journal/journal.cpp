@@ -3,6 +3,7 @@
 #include "coord/base/log.hpp"
 
 #include <boost/asio/post.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cassert>
@@ -185,14 +186,11 @@ void Journal::written(std::size_t entries, const std::string& failure) {
     in_flight_ = 0;
     is_waiting_ = false;
     stopped_.set(has_failed ? 1 : 0);
-    if (std::exchange(has_failed_, has_failed) != has_failed) {
-        if (has_failed)
-            coord::logger("agent.journal")
-                .error("the journal cannot be written: it goes on as soon as it can why=\"{}\"",
-                       failure);
-        else
-            coord::logger("agent.journal").info("the journal is written again");
-    }
+    if (has_failed)
+        fault_.raise(fmt::format(
+            "the journal cannot be written: it goes on as soon as it can why=\"{}\"", failure));
+    else if (fault_.clear())
+        coord::logger("agent.journal").info("the journal is written again");
     forget_oldest();
     if (unwritten_ > 0) write_soon(has_failed ? retry_pause : write_pause);
 }

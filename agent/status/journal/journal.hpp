@@ -13,6 +13,7 @@
 #include "agent/status/journal/segments.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -48,6 +49,8 @@ using NewsSubscriber = std::function<void(const std::shared_ptr<const News>&)>;
 
 class Journal {
 public:
+    static constexpr bool raises_faults = true;
+
     Journal(boost::asio::io_context& io, boost::asio::thread_pool& disk, JournalOptions options);
     ~Journal();
     Journal(const Journal&) = delete;
@@ -98,7 +101,7 @@ private:
     coord::Awaited<bool> loaded_;
     bool is_loaded_ = false;
     bool is_waiting_ = false;  // for timer_
-    bool has_failed_ = false;
+    coord::Fault fault_{"agent.journal", "journal_failing", coord::Severity::notice};
     std::int64_t since_ms_ = 0;
     std::uint64_t revision_ = 0;
     // The newest note of the last run. Its time counts too, because indexes begin anew when the core

@@ -39,6 +39,8 @@ struct NotesOptions {
 
 class Notes {
 public:
+    static constexpr bool has_no_problems = true;
+
     Notes(coord::Client& client, Journal& journal, NotesOptions options);
     ~Notes();
     Notes(const Notes&) = delete;

@@ -8,11 +8,16 @@
 #include <array>
 #include <chrono>
 #include <cstdlib>
+#include <tuple>
 
 namespace agent::overview {
 namespace {
 
 constexpr std::int64_t second_ms = 1000;
+
+constexpr const char* disk_fills = "disk_nearly_full";
+constexpr const char* certificate_ends = "certificate_ending";
+constexpr const char* backup_is_late = "backup_overdue";
 
 // Free space must grow by as much before a disk no longer counts as nearly full.
 constexpr std::uint64_t spare_percent = 2;
@@ -33,7 +38,7 @@ void note_disks(const HostNotes& notes, const Conditions& before, Conditions& to
         to.emplace(disk_is_full, "the disk of its data has no room for the core");
     for (const auto& disk : notes.disks) {
         auto text = "the disk of " + disk.path + " is nearly full";
-        const auto known = before.find(std::string(disk_fills));
+        const auto known = before.find(disk_fills);
         const bool was_so = known != before.end() && known->second == text;
         if (room_on(disk) == Room::none) continue;
         if (room_on(was_so ? with_spare(disk) : disk) == Room::enough) continue;
@@ -43,19 +48,12 @@ void note_disks(const HostNotes& notes, const Conditions& before, Conditions& to
 
 // At the cluster's own limit the difference may be measured as 0 and as 2 seconds in turn.
 void note_clock(const HostNotes& notes, const Conditions& before, Conditions& to) {
-    const bool was_wrong = before.contains(std::string(clock_is_wrong));
+    const bool was_wrong = before.contains(clock_is_wrong);
     const auto limit = (was_wrong ? 3 : 5) * second_ms;
     if (std::abs(notes.clock_ahead_ms) < limit) return;
     to.emplace(clock_is_wrong,
                notes.clock_ahead_ms > 0 ? "its clock is ahead of the core's"
                                         : "its clock is behind the core's");
-}
-
-void note_sinks(const HostNotes& notes, Conditions& to) {
-    if (notes.failing_sinks.empty()) return;
-    auto names = notes.failing_sinks;
-    std::sort(names.begin(), names.end());
-    to.emplace(sink_fails, fmt::format("sinks fail: {}", fmt::join(names, ", ")));
 }
 
 // The certificates of a cluster's own authority are renewed long before.
@@ -90,6 +88,37 @@ void note_backup(const HostNotes& notes, Conditions& to) {
         to.emplace(backup_is_late, "it has saved no backup of the core for two intervals");
 }
 
+Problems as_problems(const Conditions& conditions, std::int64_t since_ms) {
+    constexpr std::array wrong{
+        disk_is_full, clock_is_wrong, sink_fails, configuration_is_refused, repair_has_failed};
+    Problems problems;
+    for (const auto& [name, text] : conditions) {
+        const bool is_wrong = std::find(wrong.begin(), wrong.end(), name) != wrong.end();
+        problems.push_back({.name = name,
+                            .text = text,
+                            .severity = is_wrong ? Severity::problem : Severity::soon,
+                            .since_ms = since_ms});
+    }
+    return problems;
+}
+
+// The last line stands for all that find no room.
+void limit_problems(Problems& problems) {
+    if (problems.size() > problems_max) {
+        const auto more = problems.size() - problems_max + 1;
+        problems.resize(problems_max);
+        problems.back() = {.name = "more_problems",
+                           .text =
+                               "its agent knows of " + std::to_string(more) + " more: see its log",
+                           .severity = problems.back().severity};
+    }
+    for (auto& problem : problems) {
+        for (auto* text : {&problem.text, &problem.about, &problem.service})
+            *text = valid_utf8(*text, problem_bytes_max);
+        if (problem.next.size() > problem_bytes_max) problem.next.clear();
+    }
+}
+
 }  // namespace
 
 double find_metric(const std::vector<coord::Metric>& metrics, std::string_view name) {
@@ -102,20 +131,43 @@ Conditions note_conditions(const HostNotes& notes, const Conditions& before) {
     Conditions now;
     note_disks(notes, before, now);
     note_clock(notes, before, now);
-    note_sinks(notes, now);
     note_certificates(notes, now);
     note_backup(notes, now);
-    if (!notes.refused.empty())
-        now.emplace(configuration_is_refused, "its configuration is refused: " + notes.refused);
-    if (!notes.failed_repair.empty()) now.emplace(repair_has_failed, notes.failed_repair);
-    for (auto& [name, text] : now) text = valid_utf8(text, condition_bytes_max);
     return now;
 }
 
-bool is_wrong_now(std::string_view condition) {
-    constexpr std::array wrong{
-        disk_is_full, clock_is_wrong, sink_fails, configuration_is_refused, repair_has_failed};
-    return std::find(wrong.begin(), wrong.end(), condition) != wrong.end();
+Problems list_problems(const Conditions& conditions,
+                       Problems of_parts,
+                       const Problems& before,
+                       std::int64_t now_ms) {
+    auto all = as_problems(conditions, 0);
+    std::sort(of_parts.begin(), of_parts.end(), [](const auto& a, const auto& b) {
+        return std::tie(a.name, a.about, a.text) < std::tie(b.name, b.about, b.text);
+    });
+    add_problems(all, of_parts);
+    all.erase(std::unique(all.begin(), all.end()), all.end());
+    std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+        return a.severity < b.severity;
+    });
+    limit_problems(all);
+    for (auto& problem : all) {
+        const auto known = std::find_if(
+            before.begin(), before.end(), [&](const auto& one) { return one.is_same(problem); });
+        problem.since_ms = known == before.end() ? now_ms : known->since_ms;
+    }
+    return all;
+}
+
+Conditions sum_up(const Problems& problems) {
+    Conditions conditions;
+    for (const auto& problem : problems)
+        if (conditions.size() < conditions_max)
+            conditions.emplace(problem.name, valid_utf8(problem.text, condition_bytes_max));
+    return conditions;
+}
+
+Problems problems_of(const NodeRecord& host, std::int64_t since_ms) {
+    return host.problems.empty() ? as_problems(host.conditions, since_ms) : host.problems;
 }
 
 }  // namespace agent::overview

@@ -1,12 +1,13 @@
 #pragma once
-// Finds faults of a host itself, and faults that it will soon have, in fixed words.
+// Finds faults of a host itself, and lists them with the problems of the agent's parts.
 //
-// Fed by:  HostWatch, with what it reads every ten seconds.
-// Read by: Registrar, which publishes it with the node; Picture, on every agent.
+// Fed by:  HostWatch.
+// Read by: Registrar, which publishes the list with the node; Picture, on every agent.
 // Thread:  any; pure functions.
 // Holds:   a text has no figures that change all the time, and a condition near its limit does not
 //          come and go: so the node's znode is rarely written.
 
+#include "agent/base/model/service.hpp"
 #include "agent/status/overview/host_facts.hpp"
 #include "coord/base/metrics.hpp"
 
@@ -18,25 +19,16 @@
 
 namespace agent::overview {
 
-using Conditions = std::map<std::string, std::string>;  // texts by their names below
+using Conditions = std::map<std::string, std::string>;  // texts by the names of problems
 
-inline constexpr std::string_view disk_is_full = "disk_full";
-inline constexpr std::string_view disk_fills = "disk_nearly_full";
-inline constexpr std::string_view clock_is_wrong = "clock_wrong";
-inline constexpr std::string_view sink_fails = "sink_failing";
-inline constexpr std::string_view configuration_is_refused = "configuration_refused";
-inline constexpr std::string_view repair_has_failed = "repair_failed";
-inline constexpr std::string_view certificate_ends = "certificate_ending";
-inline constexpr std::string_view backup_is_late = "backup_overdue";
+using agent::disk_is_full;
+using agent::repair_has_failed;
 
 struct HostNotes {
     std::vector<Disk> disks = {};
-    std::int64_t clock_ahead_ms = 0;  // of the core's clock; negative: behind
-    std::vector<std::string> failing_sinks = {};
-    std::string refused = {};                 // the first error of a configuration not in use
+    std::int64_t clock_ahead_ms = 0;          // of the core's clock; negative: behind
     std::vector<coord::Metric> metrics = {};  // for certificates, backups and the core's disk
     std::int64_t now_ms = 0;                  // since 1970
-    std::string failed_repair = {};           // of something that is not a registered instance
 };
 
 // Returns 0 if there is none of this name.
@@ -45,7 +37,16 @@ double find_metric(const std::vector<coord::Metric>& metrics, std::string_view n
 // `before`: the result of the last call.
 Conditions note_conditions(const HostNotes& notes, const Conditions& before);
 
-// Whether it is a problem now; otherwise it will be one. Names of later releases are not.
-bool is_wrong_now(std::string_view condition);
+// Returns the conditions and the problems of the parts as they are published: the worst first, within
+// their limits, and each with the time at which it began. `before`: the result of the last call.
+Problems list_problems(const Conditions& conditions,
+                       Problems of_parts,
+                       const Problems& before,
+                       std::int64_t now_ms);
+// For NodeRecord::conditions.
+Conditions sum_up(const Problems& problems);
+
+// Returns the problems of a host of any release. `since_ms` is for those that have no time.
+Problems problems_of(const NodeRecord& host, std::int64_t since_ms = 0);
 
 }  // namespace agent::overview

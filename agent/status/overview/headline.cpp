@@ -35,6 +35,13 @@ std::string of_services(const Overview& overview) {
         return name_some(down, overview.down) +
                (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
                " no instance in service.";
+    std::vector<std::string> harmed;
+    for (const auto& line : overview.wrong)
+        if (line.subject == Subject::service && !line.problem.empty() &&
+            std::find(harmed.begin(), harmed.end(), line.name) == harmed.end())
+            harmed.push_back(line.name);
+    if (!harmed.empty())
+        return name_some(harmed) + (harmed.size() == 1 ? " has" : " have") + " a problem.";
     std::vector<std::string> planned;
     for (const auto& line : overview.on_purpose)
         if (line.subject == Subject::service && line.level == Level::down)

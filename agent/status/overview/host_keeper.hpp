@@ -35,6 +35,8 @@ struct HostKeeperOptions {
 
 class HostKeeper {
 public:
+    static constexpr bool has_no_problems = true;
+
     HostKeeper(coord::Client& client,
                bulletins::BulletinStore& bulletins,
                HostKeeperOptions options);

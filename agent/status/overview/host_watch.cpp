@@ -1,6 +1,7 @@
 #include "agent/status/overview/host_watch.hpp"
 
 #include "agent/base/net/within.hpp"
+#include "coord/base/log.hpp"
 #include "coord/proto/error.hpp"
 
 #include <boost/asio/co_spawn.hpp>
@@ -15,14 +16,25 @@ namespace agent::overview {
 namespace {
 
 constexpr std::chrono::seconds look_at_host_every{10};
+constexpr std::chrono::seconds ask_parts_every{1};
 constexpr std::chrono::seconds disks_answer_within{2};
 constexpr std::chrono::seconds asked_looks_every{1};
+
+// Logs those of `problems` that `others` lacks.
+void log_problems(std::string_view event, const Problems& problems, const Problems& others) {
+    for (const auto& problem : problems) {
+        const auto is_it = [&](const auto& other) { return other.is_same(problem); };
+        if (std::none_of(others.begin(), others.end(), is_it))
+            coord::logger("agent.problems")
+                .info("{} name={} what=\"{}\"", event, problem.name, problem.text);
+    }
+}
 
 }  // namespace
 
 struct HostWatch::State : std::enable_shared_from_this<State> {
     State(boost::asio::io_context& context, HostWatchOptions given)
-        : io(context), options(std::move(given)), timer(io) {}
+        : io(context), options(std::move(given)), timer(io), parts_timer(io) {}
 
     coord::Task<HostFacts> read() {
         const auto work = [](State* self) -> coord::Task<HostFacts> {
@@ -43,40 +55,71 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
         const auto facts = co_await self->read();
         if (self->is_stopped) co_return;
         self->note(facts);
-        if (self->was_write_refused) coord::spawn(self->io, "try write", try_write(self));
+        if (self->was_write_refused || self->options.doubts_writes())
+            coord::spawn(self->io, "try write", try_write(self));
         self->timer.expires_after(look_at_host_every);
         self->timer.async_wait([self](const auto& cancelled) {
             if (!cancelled) coord::spawn(self->io, "host", look(self));
         });
     }
 
-    // One at a time: without a majority, the core may take long to answer.
+    static void ask_parts(const std::shared_ptr<State>& self) {
+        self->parts_timer.expires_after(ask_parts_every);
+        self->parts_timer.async_wait([self](const auto& cancelled) {
+            if (cancelled || self->is_stopped) return;
+            self->collect();
+            if (self->own.stalled_since_ms) coord::spawn(self->io, "try write", try_write(self));
+            ask_parts(self);
+        });
+    }
+
+    // One at a time: without a majority, the core may never answer.
     static coord::Task<void> try_write(std::shared_ptr<State> self) {
         if (self->is_stopped || !self->options.try_write) co_return;
         if (std::exchange(self->is_trying, true)) co_return;
+        const auto begun_ms = self->options.clock_ms();
+        const auto patience =
+            std::make_shared<boost::asio::steady_timer>(self->io, self->options.write_patience);
+        coord::spawn(self->io, "write", write(self, patience));
+        const auto [cancelled] = co_await patience->async_wait(coord::use_tuple);
+        if (cancelled || !self->is_trying || self->is_stopped || self->own.stalled_since_ms)
+            co_return;
+        self->own.stalled_since_ms = begun_ms;
+        self->options.show(self->own);
+    }
+
+    // A lost connection does not tell whether the core takes writes.
+    static coord::Task<void> write(std::shared_ptr<State> self,
+                                   std::shared_ptr<boost::asio::steady_timer> patience) {
         const auto error = co_await self->options.try_write();
         self->is_trying = false;
+        patience->expires_after({});
+        if (self->is_stopped || error == coord::Errc::connection_loss) co_return;
         self->was_write_refused = error == coord::Errc::system_error;
-        if (!self->is_stopped && self->note_refusal()) self->options.show(self->own);
+        const bool was_stalled = std::exchange(self->own.stalled_since_ms, {}).has_value();
+        if (self->note_refusal() || was_stalled) self->options.show(self->own);
     }
 
     void note(const HostFacts& facts) {
         const HostNotes notes{.disks = facts.disks,
                               .clock_ahead_ms = options.clock_ahead_ms(),
-                              .failing_sinks = options.failing_sinks(),
-                              .refused = options.refused(),
                               .metrics = options.metrics(),
-                              .now_ms = options.clock_ms(),
-                              .failed_repair = options.failed_repair()};
+                              .now_ms = options.clock_ms()};
         does_server_refuse = find_metric(notes.metrics, "roster_coord_refuses_writes") != 0;
-        auto now = note_conditions(notes, own.conditions);
-        const bool has_changed = now != own.conditions;
-        if (has_changed) {
-            own.conditions = now;
-            own.changed_ms = notes.now_ms;
-            options.publish(std::move(now));
-        }
-        if (note_refusal() || has_changed) options.show(own);
+        of_host = note_conditions(notes, of_host);
+        if (note_refusal()) options.show(own);
+        collect();
+    }
+
+    void collect() {
+        auto now = list_problems(of_host, options.problems(), own.problems, options.clock_ms());
+        if (now == own.problems) return;
+        log_problems("ended", own.problems, now);
+        log_problems("found", now, own.problems);
+        own.conditions = sum_up(now);
+        own.problems = std::move(now);
+        options.publish(own.problems);
+        options.show(own);
     }
 
     // Returns whether it has begun or ended.
@@ -90,11 +133,13 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     boost::asio::io_context& io;
     const HostWatchOptions options;
     OwnState own{.node = options.node};
+    Conditions of_host;
     bool does_server_refuse = false;  // this agent's own
     bool was_write_refused = false;   // the last one that was tried
     bool is_trying = false;
     std::chrono::steady_clock::time_point next_asked_look;
     boost::asio::steady_timer timer;
+    boost::asio::steady_timer parts_timer;
     Mounts mounts;  // belongs to the thread below, which ends first
     boost::asio::thread_pool disk{1};
     bool is_stopped = false;
@@ -104,11 +149,16 @@ HostWatch::HostWatch(boost::asio::io_context& io, HostWatchOptions options)
     : state_(std::make_shared<State>(io, std::move(options))) {}
 HostWatch::~HostWatch() { stop(); }
 
-void HostWatch::start() { coord::spawn(state_->io, "host", State::look(state_)); }
+void HostWatch::start() {
+    state_->options.show(state_->own);
+    coord::spawn(state_->io, "host", State::look(state_));
+    State::ask_parts(state_);
+}
 
 void HostWatch::stop() {
     state_->is_stopped = true;
     state_->timer.cancel();
+    state_->parts_timer.cancel();
 }
 
 coord::Task<HostFacts> HostWatch::ask() {
@@ -121,19 +171,17 @@ coord::Task<void> HostWatch::look_now() {
     if (std::chrono::steady_clock::now() < state->next_asked_look) co_return;
     state->next_asked_look = std::chrono::steady_clock::now() + asked_looks_every;
     co_await find_full_disk();
-    co_await State::try_write(state);
+    if (!state->own.stalled_since_ms) co_await State::try_write(state);
 }
 
 coord::Task<std::string> HostWatch::find_full_disk() {
     const auto state = state_;
     const auto facts = co_await state->read();
     if (!state->is_stopped) state->note(facts);
-    const auto full = state->own.conditions.find(std::string(disk_is_full));
-    co_return full == state->own.conditions.end() ? std::string() : full->second;
+    const auto full = state->of_host.find(disk_is_full);
+    co_return full == state->of_host.end() ? std::string() : full->second;
 }
 
-bool HostWatch::has_full_disk() const {
-    return state_->own.conditions.contains(std::string(disk_is_full));
-}
+bool HostWatch::has_full_disk() const { return state_->of_host.contains(disk_is_full); }
 
 }  // namespace agent::overview

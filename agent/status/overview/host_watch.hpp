@@ -1,10 +1,11 @@
 #pragma once
-// Looks at this host every ten seconds, and whenever somebody asks.
+// Collects the problems of this host: those of the agent's parts every second, those of the host
+// itself every ten seconds, and both whenever somebody asks.
 //
-// Fed by:  the host; the agent's metrics, clock, sinks and configuration.
-// Read by: Registrar, which publishes the conditions; Witness and Investigation, which need to know
+// Fed by:  the host; the agent's parts, metrics and clock.
+// Read by: Registrar, which publishes the problems; Witness and Investigation, which need to know
 //          of a full disk; http, for `roster members NODE`, and for the overview, because on a
-//          full disk the conditions may never reach the tree.
+//          full disk the problems may never reach the tree.
 // Thread:  agent. A thread of its own reads the file systems, because they may hang.
 // Fails:   see host_facts. A file system that does not answer within two seconds is left out.
 
@@ -16,6 +17,7 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -31,16 +33,17 @@ struct HostWatchOptions {
     std::filesystem::path data_dir;
     std::function<std::int64_t()> clock_ms;        // milliseconds since 1970
     std::function<std::int64_t()> clock_ahead_ms;  // of the core's clock; negative: behind
-    std::function<std::vector<std::string>()> failing_sinks;
-    std::function<std::string()> refused;  // why the configuration files are not in use
     std::function<std::vector<coord::Metric>()> metrics;
-    std::function<void(Conditions)> publish;
-    std::function<std::string()> failed_repair = [] { return std::string(); };
+    std::function<Problems()> problems;  // of the parts
+    std::function<void(const Problems&)> publish;
     // Gets each change of what this agent knows by itself.
     std::function<void(OwnState)> show = [](const OwnState&) {};
-    // Sends the core a write that changes nothing. Empty on a server, whose metrics tell whether it
-    // takes writes. Others learn that only by trying.
+    // Sends the core a write that changes nothing. Empty on a server that is alone, whose metrics
+    // tell whether it takes writes. Others learn that only by trying.
     std::function<coord::Task<coord::Error>()> try_write = {};
+    // Whether to try that every ten seconds, though nobody asks.
+    std::function<bool()> doubts_writes = [] { return false; };
+    std::chrono::milliseconds write_patience{2'000};
 };
 
 class HostWatch {
@@ -54,7 +57,8 @@ public:
     void stop();
 
     coord::Task<HostFacts> ask();
-    // For somebody who wants to know whether all is well. Looks once a second at most.
+    // For somebody who wants to know whether all is well. Looks once a second at most, and may
+    // take `write_patience`.
     coord::Task<void> look_now();
     // Why nothing can be written here; empty if that is possible.
     coord::Task<std::string> find_full_disk();

@@ -5,6 +5,7 @@
 // Read by: headline(), /v1/roster/overview.
 // Thread:  any; these are values.
 
+#include "agent/base/model/problem.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/status/overview/service_sum.hpp"
 
@@ -54,9 +55,10 @@ struct Core {
 // What an agent knows by itself. It may be unable to write that into the tree.
 struct OwnState {
     std::string node = {};
-    std::map<std::string, std::string> conditions = {};  // see conditions.hpp
-    std::int64_t changed_ms = 0;                         // of the conditions
-    std::optional<std::int64_t> refused_since_ms = {};   // the core has no room for its writes
+    std::map<std::string, std::string> conditions = {};  // as in NodeRecord
+    Problems problems = {};
+    std::optional<std::int64_t> refused_since_ms = {};  // the core has no room for its writes
+    std::optional<std::int64_t> stalled_since_ms = {};  // the core does not answer its writes
 };
 
 struct Overview {

@@ -42,6 +42,11 @@ Line line_of(const catalog::NodeView& host, const std::string& condition) {
     return line_of(host.record.name, condition, host.modified_ms);
 }
 
+std::vector<Line>& list_for(Severity severity, Overview& in) {
+    if (severity == Severity::problem) return in.wrong;
+    return severity == Severity::soon ? in.soon : in.notices;
+}
+
 Line line_of(const bulletins::AbsentHost& host) {
     const auto word = std::string(words(host.why).at(static_cast<std::size_t>(host.why)));
     return {.subject = Subject::host,
@@ -58,6 +63,7 @@ int closeness(const Line& line, const bulletins::Finding& finding) {
     const bool is_summary = finding.hosts > 1;
     if (finding.ended_ms != 0 || line.subject == Subject::core) return 0;
     if (line.subject == Subject::service) {
+        if (!line.problem.empty()) return 0;
         if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
         if (finding.service != line.name) return 0;
         return finding.instance == line.instance ? 3 : is_summary ? 2 : 0;
@@ -111,9 +117,11 @@ void Picture::apply(const catalog::Publication& publication) {
         if (after && !after->instances.empty()) {
             services_[name].view = after;
             changed_.insert(name);
+            if (has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
         } else {
             services_.erase(name);
             noted_.erase(name);
+            nameless_.erase(name);
             changed_.erase(name);
         }
     }
@@ -225,10 +233,8 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
             line.next = "roster members";
             put(to.wrong, std::move(line), to.left_out);
         }
-        for (const auto& [condition, text] : record.conditions) {
-            auto& list = is_wrong_now(condition) ? to.wrong : to.soon;
-            put(list, line_of(*host, text), to.left_out);
-        }
+        if (name != own_.node)
+            add_problems(reader, name, problems_of(record, host->modified_ms), to);
     }
     for (const auto& absent : bulletins_.hosts.absent) {
         if (!sees(reader.sees_host, absent.node) || hosts_.contains(absent.node)) continue;
@@ -240,14 +246,47 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
     }
 }
 
-// Adds what this agent has not been able to write into the tree.
+// A problem that harms one service stands under the name of that service.
+void Picture::add_problems(const Reader& reader,
+                           const std::string& host,
+                           const Problems& problems,
+                           Overview& to) const {
+    for (const auto& problem : problems) {
+        if (!problem.service.empty() && !sees(reader.sees_service, problem.service)) continue;
+        auto line = line_of(host, problem.text, problem.since_ms);
+        line.problem = problem.name;
+        line.about = problem.about;
+        if (!problem.next.empty()) line.next = problem.next;
+        if (!problem.next_here.empty()) line.next = problem.next_here;
+        if (!problem.service.empty()) {
+            line.subject = Subject::service;
+            line.name = problem.service;
+            if (const auto found = services_.find(line.name); found != services_.end()) {
+                line.serving = found->second.sum.serving;
+                line.all = found->second.sum.all;
+            }
+        }
+        put(list_for(problem.severity, to), std::move(line), to.left_out);
+    }
+}
+
+// This agent may be unable to write its problems into the tree.
 void Picture::add_own_host(const Reader& reader, Overview& to) const {
-    if (!sees(reader.sees_host, own_.node)) return;
-    const auto host = hosts_.find(own_.node);
-    for (const auto& [condition, text] : own_.conditions) {
-        if (host != hosts_.end() && host->second->record.conditions.contains(condition)) continue;
-        auto& list = is_wrong_now(condition) ? to.wrong : to.soon;
-        put(list, line_of(own_.node, text, own_.changed_ms), to.left_out);
+    if (sees(reader.sees_host, own_.node)) add_problems(reader, own_.node, own_.problems, to);
+}
+
+void Picture::add_nameless(const Reader& reader, Overview& to) const {
+    for (const auto& name : nameless_) {
+        if (!sees(reader.sees_service, name)) continue;
+        const auto& sum = services_.find(name)->second.sum;
+        auto line = line_of(name, ServiceSum());
+        line.level = Level::trouble;
+        line.serving = sum.serving;
+        line.all = sum.all;
+        line.why = "DNS cannot answer for this name: it needs one label, without dots, of at most "
+                   "63 bytes";
+        line.problem = "no_dns_name";
+        put(to.notices, std::move(line), to.left_out);
     }
 }
 
@@ -259,11 +298,14 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
         line.next = "roster servers";
         put(to.wrong, std::move(line), to.left_out);
     }
-    to.core.refuses_writes = own_.refused_since_ms.has_value();
-    if (own_.refused_since_ms) {
+    const bool is_stalled = is_connected_ && own_.stalled_since_ms;
+    to.core.refuses_writes = is_stalled || own_.refused_since_ms;
+    if (to.core.refuses_writes) {
         Line line{.subject = Subject::core, .name = "core", .level = Level::down};
-        line.why = "it refuses this agent's writes: the disk of a server is full";
-        line.since_ms = *own_.refused_since_ms;
+        line.why = own_.refused_since_ms
+                       ? "it refuses this agent's writes: the disk of a server is full"
+                       : "it does not answer this agent's writes: too few servers store them";
+        line.since_ms = own_.refused_since_ms.value_or(own_.stalled_since_ms.value_or(0));
         line.next = "roster servers";
         put(to.wrong, std::move(line), to.left_out);
     }
@@ -447,6 +489,7 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     add_missed(reader, lines_max, overview);
     add_hosts(reader, overview);
     add_own_host(reader, overview);
+    add_nameless(reader, overview);
     add_core(reader, overview);
     move_planned(reader, overview);
     add_permits(reader, overview);

@@ -41,9 +41,13 @@ public:
     static constexpr std::size_t list_max = 200;
 
     // `question`: decides whether an instance serves, as for DNS.
-    // `clock_ms`: the core's time.
-    explicit Picture(catalog::Question question, std::function<std::int64_t()> clock_ms = {})
-        : question_(std::move(question)), clock_ms_(std::move(clock_ms)) {}
+    // `clock_ms`: the core's time. `has_dns_name`: whether DNS can answer for a service.
+    explicit Picture(catalog::Question question,
+                     std::function<std::int64_t()> clock_ms = {},
+                     std::function<bool(std::string_view)> has_dns_name = {})
+        : question_(std::move(question)),
+          clock_ms_(std::move(clock_ms)),
+          has_dns_name_(std::move(has_dns_name)) {}
 
     void apply(const catalog::Publication& publication);
     // Returns whether that may change the overview.
@@ -88,6 +92,11 @@ private:
     void add_services(const Reader& reader, Overview& to) const;
     void add_missed(const Reader& reader, std::size_t lines_max, Overview& to) const;
     void add_hosts(const Reader& reader, Overview& to) const;
+    void add_problems(const Reader& reader,
+                      const std::string& host,
+                      const Problems& problems,
+                      Overview& to) const;
+    void add_nameless(const Reader& reader, Overview& to) const;
     void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
     void add_advice(Overview& to) const;
@@ -95,6 +104,7 @@ private:
 
     catalog::Question question_;
     std::function<std::int64_t()> clock_ms_;
+    std::function<bool(std::string_view)> has_dns_name_;
     std::int64_t now_ms_ = 0;
     std::int64_t deadline_ms_ = 0;  // the first of all excuses; 0: there is none
     bool has_passed_deadline_ = false;
@@ -104,6 +114,7 @@ private:
     std::set<std::string> changed_;             // services to sum up
     std::set<std::string, std::less<>> noted_;  // services that are not well
     MissedServices expected_;
+    std::set<std::string> nameless_;  // services that DNS cannot answer for
     bulletins::Bulletins bulletins_;
     OwnState own_;
     bool is_connected_ = false;

@@ -32,6 +32,8 @@ struct StuckMasterOptions {
 
 class StuckMaster {
 public:
+    static constexpr bool has_no_problems = true;
+
     StuckMaster(coord::Client& client, StuckMasterOptions options);
     ~StuckMaster();
     StuckMaster(const StuckMaster&) = delete;

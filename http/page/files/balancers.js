@@ -8,18 +8,19 @@ import {read} from './reads.js';
 import {clock, count, number} from './words.js';
 
 const FOLLOWERS_MAX = 6; // in the view of a service
-const FAILING = 'sinks fail: '; // how a host names them in the overview
+const FAILING = 'sinks fail: '; // how release 0.3.0 names them
 
 // Returns "host name" of each failing balancer.
 export function failingBalancers() {
-  const lines = live.overview.Wrong.filter(line => line.Kind === 'host' && line.Why.startsWith(FAILING));
-  return lines.flatMap(line => line.Why.slice(FAILING.length).split(', ').map(name => `${line.Name} ${name}`));
+  const namesIn = line => (line.Why.startsWith(FAILING) ? line.Why.slice(FAILING.length).split(', ') : [line.About]);
+  const lines = live.overview.Wrong.filter(line => line.Problem === 'sink_failing');
+  return lines.flatMap(line => namesIn(line).map(name => `${line.Host} ${name}`));
 }
 
 const followed = services => joined(services.map(name => (name.endsWith('*') ? h('bdi', name) : link('services', name))));
 
 function stateOf(sink) {
-  if (sink.Error) return ['failing', 'failing'];
+  if (sink.Error || sink.Stopped) return ['failing', 'failing'];
   if (sink.Live === 0) return ['warning', 'waiting'];
   if (sink.Live !== sink.Wanted) return ['warning', 'behind'];
   return ['well', sink.Confirmed ? 'live' : 'written'];

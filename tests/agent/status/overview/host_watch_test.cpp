@@ -1,5 +1,6 @@
 #include "agent/status/overview/host_watch.hpp"
 
+#include "coord/base/awaited.hpp"
 #include "coord/proto/error.hpp"
 #include "tests/support/run_until.hpp"
 
@@ -11,6 +12,7 @@ namespace {
 TEST(HostWatch, publishes_conditions_once_and_answers) {
     boost::asio::io_context io;
     std::vector<Conditions> published;
+    Problems of_parts{{"sink_failing", "sinks fail: edge"}};
     HostWatch host(
         io,
         {.node = "host1",
@@ -18,10 +20,9 @@ TEST(HostWatch, publishes_conditions_once_and_answers) {
          .data_dir = "/tmp",
          .clock_ms = [] { return 1; },
          .clock_ahead_ms = [] { return -90'000; },
-         .failing_sinks = [] { return std::vector<std::string>{"edge"}; },
-         .refused = [] { return std::string(); },
          .metrics = [] { return std::vector<coord::Metric>(); },
-         .publish = [&](auto conditions) { published.push_back(std::move(conditions)); }});
+         .problems = [&] { return of_parts; },
+         .publish = [&](const auto& problems) { published.push_back(sum_up(problems)); }});
 
     host.start();
     ASSERT_TRUE(coord::run_until(io, [&] { return !published.empty(); }));
@@ -35,6 +36,10 @@ TEST(HostWatch, publishes_conditions_once_and_answers) {
     EXPECT_EQ(facts.clock_behind_ms, 90'000);
     EXPECT_EQ(facts.clock_ahead_ms, 0);
     EXPECT_FALSE(facts.disks.empty());
+
+    of_parts.clear();
+    ASSERT_TRUE(coord::run_until(io, [&] { return published.size() == 2; }));
+    EXPECT_FALSE(published[1].contains("sink_failing"));
 }
 
 TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
@@ -52,9 +57,8 @@ TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
                     .data_dir = "/tmp",
                     .clock_ms = [] { return 5; },
                     .clock_ahead_ms = [] { return 90'000; },
-                    .failing_sinks = [] { return std::vector<std::string>(); },
-                    .refused = [] { return std::string(); },
                     .metrics = [] { return std::vector<coord::Metric>(); },
+                    .problems = [] { return Problems(); },
                     .publish = [&](const auto&) { has_looked = true; },
                     .show = [&](auto own) { shown = std::move(own); },
                     .try_write = refuse});
@@ -67,6 +71,34 @@ TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
 
     EXPECT_EQ(shown.node, "host1");
     EXPECT_EQ(shown.refused_since_ms, 5);
+}
+
+TEST(HostWatch, shows_a_write_without_an_answer_until_it_has_one) {
+    boost::asio::io_context io;
+    coord::Awaited<bool> answered(io);
+    OwnState shown;
+    const auto write = [&]() -> coord::Task<coord::Error> {
+        co_await answered.wait();
+        co_return coord::Error();
+    };
+    HostWatch host(io,
+                   {.node = "host1",
+                    .version = {},
+                    .data_dir = "/tmp",
+                    .clock_ms = [] { return 5; },
+                    .clock_ahead_ms = [] { return 0; },
+                    .metrics = [] { return std::vector<coord::Metric>(); },
+                    .problems = [] { return Problems(); },
+                    .publish = [](const auto&) {},
+                    .show = [&](auto own) { shown = std::move(own); },
+                    .try_write = write,
+                    .write_patience = std::chrono::milliseconds(1)});
+
+    coord::run_task(io, host.look_now());
+    EXPECT_EQ(shown.stalled_since_ms, 5);
+
+    answered.set(true);
+    EXPECT_TRUE(coord::run_until(io, [&] { return !shown.stalled_since_ms; }));
 }
 
 }  // namespace

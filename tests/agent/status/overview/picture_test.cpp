@@ -1,5 +1,6 @@
 #include "agent/status/overview/picture.hpp"
 
+#include "agent/status/overview/conditions.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -95,7 +96,7 @@ TEST(Picture, shows_once_what_its_own_agent_knows_whether_that_was_written_or_no
     written.conditions = {{"disk_full", "the disk of / is full"}};
     Picture picture({});
     picture.apply(publish("web", {{.node = seen_host}}));
-    picture.apply(OwnState{"host1", written.conditions, 7, 8});
+    picture.apply(OwnState{"host1", written.conditions, problems_of(written, 7), 8});
 
     const auto unwritten = picture.look();
     EXPECT_EQ(names_of(unwritten.wrong), (Names{"core", "host1"}));
@@ -107,7 +108,7 @@ TEST(Picture, shows_once_what_its_own_agent_knows_whether_that_was_written_or_no
     auto step = support::publication(6);
     step.nodes = {{seen_host, support::make_node("host1", "10.0.0.1", written)}};
     picture.apply(step);
-    picture.apply(OwnState{"host1", written.conditions, 7});
+    picture.apply(OwnState{"host1", written.conditions, problems_of(written, 7)});
     EXPECT_EQ(names_of(picture.look().wrong), Names{"host1"});
 }
 
@@ -253,6 +254,35 @@ TEST(Picture, shows_what_is_wrong_with_a_host_and_what_will_be) {
     EXPECT_EQ(overview.wrong.front().why, "sinks fail: edge");
     EXPECT_EQ(overview.wrong.front().next, "roster members 'host 2'");
     EXPECT_EQ(names_of(overview.soon), (Names{"host 2", "host 2"}));
+}
+
+TEST(Picture, shows_a_problem_under_the_service_that_it_harms) {
+    NodeRecord record;
+    record.problems = {
+        {.name = "sink_failing", .service = "web"},
+        {.name = "files_edited", .severity = Severity::notice, .next = "roster files"}};
+    Picture picture({});
+    auto step = publish("web", {{.node = seen_host}});
+    step.nodes.push_back({.after = support::make_node("host2", "10.0.0.2", record)});
+    picture.apply(step);
+
+    const auto overview = picture.look();
+
+    ASSERT_EQ(names_of(overview.wrong), Names{"web"});
+    EXPECT_EQ(overview.wrong.front().host, "host2");
+    EXPECT_EQ(overview.wrong.front().next, "roster members host2");
+    ASSERT_EQ(names_of(overview.notices), Names{"host2"});
+    EXPECT_EQ(overview.notices.front().next, "roster files");
+    EXPECT_TRUE(picture.look({.sees_service = [](auto) { return false; }}).is_well());
+}
+
+TEST(Picture, a_service_without_a_name_in_dns_is_a_notice) {
+    Picture picture({}, {}, [](auto name) { return name == "web"; });
+    picture.apply(publish("web", {{.node = seen_host}}));
+    picture.apply(publish("api.v2", {{.node = seen_host}}));
+
+    EXPECT_EQ(names_of(picture.look().notices), Names{"api.v2"});
+    EXPECT_TRUE(picture.look().is_well());
 }
 
 TEST(Picture, counts_what_finds_no_place_in_a_list) {
