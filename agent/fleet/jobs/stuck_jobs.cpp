@@ -46,7 +46,7 @@ Problems find_stuck_jobs(const JobIndex& index, std::int64_t now_ms) {
                            .text = "job " + id + " (" + job.name + ") " + text,
                            .severity = severity,
                            .about = id,
-                           .next = "roster jobs " + id});
+                           .next = "roster jobs show " + id});
         };
         const std::chrono::milliseconds age(now_ms - entry.job->changed_ms);
         if (const auto why = entry.is_running() ? find_standstill(entry, now_ms) : ""; !why.empty())

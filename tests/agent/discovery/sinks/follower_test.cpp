@@ -88,6 +88,33 @@ TEST_F(FollowerTest, nothing_is_written_before_the_catalog_is_known) {
     EXPECT_EQ(follower_->status().live_since_ms, 7);
 }
 
+TEST_F(FollowerTest, a_failure_is_a_problem_until_an_attempt_succeeds) {
+    applied_.result = coord::failure("no way");
+    publish(1, "web", 1);
+    ASSERT_TRUE(until([&] { return !follower_->problems().empty(); }));
+    EXPECT_EQ(follower_->problems().front().name, agent::sink_fails);
+
+    applied_.result = {};
+    follower_->retry();
+
+    EXPECT_TRUE(until([&] { return follower_->problems().empty(); }));
+}
+
+TEST_F(FollowerTest, a_target_that_lacks_a_change_for_long_is_a_problem) {
+    auto impatient = options();
+    impatient.behind_max = std::chrono::hours(-1);
+    agent::sinks::Follower idle(io_,
+                                support::make_sink("idle", {"web"}),
+                                std::make_unique<RememberingSink>(applied_),
+                                impatient,
+                                metrics_);
+    EXPECT_TRUE(idle.problems().empty());
+
+    idle.take(support::publication(1));
+
+    EXPECT_EQ(idle.problems().at(0).service, "web");
+}
+
 TEST_F(FollowerTest, only_changes_of_what_it_follows_count) {
     publish(1, "web", 1);
     ASSERT_TRUE(until([&] { return follower_->status().live == CatalogIndex{1}; }));

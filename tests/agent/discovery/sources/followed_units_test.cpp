@@ -65,6 +65,19 @@ protected:
     agent::sources::UnitOrders orders_;
 };
 
+TEST_F(FollowedUnits, a_refused_section_is_a_problem_while_its_unit_runs) {
+    agent::config::UnitDeclaration refused;
+    refused.fault = "web.service:7: unknown key";
+
+    units_.load(state("inactive"), refused);
+    EXPECT_EQ(units_.problems().at(0).severity, agent::Severity::notice);
+    change(state("active"));
+    EXPECT_EQ(units_.problems().at(0).severity, agent::Severity::problem);
+
+    units_.load(state("active"), declaration(80));
+    EXPECT_TRUE(units_.problems().empty());
+}
+
 TEST_F(FollowedUnits, a_service_stays_while_repair_holds_its_unit) {
     units_.load(state("active"), declaration(80));
     units_.hold(web, true);

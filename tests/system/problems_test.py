@@ -1,0 +1,132 @@
+#!/usr/bin/python3
+"""What one agent knows to be wrong is in `roster status` on every host, and goes when it is mended."""
+
+import json
+import shlex
+import signal
+import subprocess
+
+import cases
+import machines
+from bare_hosts import BareHosts
+from roster import BINARY, ROOT, fill_disk, pause, wait_until
+
+CONFIGURATION = """
+access_control = "on"
+[[files]]
+set = "site"
+into = {{ "site.conf" = "{folder}/site.conf" }}
+[[sink]]
+name = "nginx"
+kind = "template"
+services = ["web"]
+template = "{root}/packaging/templates/nginx.mustache"
+into = "{folder}/upstreams.conf"
+reload = ["/usr/sbin/nginx", "-c", "{folder}/nginx.conf", "-s", "reload"]
+[[sink]]
+name = "haproxy"
+kind = "haproxy"
+services = ["web", "api"]
+socket = "{folder}/haproxy.sock"
+into = "{folder}/backends.cfg"
+[[sink]]
+name = "blue"
+kind = "exec"
+services = ["db"]
+tags = ["blue"]
+command = ["true"]
+"""
+NGINX = "daemon off; user root; pid {folder}/nginx.pid; error_log {folder}/nginx.log; events {{}}"
+HAPROXY = "global\n stats socket {folder}/haproxy.sock level admin\ndefaults\n timeout connect 1s\n timeout client 1s\n timeout server 1s\n"
+
+
+def status(host):
+    return json.loads(host.roster("status", "--json", fails=None).stdout)
+
+
+def problems(host, section="Wrong"):
+    return {(line["Name"], line["Problem"], line["About"]): line for line in status(host)[section] if line["Problem"]}
+
+
+class Problems(BareHosts):
+    count = 2
+
+    def launch(self, host, *command):
+        process = subprocess.Popen([*host.inside, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.terminate)
+        return process
+
+    def await_problems(self, expected, section="Wrong"):
+        for host in self.hosts:
+            wait_until(f"{host.name} has {expected}", lambda host=host: set(problems(host, section)) == expected, 20, 0.2)
+
+    def test_a_member_reports_them_to_all_hosts(self):
+        server, member = self.hosts
+        folder = member.directory
+        files = folder / "services.d"
+        files.mkdir()
+        (folder / "nginx.conf").write_text(NGINX.format(folder=folder))
+        (folder / "haproxy.cfg").write_text(HAPROXY.format(folder=folder))
+        (folder / "backends.cfg").write_text("")
+        server.configure('access_control = "on"')
+        member.configure(CONFIGURATION.format(folder=folder, root=ROOT))
+        member.start().roster("join", server.start().invite())
+        for name in ("web", "api", "db", "api.v2"):
+            server.roster("register", "--name", name, "--port", "80")
+        (server.directory / "site.conf").write_text("pushed")
+        wait_until("it is pushed", lambda: server.roster("files", "push", "site", server.directory / "site.conf", fails=None).returncode == 0)
+        (folder / "site.conf").write_text("edited")
+        member.roster("reload")
+        (files / "mail.toml").write_text("[[service]]\nnam = 'mail'")
+        share = self.launch(member, BINARY, "share", "index", "--parts", "1", "--", "false")
+        balancers = {("web", "sink_failing", "nginx"), (member.name, "sink_failing", "haproxy")}
+
+        self.await_problems(balancers | {("db", "sink_empty", "blue db"), (member.name, "file_refused", str(files / "mail.toml")),
+                                         (member.name, "share_failing", "index")})
+        self.await_problems({("api.v2", "no_dns_name", ""), (member.name, "files_edited", "site")}, "Notices")
+        for host in self.hosts:
+            for line in [*problems(host).values(), *problems(host, "Notices").values()]:
+                self.assertIn(host.roster(*shlex.split(line["Next"])[1:], fails=None).returncode, (0, 1), line)
+
+        share.terminate()
+        (files / "mail.toml").unlink()
+        server.roster("register", "--name", "db", "--port", "80", "--tag", "blue")
+        programs = [self.launch(member, "nginx", "-c", folder / "nginx.conf"),
+                    self.launch(member, "haproxy", "-f", folder / "haproxy.cfg", "-f", folder / "backends.cfg")]
+        self.await_problems(set())
+        server.roster("status")
+
+        for program in programs:
+            program.terminate()
+        self.await_problems(balancers)
+
+
+class EndedWrites(BareHosts):
+    def test_a_member_notices_that_the_servers_store_nothing(self):
+        for host in self.hosts[:3]:
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=96m", "none", host.directory], check=True)
+            self.addCleanup(subprocess.run, ["umount", "-l", host.directory], check=True)
+        leader, full, stopped, member = (host.start() for host in self.hosts)
+        for host in (full, stopped):
+            host.roster("join", leader.invite("--server"))
+        member.roster("join", leader.invite())
+        wait_until("all three vote", lambda: list(leader.servers().values()) == ["voter"] * 3)
+        wait_until("all is well", lambda: status(member)["Well"])
+
+        def knows():
+            return any(line["Kind"] == "core" for line in status(member)["Wrong"])
+
+        fill_disk(full.directory / "filler", 0)
+        pause(stopped.process)
+        wait_until("writes have ended", lambda: member.roster("kv", "put", "a", "x" * 100_000, fails=None).returncode != 0, 60)
+        self.assertTrue(knows())
+
+        (full.directory / "filler").unlink()
+        stopped.process.send_signal(signal.SIGCONT)
+        wait_until("writes go on", lambda: not knows(), 60)
+
+
+if __name__ == "__main__":
+    machines.enter("nginx", "haproxy")
+    cases.main()
