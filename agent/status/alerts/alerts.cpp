@@ -3,7 +3,9 @@
 #include "agent/base/host/command.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "coord/base/async.hpp"
-#include "coord/base/log.hpp"
+#include "coord/base/fault.hpp"
+
+#include <fmt/format.h>
 
 #include <chrono>
 #include <map>
@@ -56,13 +58,15 @@ struct Alerts::State : std::enable_shared_from_this<State> {
         if (self->is_stopped) co_return;
         if (!ran.failed()) {
             self->sent.add();
+            self->undelivered.clear();
             told();
             co_return;
         }
         self->failed.add();
         self->not_before[key] = Clock::now() + retry_after;
-        coord::logger("agent.alerts")
-            .error("alert not delivered finding=\"{}\" why=\"{}\"", alert.id, ran.why());
+        self->undelivered.raise(
+            fmt::format("alert not delivered finding=\"{}\" why=\"{}\"", alert.id, ran.why()),
+            2 * retry_after);
     }
 
     boost::asio::io_context& io;
@@ -70,6 +74,7 @@ struct Alerts::State : std::enable_shared_from_this<State> {
     std::map<std::string, Clock::time_point> not_before;  // by alert and state
     std::size_t running = 0;
     bool is_stopped = false;
+    coord::Fault undelivered{"agent.alerts", "alerts_failing", coord::Severity::soon};
     coord::MetricSet metrics;
     coord::Counter sent{
         metrics, "roster_alerts_total", "Problems and ends that the command of [alerts] took."};

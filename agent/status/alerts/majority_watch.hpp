@@ -41,6 +41,8 @@ struct MajorityWatchOptions {
 
 class MajorityWatch {
 public:
+    static constexpr bool has_no_problems = true;
+
     static constexpr std::chrono::seconds election_max{5};
 
     MajorityWatch(boost::asio::io_context& io,
