@@ -115,7 +115,7 @@ class Units(InstalledAgent):
         self.host.write("/etc/systemd/system/web.service", "[Service]\nExecStart=/bin/sh -c 'until [ -e /run/listens ]; do sleep 0.05; "
                         "done; rm /run/listens; exec python3 -m http.server --bind 127.0.0.1 --directory /run/www 8080'\n")
         self.configure('[[service]]\nname = "web"\nunit = "web.service"\nport = 8080\n'
-                       '[[service.check]]\nhttp = "http://127.0.0.1:8080/well"\ninterval = "1h"\nstatus = "passing"\nstart_period = "1h"\n'
+                       '[[service.check]]\nhttp = "http://127.0.0.1:8080/well"\ninterval = "1h"\ninitial_status = "passing"\nstart_period = "1h"\n'
                        '[[service.check]]\nttl = "1h"\n')
         self.host.write("/run/www/well", "")
         self.host.run("touch", "/run/listens")
@@ -135,6 +135,11 @@ class Units(InstalledAgent):
 
         wait_until("it passes again", lambda: self.failing() == {})
 
+        with self.subTest("it restarts while there is no agent"):
+            for command in ("stop roster", "restart web", "start roster"):
+                self.host.run("systemctl", *command.split())
+            self.expect_out("does not listen on port 8080")
+
     def test_the_socket_of_systemd_counts(self):
         self.host.write("/etc/systemd/system/web.socket", "[Socket]\nListenStream=8080\n")
         self.host.write("/etc/systemd/system/web.service", "[Service]\nExecStart=/bin/sleep inf\n[X-Roster]\nPort=8080\n")
@@ -142,6 +147,16 @@ class Units(InstalledAgent):
         self.host.run("systemctl", "start", "web")
 
         wait_until("it passes", lambda: self.failing() == {}, 5)
+
+    def test_a_unit_that_closes_its_port_is_out(self):
+        self.host.write("/etc/systemd/system/web.service", "[Service]\nExecStart=/bin/sh -c 'python3 -m http.server --bind 127.0.0.1 8080 & "
+                        "echo $$! >/run/child; exec sleep inf'\n[X-Roster]\nPort=8080\n")
+        self.host.run("systemctl", "start", "roster", "web")
+        wait_until("it passes", lambda: self.failing() == {})
+
+        self.host.run("sh", "-c", "kill $(cat /run/child)")
+
+        self.expect_out("nothing listens on port 8080")
 
 
 if __name__ == "__main__":

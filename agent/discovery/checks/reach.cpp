@@ -55,7 +55,8 @@ Reach judge_reach(const ServiceDefinition& service,
     const bool is_here = own != nullptr || address.is_loopback();
     if (is_name || (!is_here && at.host != node_address)) return {Listening::unknown};
     const auto listeners = network.listeners.find(at.port);
-    if (listeners == network.listeners.end()) return {Listening::nowhere};
+    if (listeners == network.listeners.end())
+        return {Listening::nowhere, fmt::format("nothing listens on port {}", at.port)};
 
     const auto& routed = network.routed_to_loopback;
     const bool reaches_loopback =

@@ -34,7 +34,7 @@ enum class Listening {
 
 struct Reach {
     Listening listening = Listening::there;
-    std::string why = {};  // for `not_there`
+    std::string why = {};  // for `not_there` and `nowhere`
 };
 
 // Where the clients of the service are sent.

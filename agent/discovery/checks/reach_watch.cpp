@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::chrono::milliseconds reach_every{2'000};
 constexpr std::chrono::milliseconds reach_soon{25};  // also the age of a list of sockets at most
-constexpr std::chrono::seconds refused_for{10};
+constexpr std::chrono::seconds refused_for{3};
 constexpr std::size_t reach_problems_max = 4;  // of each kind
 
 bool routes_to_loopback(const std::string& interface) {
@@ -87,10 +87,14 @@ void ReachWatch::look_after(std::chrono::milliseconds pause) {
     });
 }
 
-// Returns the reasons by service id.
-std::map<std::string, std::string> ReachWatch::find_suspects() {
-    std::map<std::string, std::string> suspects;
-    const auto was_silent = std::exchange(silent_, {});
+bool ReachWatch::is_unit_active(const std::string& id) const {
+    const auto check = registrar_.checks().find("systemd:" + id);
+    return check != registrar_.checks().end() && check->second.status.health == Health::passing;
+}
+
+// By service id.
+std::map<std::string, Reach> ReachWatch::find_suspects() {
+    std::map<std::string, Reach> suspects;
     on_loopback_.clear();
     if (registrar_.services().empty()) return suspects;
     const auto& node = registrar_.node().address;
@@ -112,12 +116,13 @@ std::map<std::string, std::string> ReachWatch::find_suspects() {
                  .about = id,
                  .service = service.name});
         }
-        if (now.lost.empty() && !now.listeners.contains(at.port) && !was_silent.contains(id))
-            continue;
+        const bool must_listen = !service.unit.empty() && is_unit_active(id);
+        if (now.lost.empty() && !now.listeners.contains(at.port) && !must_listen) continue;
         auto reach = judge_reach(service, node, now);
         if (reach.listening == Listening::there) seen_open_.insert(at.port);
-        if (reach.listening == Listening::nowhere && was_silent.contains(id)) silent_.insert(id);
-        if (reach.listening == Listening::not_there) suspects[id] = std::move(reach.why);
+        const bool is_closed = reach.listening == Listening::nowhere && must_listen;
+        if (starts_.contains(id)) continue;
+        if (is_closed || reach.listening == Listening::not_there) suspects[id] = std::move(reach);
     }
     return suspects;
 }
@@ -132,7 +137,9 @@ coord::Task<void> ReachWatch::look() {
         faults_.erase(id);
         tell(id);
     }
-    for (const auto& [id, why] : suspects) {
+    std::erase_if(silent_, [&](const auto& id) { return !suspects.contains(id); });
+    for (const auto& [id, reach] : suspects) {
+        const auto& why = reach.why;
         const auto service = registrar_.services().find(id);
         if (is_stopped_ || service == registrar_.services().end()) continue;
         const auto at = published_at(service->second.definition, registrar_.node().address);
@@ -144,7 +151,11 @@ coord::Task<void> ReachWatch::look() {
             attempt.is_accepted = co_await accepts(at);
         }
         attempts_[key] = attempt;
-        if (attempt.is_accepted)
+        const bool is_in_doubt =
+            reach.listening == Listening::nowhere && !seen_open_.contains(at.port);
+        silent_.erase(id);
+        if (is_in_doubt && !attempt.is_accepted) silent_.insert(id);
+        if (attempt.is_accepted || is_in_doubt)
             faults_.erase(id);
         else if (faults_.insert_or_assign(id, why).second)
             coord::logger("agent.checks").warn("cannot be reached service={} why=\"{}\"", id, why);
@@ -203,7 +214,6 @@ coord::Task<std::string> ReachWatch::find_listener_fault(std::string id, bool is
     if (reach.listening == Listening::not_there) co_return reach.why;
     if (is_patient || (is_here && seen_open_.contains(at.port)))
         co_return fmt::format("it has started, but does not listen on port {} yet", at.port);
-    if (is_here) silent_.insert(id);
     co_return std::string();
 }
 
@@ -251,7 +261,7 @@ Problems ReachWatch::problems() const {
         if (found == registrar_.services().end()) continue;
         const auto& service = found->second.definition;
         problems.push_back({.name = "port_closed",
-                            .text = fmt::format("the unit of {} has started, but nothing listens "
+                            .text = fmt::format("the unit of {} is active, but nothing listens "
                                                 "on its port {}",
                                                 id,
                                                 service.port),

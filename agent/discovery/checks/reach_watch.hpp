@@ -62,7 +62,8 @@ private:
 
     void look_after(std::chrono::milliseconds pause);
     coord::Task<void> look();
-    std::map<std::string, std::string> find_suspects();
+    [[nodiscard]] bool is_unit_active(const std::string& id) const;
+    std::map<std::string, Reach> find_suspects();
     const HostNetwork& network();
     coord::Task<bool> accepts(net::HostPort at);
     coord::Task<void> follow_start(std::string id, Time since);
@@ -81,7 +82,7 @@ private:
     // By service id.
     std::map<std::string, Start> starts_;
     std::map<std::string, std::string> faults_;
-    std::set<std::string> silent_;             // they were let in, but nothing listens
+    std::set<std::string> silent_;             // they are answered, but nothing listens
     std::map<std::string, Attempt> attempts_;  // by fault
     Problems on_loopback_;
     std::set<std::string> distant_hosts_;  // a few; only while this host publishes loopback

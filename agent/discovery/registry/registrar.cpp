@@ -111,6 +111,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     asio::steady_timer checks_timer;
     asio::steady_timer outputs_timer;
     asio::steady_timer drains_timer;
+    std::chrono::steady_clock::time_point saved_at;
     bool drains_confirmed = true;
     coord::SessionState session = coord::SessionState::connecting;
     // Nothing is written until then: a drained service must never appear in an answer.
@@ -333,6 +334,10 @@ Registrar::~Registrar() { stop(); }
 void Registrar::start() {
     auto& state = *state_;
     assert(state.owner.here());
+    std::error_code missing;
+    const auto saved = std::filesystem::last_write_time(file_in(state.options.data_dir), missing);
+    if (!missing)
+        state.saved_at = std::chrono::steady_clock::now() - (decltype(saved)::clock::now() - saved);
     const auto lines = state.file.load();
     state.drained_known = !lines.empty();
     for (const auto& fault : state.registrations.restore(lines))
@@ -630,6 +635,8 @@ const std::map<std::string, LocalService>& Registrar::services() const {
 const std::map<std::string, Check>& Registrar::checks() const {
     return state_->registrations.checks();
 }
+
+std::chrono::steady_clock::time_point Registrar::saved_at() const { return state_->saved_at; }
 
 const NodeRecord& Registrar::node() const { return state_->registrations.node(); }
 

@@ -141,6 +141,8 @@ public:
     [[nodiscard]] const std::map<std::string, LocalService>& services() const;           // by id
     [[nodiscard]] const std::map<std::string, Check>& checks() const;                    // by id
     [[nodiscard]] std::set<std::string> checks_of(const std::string& service_id) const;  // ids
+    // When the registrations that start() has restored were last saved; 0: there were none.
+    [[nodiscard]] std::chrono::steady_clock::time_point saved_at() const;
     [[nodiscard]] const NodeRecord& node() const;
     [[nodiscard]] const Drained& drained() const;  // on this host
     // Whether anything is drained on that host, even while its agent is not running.

@@ -51,7 +51,7 @@ void DeclaredServices::start() {
     for (const auto& [id, service] : registrar_.services()) {
         if (service.source == Source::unit) registered.push_back(service.definition);
     }
-    units_.start(registered);
+    units_.start(registered, registrar_.saved_at());
 }
 
 void DeclaredServices::stop() {

@@ -123,7 +123,7 @@ void FollowedUnits::change(const host::Unit& unit) {
     const bool was_active = is_active(followed.unit);
     // A quick restart may be reported as one change.
     const bool is_other_run = was_active && followed.unit->started_us != unit.started_us;
-    const bool is_news = followed.unit || is_listed_;
+    const bool is_news = followed.unit || is_listed_ || unit.started_us > followed_until_us_;
     followed.unit = unit;
     if (is_active(unit))
         followed.failure.clear();

@@ -39,6 +39,8 @@ class FollowedUnits {
 public:
     // Takes a service that a previous process of the agent has registered for a unit.
     void restore(const ServiceDefinition& service);
+    // That process has seen all starts up to this time, and none that came later.
+    void set_followed_until(std::uint64_t monotonic_us) { followed_until_us_ = monotonic_us; }
     // The services of the configuration that have a unit, or a pattern of units.
     void set_rules(std::vector<ServiceDefinition> rules);
     void set_checks(const std::vector<Check>& checks);
@@ -102,6 +104,7 @@ private:
                                                              const Followed& followed) const;
 
     bool is_listed_ = false;  // before, a unit that was not reported is unknown, not gone
+    std::uint64_t followed_until_us_ = 0;
     std::vector<ServiceDefinition> rules_;
     std::map<std::string, Followed> units_;
     std::map<std::string, std::set<std::string>> checks_;   // ids by unit

@@ -37,7 +37,10 @@ SystemdUnits::SystemdUnits(asio::io_context& io, Carry carry)
               .settled = [this] { carry_out(); }}),
       timer_(io) {}
 
-void SystemdUnits::start(const std::vector<ServiceDefinition>& registered) {
+void SystemdUnits::start(const std::vector<ServiceDefinition>& registered,
+                         std::chrono::steady_clock::time_point saved) {
+    const std::int64_t saved_us = saved.time_since_epoch() / std::chrono::microseconds(1);
+    followed_.set_followed_until(static_cast<std::uint64_t>(std::max<std::int64_t>(saved_us, 0)));
     for (const auto& service : registered) followed_.restore(service);
     units_.start();
 }

@@ -27,8 +27,9 @@ public:
 
     SystemdUnits(boost::asio::io_context& io, Carry carry);
 
-    // `registered`: the services that a previous process has registered for units.
-    void start(const std::vector<ServiceDefinition>& registered);
+    // `registered`: the services that a previous process has registered for units, until `saved`.
+    void start(const std::vector<ServiceDefinition>& registered,
+               std::chrono::steady_clock::time_point saved);
     void stop();
     // The services of the configuration that have a unit.
     void set_rules(std::vector<ServiceDefinition> rules);

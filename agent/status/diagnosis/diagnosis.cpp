@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/service.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/url.hpp"
 
@@ -45,6 +46,10 @@ std::string describe_port(const Sighting& saw) {
 Cause diagnose_reach(const Sighting& own, const Outside& outside, const std::string& check) {
     using enum bulletins::FindingKind;
     const auto saw = [&](const std::string& more) { return join_texts(check, "; ", more); };
+    // The instance's own agent has seen where it listens.
+    const auto of_reach = "check " + std::string(reach_check_prefix) + own.instance + ": ";
+    if (check.starts_with(of_reach) && own.port == Port::refused)
+        return {port_blocked, check.substr(of_reach.size())};
     const bool runs = own.process == Process::runs;
     if (own.port == Port::refused && runs)
         return {port_blocked, saw("its process runs, but " + describe_port(own))};

@@ -408,6 +408,19 @@ TEST(FollowedUnitsOfARestart, a_port_that_was_found_is_kept_until_it_is_found_ag
     EXPECT_EQ(units.take_orders().to_register.at(0).port, 8081);
 }
 
+TEST(FollowedUnitsOfARestart, a_start_is_told_only_if_no_agent_has_seen_it) {
+    agent::sources::FollowedUnits units;
+    units.set_followed_until(10);
+    auto unit = state("active");
+    unit.started_us = 9;
+    units.load(unit, declaration(80, "seen"));
+    unit.name = "later.service";
+    unit.started_us = 11;
+    units.load(unit, declaration(81, "later"));
+
+    EXPECT_THAT(units.take_orders().started, testing::ElementsAre(testing::Key("later")));
+}
+
 TEST(FollowedUnitsOfARestart, what_was_registered_stays_until_its_unit_is_known) {
     agent::sources::FollowedUnits units;
     const auto gone = declaration(80, "gone").service;

@@ -174,6 +174,15 @@ TEST(Diagnosis, says_what_repair_has_tried_in_vain) {
     EXPECT_NE(cause.text.find(own.tried), std::string::npos);
 }
 
+TEST(Diagnosis, repeats_where_an_instance_listens) {
+    const Sighting own{.service = "web", .instance = "web-1", .port = Port::refused};
+
+    const auto cause = diagnose({.check = "check _service_reachable:web-1: there", .own = &own});
+
+    EXPECT_EQ(cause.kind, bulletins::FindingKind::port_blocked);
+    EXPECT_EQ(cause.text, "there");
+}
+
 TEST(Diagnosis, reads_the_reports_that_it_writes) {
     const Report report{{{"web", "1", "host1", Port::silent, Process::killed, "oom", "", true},
                          {.host = "host2", .port = Port::open, .is_late = true, .asked = 80}}};
