@@ -47,7 +47,8 @@ bool is_found(const Service& service, const Search& search) {
 agent::overview::Line line_of(Api& api, const Service& service) {
     const auto all = service.view->instances.size();
     const agent::overview::Line well{.name = {}, .level = Level::well, .serving = all, .all = all};
-    return is_all_passing(service) ? well : api.picture.find(service.view->name).value_or(well);
+    const auto& name = service.view->name;
+    return api.picture.is_well(name) ? well : api.picture.find(name).value_or(well);
 }
 
 json::object encode_row(Api& api, const Service& service, const Principal& who) {
@@ -60,6 +61,7 @@ json::object encode_row(Api& api, const Service& service, const Principal& who) 
             {"Level", agent::overview::words(line.level).at(static_cast<std::size_t>(line.level))},
             {"Serving", line.serving},
             {"Of", line.all},
+            {"Expected", line.expected},
             {"Counts", encode_counts(counts_of(service))},
             {"Tags", std::move(tags)},
             {"Host", text(sees_host ? line.host : "")},

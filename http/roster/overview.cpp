@@ -100,7 +100,8 @@ overview::Reader reader_of(const Who& who) {
     };
     return {.sees_service = sees(Resource::service),
             .sees_host = sees(Resource::node),
-            .sees_core = !who->is_hidden(Resource::operations, "")};
+            .sees_core = !who->is_hidden(Resource::operations, ""),
+            .is_here = who->caller.user.has_value()};
 }
 
 // An agent that follows only a part answers itself only if no server does.

@@ -34,10 +34,10 @@ class Advice(BareHosts):
         """Runs each command. One that ends a drain comes last, because it changes the list."""
         commands = {line["Next"] for line in self.lines(host)}
         self.assertTrue(commands)
+        print(host.name, commands)
         for command in sorted(commands, key=lambda command: "undrain" in command):
             program, *arguments = shlex.split(command)
-            self.assertEqual(program, "roster")
-            ran = host.roster(*arguments, fails=None)
+            ran = host.run(host.binary if program == "roster" else program, *arguments)
             # A command that lists a problem may exit with 1. One that cannot run prints only its error.
             self.assertTrue(ran.returncode <= 1 and ran.stdout, f"{host.name}: {command}: {ran.stderr}")
 
@@ -56,16 +56,21 @@ class Advice(BareHosts):
         wait_until("all have joined", lambda: len(server.members()) == 3)
         member.roster("register", "--name", "db", "--port", "5432", "--check-tcp", "127.0.0.1:5432")
         member.roster("register", "--name", "api.v2", "--port", "80")
-        server.roster("expect", "it's missed", "2")
 
         for host in self.hosts:
-            server.roster("drain", "--node", "host2" if host is not member else "host3", "--wait", "0s")
+            server.roster("expect", "--", "-it's missed", "2")
+            server.roster("drain", "--node", "host3" if host is not sparing else "host1", "--wait", "0s")
             wait_until("it shows the drain", lambda host=host: any("undrain" in line["Next"] for line in self.lines(host)))
-            for name in ("host1", "it's missed"):
+            for name in ("api.v2", "db", "-it's missed"):
                 self.await_line(host, name)
+            for owner in ("host1", "host2"):
+                wait_until("it shows the sink", lambda host=host, owner=owner: any(
+                    (line["Problem"], line["Host"]) == ("sink_failing", owner) for line in self.lines(host)), 30, every=0.2)
             self.follow_all_advice(host)
             wait_until("the drain has ended", lambda: not any("undrain" in line["Next"] for line in self.lines(server)))
 
+        server.roster("expect", "billing", "1")
+        self.await_line(member, "billing")
         server.kill()
         for host in (member, sparing):
             self.await_line(host, "core")

@@ -313,6 +313,8 @@ class OneAgent(PageTest):
         browser.wait_text("tbody:has(.mark.notice)", "api.v2")
         self.assertEqual(browser.run(LOST_BARS, "api.v2"), [])
 
+        browser.open(f"{self.url}#/services")
+        browser.wait_texts(NAMES, ["billing", "api.v2"])
         browser.click(f"{NAMES} a", "billing")
 
         browser.find("h1 .mark.failing")

@@ -12,4 +12,9 @@ namespace agent {
 // Returns the text as one word of a shell, in quotes if it needs them.
 std::string shell_word(std::string_view text);
 
+// The same for a command's first argument, which must not be taken for an option.
+inline std::string shell_argument(std::string_view text) {
+    return (text.starts_with('-') ? "-- " : "") + shell_word(text);
+}
+
 }  // namespace agent

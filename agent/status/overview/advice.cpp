@@ -1,5 +1,7 @@
 #include "agent/status/overview/advice.hpp"
 
+#include "agent/base/model/shell_word.hpp"
+
 namespace agent::overview {
 namespace {
 
@@ -7,19 +9,28 @@ bool can_run(const Terminal& terminal, const Core& core, const Line& line) {
     const auto& command = line.next;
     const bool can_write = core.is_reachable && !core.refuses_writes;
     if (command.starts_with("roster servers")) return terminal.has_server;
-    if (command.starts_with("roster undrain ")) return can_write;
+    if (command.starts_with("roster undrain ") || command.starts_with("roster expect "))
+        return can_write;
+    if (command.starts_with("roster jobs") || command.starts_with("roster files "))
+        return core.is_reachable;
     // Questions for other hosts travel through the tree.
     if (command.starts_with("roster members "))
         return line.host == terminal.host || (terminal.asks_hosts && can_write);
     return true;
 }
 
+std::string choose_command(const Terminal& terminal, const Core& core, const Line& line) {
+    // A service without instances is not found.
+    if (line.next.starts_with("roster services ") && line.all == 0)
+        return "roster journal " + shell_argument(line.name);
+    return can_run(terminal, core, line) ? line.next : "roster members";
+}
+
 }  // namespace
 
 void fit_advice(const Terminal& terminal, Overview& overview) {
     for (auto* lines : {&overview.wrong, &overview.notices, &overview.on_purpose, &overview.soon})
-        for (auto& line : *lines)
-            if (!can_run(terminal, overview.core, line)) line.next = "roster members";
+        for (auto& line : *lines) line.next = choose_command(terminal, overview.core, line);
 }
 
 }  // namespace agent::overview

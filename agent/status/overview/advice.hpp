@@ -18,7 +18,7 @@ struct Terminal {
     bool asks_hosts = false;  // the cluster has an authority: see questions.hpp
 };
 
-// Replaces each command that cannot run there by `roster members`, which runs everywhere.
+// Replaces each command that cannot run there by one that runs everywhere.
 void fit_advice(const Terminal& terminal, Overview& overview);
 
 }  // namespace agent::overview

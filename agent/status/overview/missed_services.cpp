@@ -36,7 +36,7 @@ list_newest(Missed missed, std::size_t max, const MissedServices::NameFilter& se
         }
         const bool has_ended = record.ended_ms != 0 || record.since_ms == 0;
         line.since_ms = has_ended ? missed_since(*stored) : 0;
-        line.next = "roster expect " + shell_word(stored->service) + " 0";
+        line.next = "roster expect " + shell_argument(stored->service) + " 0";
         lines.push_back(std::move(line));
     }
     return lines;

@@ -25,7 +25,7 @@ Line line_of(const std::string& name, const ServiceSum& sum) {
             .why = worst.why,
             .since_ms = worst.since_ms,
             .until_ms = worst.until_ms,
-            .next = "roster services " + shell_word(name),
+            .next = "roster services " + shell_argument(name),
             .is_under_way = sum.is_under_way};
 }
 
@@ -257,7 +257,7 @@ void Picture::add_problems(const Reader& reader,
         line.problem = problem.name;
         line.about = problem.about;
         if (!problem.next.empty()) line.next = problem.next;
-        if (!problem.next_here.empty()) line.next = problem.next_here;
+        if (reader.is_here && !problem.next_here.empty()) line.next = problem.next_here;
         if (!problem.service.empty()) {
             line.subject = Subject::service;
             line.name = problem.service;
@@ -502,6 +502,11 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
         overview.left_out += keep_first(*list, lines_max);
     overview.text = headline(overview);
     return overview;
+}
+
+bool Picture::is_well(std::string_view service) {
+    sum_up_changed();
+    return !noted_.contains(service);
 }
 
 std::optional<Line> Picture::find(const std::string& service, const Reader& reader) {

@@ -31,6 +31,7 @@ struct Reader {
     std::function<bool(std::string_view)> sees_service = {};
     std::function<bool(std::string_view)> sees_host = {};
     bool sees_core = true;
+    bool is_here = true;  // it runs its commands on this agent's host
 };
 
 // The worst check that does not pass; null: all do.
@@ -59,6 +60,8 @@ public:
     bool take_deadline();
 
     [[nodiscard]] Overview look(const Reader& reader = {}, std::size_t lines_max = list_max);
+    // Whether a service that has instances has enough of them, and all are well.
+    [[nodiscard]] bool is_well(std::string_view service);
     // One service, also if it is well; nothing if it has no instances.
     [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
     [[nodiscard]] const bulletins::Bulletins& bulletins() const { return bulletins_; }

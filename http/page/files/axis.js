@@ -2,7 +2,7 @@
 
 import {h} from './dom.js';
 import {SPANS, detailOf, spanMinutes} from './journal.js';
-import {findLosses} from './losses.js';
+import {countAway, findLosses} from './losses.js';
 import {choices, mark} from './parts.js';
 import {clock, minuteOf, now} from './words.js';
 
@@ -102,7 +102,7 @@ function frame(journal, label, shapes) {
 // `entries`: those of the journal about one service or host, which has `present` instances and lacks `missing`.
 export function lane(journal, entries, steady, present, missing = 0) {
   const losses = findLosses(entries, missing);
-  const total = present + losses.filter(({toMs}) => toMs === Infinity).length;
+  const total = present + countAway(losses);
   const first = journal.isRead ? Math.max(0, columnOf(journal.knownFromMs, journal)) : COLUMNS;
   const columns = replay(entries, steady, losses, journal);
   const releases = entries.filter(entry => isRelease(entry) && entry.TimeMs >= journal.fromMs);

@@ -37,5 +37,7 @@ export function findLosses(entries, missing = 0) {
   return [...older, ...absences.filter(({isLost}) => isLost)];
 }
 
+export const countAway = losses => losses.filter(({toMs}) => toMs === Infinity).length;
+
 // How many instances the overview's line says are missing.
-export const missingOf = line => (line ? Math.max(0, Math.max(1, line.Expected ?? 0) - line.Of) : 0);
+export const missingOf = line => (line && !line.Problem ? Math.max(0, Math.max(1, line.Expected ?? 0) - line.Of) : 0);

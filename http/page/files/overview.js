@@ -8,8 +8,8 @@ import {countInstances, group as groupChanges, inWords, recentChanges, verbOf} f
 import {h} from './dom.js';
 import {detailOf, readJournal, readPast} from './journal.js';
 import {isCurrent, live} from './live.js';
-import {findLosses, missingOf} from './losses.js';
-import {TONE_OF_LEVEL, command, inCommon, link, marked, quiet, reason, row, share, since, title} from './parts.js';
+import {countAway, findLosses, missingOf} from './losses.js';
+import {TONE_OF_LEVEL, command, inCommon, link, marked, quiet, reason, reasonOn, row, share, since, title} from './parts.js';
 import {catalogChanges, read} from './reads.js';
 import {readSizes} from './sizes.js';
 import {clock, count, duration, number} from './words.js';
@@ -82,7 +82,7 @@ function story(overview, journal) {
 
 function why(line, census) {
   return [
-    reason(line.Why), line.Kind === 'service' && line.Host && [' ', quiet('on ', link('hosts', line.Host))],
+    line.Kind === 'service' ? reasonOn(line) : reason(line.Why),
     line.UntilMs > 0 && [' ', quiet(`until ${clock(line.UntilMs)}`)],
     census && inCommon(census.Common),
     line.Finding !== 'check_failed' && [...Map.groupBy(line.Evidence, ({Says}) => Says)].slice(0, 3).map(([says, witnesses]) =>
@@ -94,12 +94,13 @@ function why(line, census) {
 function lineRow(line, tone, {journal, censuses, entriesOf}) {
   const isService = line.Kind === 'service';
   const census = isService && censuses.get(line.Name);
-  const all = Math.max(line.Of, line.Expected ?? 0);
-  const missing = line.Level === 'well' ? 0 : missingOf(line);
+  const entries = (isService && entriesOf.get(line.Name)) || [];
+  const all = Math.max(line.Of + countAway(findLosses(entries)), line.Expected ?? 0);
+  const missing = tone === 'drained' ? 0 : missingOf(line);
   return row(COLUMNS, `${line.Kind} ${line.Name}`, [
     marked(tone, nameOf(line)),
     isService && (all ? share(line.Serving, all, tone === 'failing' ? tone : 'plain') : quiet('none')),
-    isService ? lane(journal, entriesOf.get(line.Name) ?? [], census?.Steady, line.Of, missing) : laneSince(journal, tone, line.SinceMs),
+    isService ? lane(journal, entries, census?.Steady, line.Of, missing) : laneSince(journal, tone, line.SinceMs),
     why(line, census),
     since(line.SinceMs),
   ]);
@@ -129,7 +130,7 @@ function recovered(overview, {journal, entriesOf}) {
   const sizeOf = readSizes('sizes', newest.map(([name]) => name));
   return group('Changed lately', newest.map(([name, entries]) => {
     const {Serving, Of = 0} = sizeOf(name) ?? {};
-    const lost = findLosses(entries).filter(({toMs}) => toMs === Infinity).length;
+    const lost = countAway(findLosses(entries));
     const last = entries.at(-1);
     const [tone, words] = verbOf(last);
     return row(COLUMNS, name, [

@@ -61,6 +61,9 @@ export function reason(text) {
   return text && h('bdi', {title: output && text}, output ?? text);
 }
 
+// A line's cause with its host, unless the cause names it.
+export const reasonOn = ({Why, Host}) => [reason(Why), Host && !Why.endsWith(` ${Host})`) && [' ', quiet('on ', link('hosts', Host))]];
+
 export function since(ms) {
   return ms > 0 && h('span.since', h('time', clock(ms)), ' ', quiet(duration(now() - ms)));
 }

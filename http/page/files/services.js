@@ -10,7 +10,7 @@ import {isSameName, readJournal} from './journal.js';
 import {isCurrent, live} from './live.js';
 import {findLosses, missingOf} from './losses.js';
 import {
-  TONE_OF_LEVEL, copyable, facts, filter, inCommon, joined, link, listOptions, listed, loaded, marked, meter, notWell, quiet, reason, section,
+  TONE_OF_LEVEL, copyable, facts, filter, inCommon, joined, link, listOptions, listed, loaded, marked, meter, notWell, quiet, reasonOn, section,
   share, since, table, tags, title, troubleChoice,
 } from './parts.js';
 import {catalogChanges, read} from './reads.js';
@@ -24,13 +24,21 @@ export function serviceTable(services) {
     return [
       service.Name,
       marked(tone, link('services', service.Name)),
-      share(service.Serving, service.Of, tone === 'failing' ? tone : 'plain'),
-      [meter(service.Counts), quiet(notWell(service.Counts))],
-      [reason(service.Why), service.Host && [' ', quiet('on ', link('hosts', service.Host))]],
-      tags(service.Tags),
+      share(service.Serving, Math.max(service.Of, service.Expected ?? 0), tone === 'failing' ? tone : 'plain'),
+      service.Of > 0 && [meter(service.Counts), quiet(notWell(service.Counts))],
+      reasonOn(service),
+      tags(service.Tags ?? []),
       since(service.SinceMs),
     ];
   });
+}
+
+// The catalog has no service without instances, so the overview's lines for them come before its first page.
+function withMissed({Total, Rows}) {
+  const {q = '', offset} = listOptions();
+  const isMissed = line => line.Kind === 'service' && line.Of === 0 && !line.Problem && line.Name.toLowerCase().includes(q.trim().toLowerCase());
+  const missed = offset ? [] : live.overview.Wrong.filter(isMissed).filter(line => !Rows.some(({Name}) => Name === line.Name));
+  return {Total: Total || missed.length, Rows: [...missed, ...Rows]};
 }
 
 function allServices() {
@@ -38,20 +46,22 @@ function allServices() {
   return [
     title(null, 'Services'),
     filter('Filter by name or tag', troubleChoice()),
-    loaded(slot, list => listed(list, 'No service is registered.', serviceTable)),
+    loaded(slot, list => listed(withMissed(list), 'No service is registered.', serviceTable)),
   ];
 }
 
-function summary(service, line, census, losses) {
+function summary(service, lines, census, losses) {
   const lost = losses.filter(({entry, toMs}) => entry && toMs === Infinity).slice(-LOST_MAX);
   const others = service && notWell(service.Counts);
-  const isShort = line && (missingOf(line) > 0 || line.isNotice);
+  const untold = lines.filter(line => line.Problem || missingOf(line) > 0); // No instance's row says these.
   return [
-    service?.Of > 0 && h('p', `${number(service.Serving)} of ${count(service.Of, 'instance')} in service`, others && `; ${others}`,
-      line?.Expected > 0 && `; ${number(line.Expected)} expected`, '.'),
-    isShort && line.Why && h('p', h('bdi', sentence(line.Why)), '.'),
-    lost.map(({entry}) => h('p', h('bdi', entry.ServiceID), ' on ', link('hosts', entry.Node), ` is gone since ${clock(entry.TimeMs)}.`)),
-    isShort && line.Of === 0 && h('p', 'If it is gone on purpose: ', copyable(`roster expect ${asArgument(line.Name)} 0`)),
+    service && h('p', `${number(service.Serving)} of ${count(service.Of, 'instance')} in service`, others && `; ${others}`,
+      service.Expected > 0 && `; ${number(service.Expected)} expected`, '.'),
+    untold.map(({Why, Host, Next}) => [
+      Why && h('p', reasonOn({Why: sentence(Why), Host})),
+      Next.startsWith('roster expect ') && h('p', 'If it is gone on purpose: ', copyable(Next)),
+    ]),
+    lost.map(({entry}) => h('p', h('bdi', entry.ServiceID), ' on ', link('hosts', entry.Node), ` has been gone since ${clock(entry.TimeMs)}.`)),
     census && h('p', inCommon(census.Common)),
   ];
 }
@@ -86,11 +96,11 @@ function about(name, service, list) {
 }
 
 // The overview also knows a service that has no instances, but should.
-function findLine(name) {
-  const {Wrong, Notices = []} = live.overview;
-  const isIt = line => line.Kind === 'service' && isSameName(line.Name, name);
-  const notice = Notices.find(isIt);
-  return Wrong.find(isIt) ?? (notice && {...notice, isNotice: true});
+function findLines(name) {
+  const {Wrong, OnPurpose, Notices = []} = live.overview;
+  const pick = (lines, tone) => lines.filter(line => line.Kind === 'service' && isSameName(line.Name, name))
+    .map(line => ({...line, tone: tone ?? TONE_OF_LEVEL[line.Level]}));
+  return [...pick(Wrong), ...pick(OnPurpose, 'drained'), ...pick(Notices, 'notice')];
 }
 
 function oneService(name) {
@@ -98,13 +108,14 @@ function oneService(name) {
   const journal = readJournal({service: name});
   const service = read('service', `page/services${query({service: name})}`, {when}).value?.Rows[0];
   const slot = read('instances', `page/instances${query({service: name, from: journal.knownFromMs, ...listOptions()})}`, {when});
-  const line = findLine(name);
+  const lines = findLines(name);
+  const missing = missingOf(lines.find(line => !line.Problem && line.tone !== 'drained'));
   const census = slot.value?.Census;
-  const isKnown = Boolean(service || line);
-  const tone = line && !line.isNotice ? TONE_OF_LEVEL[line.Level] : service?.Of > 0 ? TONE_OF_LEVEL[service.Level] : line ? 'notice' : 'unknown';
+  const isKnown = Boolean(service) || lines.length > 0;
+  const tone = lines.find(line => !service || line.tone !== 'notice')?.tone ?? TONE_OF_LEVEL[service?.Level];
   return [
-    title(isCurrent() ? tone : 'unknown', name, summary(service, line, census, findLosses(journal.all, missingOf(line)))),
-    census && (isKnown || journal.all.length > 0) && timeline(journal, census, missingOf(line)),
+    title((isCurrent() && tone) || 'unknown', name, summary(service, lines, census, findLosses(journal.all, missing))),
+    census && (isKnown || journal.all.length > 0) && timeline(journal, census, missing),
     isKnown && slot.value?.Checks && about(name, service, slot.value), // A server of an earlier release sends no checks.
     section('Instances', filter('Filter by id, host, address, tag or version', troubleChoice()),
       loaded(slot, list => listed(list, 'This service has no instances.', rows => instanceTable(rows, 'Service')))),

@@ -16,7 +16,17 @@ bool keeps_advice(const std::string& next, const Terminal& terminal, const Core&
 TEST(Advice, only_servers_are_told_to_list_the_servers) {
     EXPECT_TRUE(keeps_advice("roster servers", {.has_server = true}, {}));
     EXPECT_FALSE(keeps_advice("roster servers", {}, {.is_reachable = true}));
-    EXPECT_TRUE(keeps_advice("roster services web", {}, {}));
+}
+
+TEST(Advice, a_service_without_instances_is_looked_up_in_the_journal) {
+    Overview overview;
+    overview.wrong = {{.name = "web", .all = 1, .next = "roster services web"},
+                      {.name = "-db", .next = "roster services -- -db"}};
+
+    fit_advice({}, overview);
+
+    EXPECT_EQ(overview.wrong[0].next, "roster services web");
+    EXPECT_EQ(overview.wrong[1].next, "roster journal -- -db");
 }
 
 TEST(Advice, another_host_can_be_asked_only_with_an_authority_and_writes) {
