@@ -40,7 +40,8 @@ class FullDisks(ThreeMachines):
     @staticmethod
     def may_be_stopped(server):
         """Returns how many servers `roster servers` says that of."""
-        (line,) = [line for line in server.roster("servers").stdout.splitlines() if line.startswith("May be stopped")]
+        advice = server.request("GET", "/v1/operator/raft/configuration").json()["Advice"]
+        (line,) = [line for line in advice.splitlines() if line.startswith("May be stopped")]
         return len(line.split(": ")[1].split(", "))
 
     def test_a_followers_disk_is_full(self):
@@ -50,8 +51,9 @@ class FullDisks(ThreeMachines):
             self.fill(full, 8 * MIB)
             self.wait_for_writes(load, 300, writers=[load.writers[self.servers.index(server)] for server in (leader, other)])
             for server in (leader, other):
-                self.assertEqual(self.may_be_stopped(server), 1)
-                wait_until("the overview counts it out", lambda server=server: server.get("/v1/roster/overview")["Core"]["MayFail"] == 0)
+                wait_until("only the full one may be stopped", lambda server=server: self.may_be_stopped(server) == 1)
+                wait_until("the overview does not count it",
+                           lambda server=server: server.request("GET", "/v1/roster/overview").json()["Core"]["MayFail"] == 0)
             self.make_room(full)
 
     def test_a_leader_with_a_full_disk_hands_over(self):

@@ -1,6 +1,7 @@
 #include "agent/status/overview/picture.hpp"
 
 #include "agent/base/model/shell_word.hpp"
+#include "agent/discovery/gate/waiters.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/headline.hpp"
 #include "agent/status/overview/majority.hpp"
@@ -42,9 +43,10 @@ Line line_of(const catalog::NodeView& host, const std::string& condition) {
     return line_of(host.record.name, condition, host.modified_ms);
 }
 
-std::vector<Line>& list_for(Severity severity, Overview& in) {
-    if (severity == Severity::problem) return in.wrong;
-    return severity == Severity::soon ? in.soon : in.notices;
+std::vector<Line>& list_for(const Problem& problem, Overview& in) {
+    if (problem.name == gate::waits_at_gate) return in.on_purpose;
+    if (problem.severity == Severity::problem) return in.wrong;
+    return problem.severity == Severity::soon ? in.soon : in.notices;
 }
 
 Line line_of(const bulletins::AbsentHost& host) {
@@ -254,6 +256,7 @@ void Picture::add_problems(const Reader& reader,
     for (const auto& problem : problems) {
         if (!problem.service.empty() && !sees(reader.sees_service, problem.service)) continue;
         auto line = line_of(host, problem.text, problem.since_ms);
+        if (problem.name == gate::waits_at_gate) line.level = Level::off;
         line.problem = problem.name;
         line.about = problem.about;
         if (!problem.next.empty()) line.next = problem.next;
@@ -266,7 +269,7 @@ void Picture::add_problems(const Reader& reader,
                 line.all = found->second.sum.all;
             }
         }
-        put(list_for(problem.severity, to), std::move(line), to.left_out);
+        put(list_for(problem, to), std::move(line), to.left_out);
     }
 }
 
