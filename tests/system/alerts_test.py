@@ -20,12 +20,12 @@ after = "1s"
 enable_local_script_checks = true
 [[service]]
 name = "web"
-check = [{{ args = ["/usr/bin/test", "!", "-e", "{home}.down"], interval = "1s" }}]
+check = [{{ args = ["/usr/bin/test", "!", "-e", "{home}/down"], interval = "1s" }}]
 [[files]]
 set = "site"
 services = ["web"]
-into = {{ "a.conf" = "{home}.conf" }}
-reload = ["/bin/sh", "-c", "touch {home}.down; sleep 5; rm {home}.down"]
+into = {{ "a.conf" = "{home}/a.conf" }}
+reload = ["/bin/sh", "-c", "touch {home}/down; sleep 5; rm {home}/down"]
 """
 
 
@@ -35,10 +35,11 @@ class Alerts(Cluster):
         self.told = self.directory / "told"
         self.told.touch()
         for server in self.make(more=lambda address: CONFIG.format(told=self.told, home=self.directory / address)):
+            (self.directory / server.host).mkdir()
             server.start()
         self.wait_for_leader(self.servers)
-        wait_until("all serve", lambda: len(self.servers[0].request("GET", "/v1/health/service/web?passing").json()) == 3)
         wait_until("there is a master", lambda: self.status()["Master"])
+        wait_until("all serve", lambda: len(self.servers[0].request("GET", "/v1/health/service/web?passing").json()) == 3)
 
     def command(self, server, *words):
         return [BINARY, *words, "--http-addr", f"{server.host}:{server.http_port}"]
@@ -63,10 +64,9 @@ class Alerts(Cluster):
             client.close()
 
     def test_a_push_is_silent_and_a_failure_after_it_is_not(self):
-        site = self.directory / "site"
-        site.mkdir()
-        (site / "a.conf").write_text("new\n")
-        with subprocess.Popen(self.command(self.servers[0], "files", "push", "site", str(site), "--batch", "3", "--force"),
+        file = self.directory / "a.conf"
+        file.write_text("new\n")
+        with subprocess.Popen(self.command(self.servers[0], "files", "push", "site", str(file), "--batch", "3", "--force"),
                               stdout=subprocess.DEVNULL) as push:
             self.addCleanup(push.kill)
             status = wait_until("web is down", lambda: (now := self.status())["Services"]["Down"] and now, every=0.2)
@@ -75,7 +75,7 @@ class Alerts(Cluster):
             self.assertEqual(push.wait(60 * PATIENCE), 0)
         self.assertEqual(self.alerts(), [])
 
-        down = self.directory / f"{self.servers[1].host}.down"
+        down = self.directory / self.servers[1].host / "down"
         down.touch()
         wait_until("a person is told", self.alerts)
         down.unlink()
@@ -86,7 +86,7 @@ class Alerts(Cluster):
         left, other = (server for server in self.servers if server is not master)
         self.roster(left, "expect", "billing", "1")
         wait_until("a person is told", lambda: self.alerts("missing"))
-        self.assertEqual(left.metrics()['roster_problems{kind="service"}'], 1)
+        self.assertIn('roster_problems{kind="service"} 1\n', left.request("GET", "/metrics").body.decode())
         wait_until("the next master can know", lambda: self.read_open_alerts(left).get("alerts", [{}])[0].get("told"), every=0.3)
 
         master.kill()
