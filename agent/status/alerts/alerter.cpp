@@ -4,6 +4,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -17,13 +18,17 @@ struct Alerter::State : std::enable_shared_from_this<State> {
           AlerterOptions given)
         : bulletins(store), alerts(its_alerts), options(std::move(given)), timer(io) {}
 
-    void review_later() {
-        timer.expires_after(options.pause);
+    // Reviews take a tenth of the thread's time at most, however many problems there are.
+    void review_later(std::chrono::steady_clock::duration spent = {}) {
+        constexpr int rest = 9;
+        timer.expires_after(
+            std::max<std::chrono::steady_clock::duration>(options.pause, rest * spent));
         timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
             const auto self = weak.lock();
             if (!self || cancelled || self->fence == 0) return;
+            const auto begun = std::chrono::steady_clock::now();
             self->review();
-            self->review_later();
+            self->review_later(std::chrono::steady_clock::now() - begun);
         });
     }
 

@@ -1,6 +1,8 @@
 #include "agent/status/overview/headline.hpp"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 
 namespace agent::overview {
 namespace {
@@ -22,9 +24,9 @@ std::string name_some(const std::vector<std::string>& names, std::size_t all = 0
 
 std::vector<std::string> names_of(const Overview& overview, Subject subject, Level level) {
     std::vector<std::string> names;
+    std::set<std::string_view> known;
     for (const auto& line : overview.wrong)
-        if (line.subject == subject && line.level == level &&
-            std::find(names.begin(), names.end(), line.name) == names.end())
+        if (line.subject == subject && line.level == level && known.insert(line.name).second)
             names.push_back(line.name);
     return names;
 }
@@ -36,9 +38,10 @@ std::string of_services(const Overview& overview) {
                (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
                " no instance in service.";
     std::vector<std::string> harmed;
+    std::set<std::string_view> known;
     for (const auto& line : overview.wrong)
         if (line.subject == Subject::service && !line.problem.empty() &&
-            std::find(harmed.begin(), harmed.end(), line.name) == harmed.end())
+            known.insert(line.name).second)
             harmed.push_back(line.name);
     if (!harmed.empty())
         return name_some(harmed) + (harmed.size() == 1 ? " has" : " have") + " a problem.";

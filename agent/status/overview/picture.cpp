@@ -81,14 +81,13 @@ bool comes_first(const Line& a, const Line& b) {
            std::tuple(a.level, b.since_ms, b.subject, b.name);
 }
 
-void put(std::vector<Line>& lines, Line line, std::size_t&) { lines.push_back(std::move(line)); }
-
 // Keeps the most urgent lines, in order. Returns the number of the others.
 std::size_t keep_first(std::vector<Line>& lines, std::size_t lines_max) {
     const auto more = lines.size() - std::min(lines.size(), lines_max);
     const auto end = lines.end() - static_cast<std::ptrdiff_t>(more);
-    std::partial_sort(lines.begin(), end, lines.end(), comes_first);
+    std::nth_element(lines.begin(), end, lines.end(), comes_first);
     lines.erase(end, lines.end());
+    std::sort(lines.begin(), lines.end(), comes_first);
     return more;
 }
 
@@ -195,11 +194,11 @@ void Picture::add_services(const Reader& reader, Overview& to) const {
         if (!sees(reader.sees_host, line.host)) line.host.clear();
         if (sum.level == Level::off) {
             ++to.off;
-            if (!sum.worst.is_of_host) put(to.on_purpose, std::move(line), to.left_out);
+            if (!sum.worst.is_of_host) to.on_purpose.push_back(std::move(line));
             continue;
         }
         ++(sum.level == Level::down ? to.down : sum.level == Level::few ? to.few : to.trouble);
-        put(to.wrong, std::move(line), to.left_out);
+        to.wrong.push_back(std::move(line));
     }
 }
 
@@ -212,8 +211,8 @@ void Picture::add_missed(const Reader& reader, std::size_t lines_max, Overview& 
     to.services += lines.missed;
     to.down += lines.missed;
     to.left_out += lines.left_out;
-    for (auto& line : lines.wrong) put(to.wrong, std::move(line), to.left_out);
-    for (auto& line : lines.notices) put(to.notices, std::move(line), to.left_out);
+    for (auto& line : lines.wrong) to.wrong.push_back(std::move(line));
+    for (auto& line : lines.notices) to.notices.push_back(std::move(line));
 }
 
 void Picture::add_hosts(const Reader& reader, Overview& to) const {
@@ -228,12 +227,12 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
             line.until_ms = record.drain->until_ms;
             line.since_ms = host->modified_ms;
             line.next = "roster undrain --node " + shell_word(name);
-            put(to.on_purpose, std::move(line), to.left_out);
+            to.on_purpose.push_back(std::move(line));
         } else if (const auto* check = find_worst(record.checks)) {
             line.why = catalog::describe(*check);
             line.since_ms = host->modified_ms;
             line.next = "roster members";
-            put(to.wrong, std::move(line), to.left_out);
+            to.wrong.push_back(std::move(line));
         }
         if (name != own_.node)
             add_problems(reader, name, problems_of(record, host->modified_ms), to);
@@ -244,7 +243,7 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
         ++to.absent;
         const bool is_on_purpose =
             absent.why == bulletins::Absence::stopped || absent.why == bulletins::Absence::revoked;
-        put(is_on_purpose ? to.on_purpose : to.wrong, line_of(absent), to.left_out);
+        (is_on_purpose ? to.on_purpose : to.wrong).push_back(line_of(absent));
     }
 }
 
@@ -269,7 +268,7 @@ void Picture::add_problems(const Reader& reader,
                 line.all = found->second.sum.all;
             }
         }
-        put(list_for(problem, to), std::move(line), to.left_out);
+        list_for(problem, to).push_back(std::move(line));
     }
 }
 
@@ -289,7 +288,7 @@ void Picture::add_nameless(const Reader& reader, Overview& to) const {
         line.why = "DNS cannot answer for this name: it needs one label, without dots, of at most "
                    "63 bytes";
         line.problem = "no_dns_name";
-        put(to.notices, std::move(line), to.left_out);
+        to.notices.push_back(std::move(line));
     }
 }
 
@@ -299,7 +298,7 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
         Line line{.subject = Subject::core, .name = "core", .level = Level::down};
         line.why = "this agent has no connection to it";
         line.next = "roster servers";
-        put(to.wrong, std::move(line), to.left_out);
+        to.wrong.push_back(std::move(line));
     }
     const bool is_stalled = is_connected_ && own_.stalled_since_ms;
     to.core.refuses_writes = is_stalled || own_.refused_since_ms;
@@ -310,7 +309,7 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
                        : "it does not answer this agent's writes: too few servers store them";
         line.since_ms = own_.refused_since_ms.value_or(own_.stalled_since_ms.value_or(0));
         line.next = "roster servers";
-        put(to.wrong, std::move(line), to.left_out);
+        to.wrong.push_back(std::move(line));
     }
     if (!reader.sees_core) return;
     to.core.servers = bulletins_.core.servers;
@@ -323,7 +322,7 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
             continue;
         auto line = line_of(*host->second, std::string(bulletins::stuck_cause));
         line.next = "roster servers";  // Its agent gets no questions.
-        put(to.wrong, std::move(line), to.left_out);
+        to.wrong.push_back(std::move(line));
     }
 }
 
@@ -482,7 +481,7 @@ void Picture::add_advice(Overview& to) const {
                " instances, which costs their memory and the servers' time: " +
                R"(set [catalog] follow = "asked" in their roster.toml)";
     line.next = "roster members";
-    put(to.soon, std::move(line), to.left_out);
+    to.soon.push_back(std::move(line));
 }
 
 Overview Picture::look(const Reader& reader, std::size_t lines_max) {

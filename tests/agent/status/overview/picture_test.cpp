@@ -296,6 +296,8 @@ TEST(Picture, counts_what_finds_no_place_in_a_list) {
     EXPECT_EQ(overview.wrong.size(), Picture::list_max);
     EXPECT_EQ(overview.left_out, 5U);
     EXPECT_EQ(overview.down, Picture::list_max + 5);
+    EXPECT_EQ(overview.problems.front(), Picture::list_max + 5);
+    EXPECT_EQ(picture.look({}, 1000).wrong.size(), Picture::list_max + 5);
 }
 
 TEST(OverviewPicture, a_full_list_keeps_the_worst) {
