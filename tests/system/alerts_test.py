@@ -39,7 +39,7 @@ class Alerts(Cluster):
             server.start()
         self.wait_for_leader(self.servers)
         wait_until("there is a master", lambda: self.status()["Master"])
-        wait_until("all serve", lambda: self.servers[0].request("GET", "/v1/health/service/web?passing").body.count(b'"Service":') == 3)
+        wait_until("all serve", lambda: self.servers[0].request("GET", "/v1/health/service/web?passing").body.count(b'"Checks":') == 3)
 
     def command(self, server, *words):
         return [BINARY, *words, "--http-addr", f"{server.host}:{server.http_port}"]
