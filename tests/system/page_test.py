@@ -235,6 +235,10 @@ class DuringAnIncident(PageTest):
         self.assertEqual(browser.run("return askedHidden"), 0)
         wait_until("one stream is open", lambda: self.streams() == 1)
 
+    def expect_question(self):
+        browser.wait_text("dialog .primary", "Drain anyway")
+        self.assertEqual(["412" in line for line in browser.console()], [True])
+
     def test_an_instance_is_drained_with_a_reason_and_undrained(self):
         self.show("services/api-orders", "api-orders-2")
         browser.click("[aria-label^='Drain api-orders-2']")
@@ -260,7 +264,7 @@ class DuringAnIncident(PageTest):
         browser.click("[aria-label^='Drain postgres-2']")
         browser.press("new disk" + ENTER)
 
-        browser.wait_text("dialog .primary", "Drain anyway")
+        self.expect_question()
         self.assertEqual(len(self.first.request("GET", "/v1/health/service/postgres?passing").json()), 1)
         browser.click("dialog .primary")
         browser.wait_for("both are drained", lambda: "drained" in self.cells("postgres-2"))
@@ -269,6 +273,8 @@ class DuringAnIncident(PageTest):
         self.show("hosts/app-2", "Zone")
         browser.click("[aria-label='Drain host app-2']")
         browser.press("kernel update" + ENTER)
+        self.expect_question()  # The incident has left a service with its last instance there.
+        browser.click("dialog .primary")
         browser.wait_text(".title", "kernel update")
 
         browser.click("[aria-label='Undrain host app-2']")
