@@ -9,8 +9,6 @@
 namespace agent::overview {
 namespace {
 
-constexpr std::size_t services_named_max = 20;
-
 bulletins::Absence absence_of(Presence state) {
     switch (state) {
         case Presence::stopped: return bulletins::Absence::stopped;

@@ -23,6 +23,7 @@ namespace agent::overview {
 inline constexpr std::string_view hosts_root = "/roster/hosts";
 inline constexpr std::chrono::hours absent_hosts_kept{72};  // as Consul does
 inline constexpr std::size_t hosts_max = 100'000;
+inline constexpr std::size_t services_named_max = 20;  // of an absent host
 
 enum class Presence : std::uint8_t { here, lost, stopped, revoked };
 constexpr std::array<std::string_view, 4> words(Presence) {

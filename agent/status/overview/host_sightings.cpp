@@ -48,7 +48,7 @@ void HostSightings::note_services(const catalog::Publication& publication) {
             auto& services = gone == gone_.end() ? here_[*node].services : gone->second.services;
             const bool is_known =
                 std::find(services.begin(), services.end(), before->name) != services.end();
-            if (!is_known) services.push_back(before->name);
+            if (!is_known && services.size() < services_named_max) services.push_back(before->name);
         }
     }
     std::erase_if(parting_, [this](const auto& node) { return !here_.contains(node); });
