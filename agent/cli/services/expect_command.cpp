@@ -24,6 +24,12 @@ struct ExpectOptions {
     }
 };
 
+int refuse_expect(const Console& console, ApiFailure failure) {
+    if (failure.message.starts_with("Invalid URL path"))
+        failure = {exit_failed, "the agent has an earlier release: upgrade it, or ask another"};
+    return complain(console, "expect", failure);
+}
+
 Row row_of_expected(const Console& console, const JsonReader& in) {
     const auto state = in.text("State");
     const bool is_wrong = state == "missed" || state == "short";
@@ -43,12 +49,12 @@ int list_expected(const Console& console, const ExpectOptions& options) {
     if (options.service.empty()) {
         const auto all = read_objects(reply, read);
         if (const auto* failure = std::get_if<ApiFailure>(&all))
-            return complain(console, "expect", *failure);
+            return refuse_expect(console, *failure);
         rows.insert(rows.end(), std::get<0>(all).begin(), std::get<0>(all).end());
     } else {
         const auto one = read_object(reply, read);
         if (const auto* failure = std::get_if<ApiFailure>(&one))
-            return complain(console, "expect", *failure);
+            return refuse_expect(console, *failure);
         rows.push_back(std::get<Row>(one));
     }
     warn_if_old(console, "expect", reply);
@@ -64,7 +70,7 @@ int set_expected(const Console& console, const ExpectOptions& options) {
         options.count ? api.put(options.path() + "?count=" + std::to_string(*options.count), {})
                       : api.send("DELETE", options.path());
     if (const auto* failure = std::get_if<ApiFailure>(&result))
-        return complain(console, "expect", *failure);
+        return refuse_expect(console, *failure);
     print_warning(console, "expect", std::get<net::HttpReply>(result));
     console.out << printable(options.service);
     if (!options.count)

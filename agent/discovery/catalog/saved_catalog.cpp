@@ -122,6 +122,14 @@ std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceVi
     return copy;
 }
 
+// Release 0.3.0 would refuse the whole file for this field, and no answer needs it.
+PackedRecord for_earlier_release(const PackedRecord& packed) {
+    if (!packed.expect()) return packed;
+    auto record = packed.unpack();
+    record.service.expect.reset();
+    return {record, packed.znode()};
+}
+
 }  // namespace
 
 SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
@@ -168,7 +176,7 @@ std::string encode(const SavedCatalog& catalog) {
         put_index(out, service->index);
         put_count(service->instances);
         for (const auto& instance : service->instances) {
-            out.ustring(instance.record.octets());
+            out.ustring(for_earlier_release(instance.record).octets());
             put_index(out, instance.create_index);
             put_index(out, instance.modify_index);
             out.int64(instance.since_ms);

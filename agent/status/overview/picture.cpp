@@ -456,7 +456,8 @@ void Picture::add_findings(const Reader& reader, Overview& to) const {
                 best = &finding;
         if (best == nullptr) continue;
         line.finding = best->kind;
-        line.why = best->cause;
+        // A missed service says so; its host's own line has the cause.
+        if (line.subject != Subject::service || line.all > 0) line.why = best->cause;
         line.evidence = best->evidence;
         if (best->service.empty() && best->hosts == 1) line.since_ms = best->since_ms;
         std::erase_if(line.evidence,

@@ -16,7 +16,8 @@ TEST(ElectCommand, the_elected_one_is_registered_as_the_leader) {
         requests[3].starts_with("PUT /v1/agent/service/register?replace-existing-checks\n"
                                 R"({"ID":"db-5432","Name":"db","Tags":["leader"],"Port":5432,)"))
         << requests[3];
-    EXPECT_EQ(requests.at(requests.size() - 2), "PUT /v1/agent/service/deregister/db-5432");
+    EXPECT_TRUE(requests.at(requests.size() - 2)
+                    .starts_with("PUT /v1/agent/service/deregister/db-5432?failure="));
     EXPECT_TRUE(requests.back().starts_with("PUT /v1/roster/progress/elect%2Fdb\n"));
 }
 

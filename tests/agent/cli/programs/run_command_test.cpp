@@ -30,7 +30,7 @@ TEST(RunCommand, the_service_is_registered_until_the_program_ends) {
               R"({"ID":"web-80","Name":"web","Port":80,"Checks":[{"CheckID":"process:web-80",)"
               R"("Name":"Process of 'roster run'","DeregisterCriticalServiceAfter":"1m0s",)"
               R"("TTL":"10s"}]})");
-    EXPECT_EQ(requests.back(), "PUT /v1/agent/service/deregister/web-80");
+    EXPECT_TRUE(requests.back().starts_with("PUT /v1/agent/service/deregister/web-80?failure="));
 }
 
 TEST(RunCommand, an_agent_that_has_forgotten_the_service_is_told_again) {
@@ -71,7 +71,7 @@ TEST(RunCommand, a_program_that_cannot_start_leaves_nothing_registered) {
 
     EXPECT_EQ(ran.code, 127);
     EXPECT_NE(ran.err.find("/no/such/program"), std::string::npos) << ran.err;
-    EXPECT_EQ(fake.requests().back(), "PUT /v1/agent/service/deregister/web-80");
+    EXPECT_TRUE(fake.requests().back().starts_with("PUT /v1/agent/service/deregister/web-80?"));
 }
 
 }  // namespace

@@ -43,6 +43,15 @@ TEST(SavedCatalog, is_read_back_as_it_was) {
     EXPECT_EQ(catalog.acl, "{}");
 }
 
+TEST(SavedCatalog, has_no_field_that_the_last_release_cannot_read) {
+    auto catalog = small_catalog();
+    auto web = *catalog.services.back();
+    support::change_record(web.instances.front(), [](auto& record) { record.service.expect = 3; });
+    catalog.services.back() = std::make_shared<const ServiceView>(web);
+
+    EXPECT_EQ(encode(catalog), encode(small_catalog()));
+}
+
 TEST(SavedCatalog, that_is_damaged_is_refused) {
     const auto octets = encode(small_catalog());
 
