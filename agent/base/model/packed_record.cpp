@@ -22,11 +22,11 @@ namespace {
 
 // Fails if a new member has no row. These members need none: a check's kind, which follows from its
 // other fields, and its source, which only its agent knows; all `checks`; an instance's `service`;
-// and the abilities of a node's agent.
+// and the abilities and problems of a node's agent.
 template <class Noun>
 constexpr std::size_t rowless = boost::pfr::tuple_size_v<Noun> - field_count<Noun>;
 static_assert(rowless<CheckDefinition> == 2 && rowless<ServiceDefinition> == 1 &&
-              rowless<InstanceRecord> == 2 && rowless<NodeRecord> == 2 && rowless<Weights> == 0 &&
+              rowless<InstanceRecord> == 2 && rowless<NodeRecord> == 3 && rowless<Weights> == 0 &&
               rowless<TaggedAddress> == 0 && rowless<NamedPort> == 0 && rowless<DnsOrigin> == 0);
 
 template <std::size_t first, std::size_t... index>
