@@ -36,7 +36,7 @@ class Gate(BareHosts):
         # An instance is down for as long as the file "hold" exists, and stays down if it was.
         restart = (f"test -e up || exit 0; echo down {host.name} >>../events; rm up; sleep 0.4; while test -e hold; do sleep 0.1; done; "
                    f"echo up {host.name} >>../events; touch up")
-        service = (f"[[service]]\nname = 'web'\nport = 80\ncheck = [{{ args = ['/usr/bin/test', '-e', '{host.directory}/up'], interval = '200ms' }}]\n"
+        service = (f"[[service]]\nname = 'web'\nport = 80\ncheck = [{{ args = ['/bin/ls', '{host.directory}/up'], interval = '200ms' }}]\n"
                    f"[[files]]\nset = 'site'\nservices = ['web']\ninto = {{ 'a.conf' = '{host.directory}/a.conf' }}\n"
                    f"reload = ['/bin/true']\n")
         return "\n".join(["[coord]\nsession_timeout = '4s'\n[checks]\nenable_local_script_checks = true",

@@ -339,6 +339,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         if (!is_vote) {
             const bool may_go = co_await permit.take(gate_request(*set), gate_patience);
             if (!may_go) co_return;
+            claimed.report();
         }
         const auto lock = co_await set->mutex.lock();
         coord::Fallible result;

@@ -34,7 +34,6 @@ coord::Task<bool> TaskPermit::take(gate::Request request, std::chrono::milliseco
     task.why.clear();
     if (verdict.may_go()) {
         task.warning = verdict.why;
-        claimed_.report();
         co_return true;
     }
     task.state = task.is_cancelled ? TaskState::cancelled : TaskState::failed;

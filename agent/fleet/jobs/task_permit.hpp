@@ -22,7 +22,7 @@ public:
     TaskPermit& operator=(const TaskPermit&) = delete;
 
     // Both add to the request what the task says. If take() returns false, the task is over or
-    // abandoned.
+    // abandoned. Otherwise, report it: it waits no more.
     coord::Task<bool> take(gate::Request request, std::chrono::milliseconds patience);
     void resume(gate::Request request);  // for work that has begun
     void release();
