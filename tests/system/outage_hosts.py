@@ -11,6 +11,7 @@ Clients and observers are threads of this process that have entered a host's net
 
 import contextlib
 import ctypes
+import itertools
 import json
 import os
 import pathlib
@@ -142,8 +143,8 @@ def get(address: str, port: int, path: str = "/", name: str = "localhost") -> tu
     return head[9:12].decode(), body
 
 
-def look_up(service: str) -> tuple[str, int]:
-    """Returns the first address in the local agent's answer, or none, and its TTL."""
+def look_up(service: str) -> tuple[list[str], int]:
+    """Returns the addresses in the local agent's answer, and their TTL."""
     labels = f"{service}.service.roster.internal.".split(".")
     query = b"\0\1\0\0\0\1\0\0\0\0\0\0" + b"".join(bytes([len(label)]) + label.encode() for label in labels) + b"\0\1\0\1"
     with socket.socket(type=socket.SOCK_DGRAM) as resolver:
@@ -151,16 +152,17 @@ def look_up(service: str) -> tuple[str, int]:
         resolver.connect(("127.0.0.1", 8600))
         resolver.send(query)
         answer = resolver.recv(4096)
-    record = answer[len(query):]  # Its name is a pointer of two octets.
-    return (socket.inet_ntoa(record[12:16]), int.from_bytes(record[6:10])) if answer[7] else ("", 0)
+    records = [answer[len(query) + 16 * place:] for place in range(answer[7])]  # Their names are pointers of two octets.
+    return sorted(socket.inet_ntoa(record[12:16]) for record in records), int.from_bytes(records[0][6:10]) if records else 0
 
 
 class Client:
-    """Uses one service in one way. It keeps an address for its TTL, and never tries a request again."""
+    """Uses one service in one way. It keeps an answer for its TTL, takes the addresses in turn, and never tries a request again."""
 
     def __init__(self, host: str, way: str, service: str) -> None:
         self.host, self.way, self.service = host, way, service
-        self.address, self.expires = "", 0.0
+        self.addresses: list[str] = []
+        self.expires, self.turns = 0.0, itertools.count()
 
     def request(self) -> Request:
         begun = time.monotonic()
@@ -174,11 +176,12 @@ class Client:
                 code, body = get("127.0.0.1", 80, name=self.service)
             else:
                 if (now := time.monotonic()) >= self.expires:
-                    self.address, ttl = look_up(self.service)
+                    self.addresses, ttl = look_up(self.service)
                     self.expires = now + ttl
-                if not (asked := self.address):
+                if not self.addresses:
                     return NO_ADDRESS
-                code, body = get(self.address, SERVICES[self.service].port)
+                asked = self.addresses[next(self.turns) % len(self.addresses)]
+                code, body = get(asked, SERVICES[self.service].port)
         except OSError as error:
             return f"{asked}: {error.strerror or error}"
         return "" if (code, body.decode()) == ("200", self.service) else f"{asked}: {code or 'empty response'}"
