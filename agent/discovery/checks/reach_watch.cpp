@@ -49,9 +49,9 @@ void ReachWatch::tell(const std::string& id) {
     if (is_stopped_) return;
     const auto start = starts_.find(id);
     constexpr std::chrono::seconds start_period{30};
-    if (start != starts_.end())
-        return registrar_.set_unreachable(id, start->second.why, start_period);
     const auto fault = faults_.find(id);
+    if (start != starts_.end() && fault == faults_.end())
+        return registrar_.set_unreachable(id, start->second.why, start_period);
     registrar_.set_unreachable(id, fault == faults_.end() ? std::string() : fault->second);
 }
 
@@ -120,8 +120,9 @@ std::map<std::string, Reach> ReachWatch::find_suspects() {
         if (now.lost.empty() && !now.listeners.contains(at.port) && !must_listen) continue;
         auto reach = judge_reach(service, node, now);
         if (reach.listening == Listening::there) seen_open_.insert(at.port);
-        const bool is_closed = reach.listening == Listening::nowhere && must_listen;
-        if (starts_.contains(id)) continue;
+        // A unit that starts may not listen yet. If it listens elsewhere, waiting does not help.
+        const bool is_closed =
+            reach.listening == Listening::nowhere && must_listen && !starts_.contains(id);
         if (is_closed || reach.listening == Listening::not_there) suspects[id] = std::move(reach);
     }
     return suspects;
@@ -173,6 +174,7 @@ void ReachWatch::unit_started(const std::string& service_id, Time since) {
     if (is_followed) return;
     starts_[service_id] = {since, "it has started, but does not listen yet"};
     silent_.erase(service_id);
+    faults_.erase(service_id);
     tell(service_id);
     coord::spawn(io_, "follow start", follow_start(service_id, since));
 }
