@@ -11,6 +11,8 @@
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
 #include <boost/json.hpp>
 
 namespace http {
@@ -149,6 +151,15 @@ overview::Overview look(Api& api, const Who& who) {
     return known;
 }
 
+// A restart of this agent or of its server is no problem of the cluster.
+coord::Task<void> await_connection(const Api& api) {
+    boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor);
+    while (api.catalog.is_connecting(std::chrono::steady_clock::now())) {
+        pause.expires_after(std::chrono::milliseconds(20));
+        co_await pause.async_wait(coord::use_tuple);
+    }
+}
+
 // The result reaches the picture before this returns, unless the agent is busy.
 coord::Task<void> look_at_this_host(StatusApi& api) {
     constexpr std::chrono::milliseconds patience{2'500};  // a write may get no answer
@@ -164,7 +175,10 @@ coord::Task<void> look_at_this_host(StatusApi& api) {
 coord::Task<Response> get_overview(StatusApi& api, const Request& request) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
-    if (request.query("index").empty()) co_await look_at_this_host(api);
+    if (request.query("index").empty()) {
+        co_await await_connection(api);
+        co_await look_at_this_host(api);
+    }
     const auto evaluate = [&api, &request]() -> Answer {
         return {api.catalog.index(), reply(request, encode(look(api, request.principal)))};
     };

@@ -85,8 +85,9 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     touched.restored = index < index_;
     index_ = index;
     const bool is_news = synced_ != publication.synced || connected_ != publication.connected;
-    synced_ = publication.synced;
     const bool is_first = connected_at_ == TimePoint{};
+    if (is_first || (connected_ && synced_)) lost_at_ = now;
+    synced_ = publication.synced;
     if (connected_ || publication.connected || is_first) connected_at_ = now - publication.age;
     connected_ = publication.connected;
     directory_ = publication.directory;
@@ -127,6 +128,11 @@ std::chrono::milliseconds CatalogView::last_contact(TimePoint now) const {
     const bool is_new = connected_at_ == TimePoint{};  // nothing was published yet
     if (connected_ || is_new) return std::chrono::milliseconds(0);
     return std::chrono::duration_cast<std::chrono::milliseconds>(now - connected_at_);
+}
+
+bool CatalogView::is_connecting(TimePoint now) const {
+    constexpr std::chrono::seconds connects_within{2};
+    return !(connected_ && synced_) && now - lost_at_ < connects_within;
 }
 
 std::shared_ptr<const agent::catalog::ServiceView>

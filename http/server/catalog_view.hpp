@@ -84,6 +84,8 @@ public:
     [[nodiscard]] bool connected() const { return connected_; }
     // How long the ensemble has been unreachable; zero while it is connected.
     [[nodiscard]] std::chrono::milliseconds last_contact(TimePoint now) const;
+    // Whether the agent has only just started or lost its server, and may have the catalog soon.
+    [[nodiscard]] bool is_connecting(TimePoint now) const;
 
 private:
     void apply(const agent::catalog::Change<agent::catalog::ServiceView>& change, Touched& touched);
@@ -97,6 +99,7 @@ private:
     bool synced_ = false;
     bool connected_ = false;
     TimePoint connected_at_;  // when it was last connected
+    TimePoint lost_at_;       // when it ceased to be current, or the first publication
 };
 
 }  // namespace http

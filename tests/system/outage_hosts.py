@@ -133,10 +133,10 @@ http {
 """ % (TIMEOUT, TIMEOUT)
 
 
-def get(address: str, port: int, path: str = "/", name: str = "localhost") -> tuple[str, bytes]:
+def get(address: str, port: int, path: str = "/", name: str = "localhost", timeout: float = TIMEOUT) -> tuple[str, bytes]:
     """Returns the status code and the body."""
     with socket.socket() as connection:
-        connection.settimeout(TIMEOUT)
+        connection.settimeout(timeout)
         connection.connect((address, port))
         connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {name}\r\n\r\n".encode())
         head, _, body = b"".join(iter(lambda: connection.recv(65536), b"")).partition(b"\r\n\r\n")
@@ -188,11 +188,16 @@ class Client:
 
 
 def ask_status(host: str) -> Status:
+    """Without an index, as `roster status` asks, the agent first examines its host. That costs time, so it only confirms a lost core."""
+    overview = None
     with contextlib.suppress(OSError):
-        code, body = get("127.0.0.1", 8500, "/v1/roster/overview")
-        if code == "200":
-            return Status(time.monotonic(), host, json.loads(body))
-    return Status(time.monotonic(), host, None)
+        for query in ("?index=1&wait=1ms", ""):
+            code, body = get("127.0.0.1", 8500, f"/v1/roster/overview{query}", timeout=TIMEOUT + 5)
+            answer = json.loads(body) if code == "200" else None
+            if answer is None or answer["Core"]["Reachable"]:
+                break
+        overview = answer
+    return Status(time.monotonic(), host, overview)
 
 
 class Site:

@@ -131,6 +131,23 @@ TEST(CatalogView, knows_for_how_long_the_ensemble_has_been_out_of_reach) {
     EXPECT_EQ(view.last_contact(start + seconds(30)), seconds(0));
 }
 
+TEST(CatalogView, is_connecting_for_a_moment_after_a_start_or_a_lost_connection) {
+    using std::chrono::seconds;
+    const CatalogView::TimePoint start{seconds(100)};
+    View view;
+    auto lost = support::publication(1);
+    lost.connected = false;
+    view.apply(lost, start);
+    EXPECT_TRUE(view.is_connecting(start + seconds(1)));
+    view.apply(support::publication(1), start + seconds(1));
+    EXPECT_FALSE(view.is_connecting(start + seconds(1)));
+
+    view.apply(lost, start + seconds(10));
+    view.apply(lost, start + seconds(11));
+    EXPECT_TRUE(view.is_connecting(start + seconds(11)));
+    EXPECT_FALSE(view.is_connecting(start + seconds(12)));
+}
+
 TEST(CatalogView, touches_only_the_nodes_whose_instances_changed) {
     View view;
     apply(view, with(1, support::make_service("web", {{.node = host1}, {.node = host2}})));
