@@ -4,6 +4,7 @@
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/record_json.hpp"
+#include "agent/base/model/unit_transition.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
 
@@ -337,7 +338,10 @@ Registrations::StatusChange Registrations::set_status(const std::string& id, Che
     shorten(status.output, check.status.output.size());
     if (check.status == status) return StatusChange::none;
     const bool flipped = check.status.health != status.health;
-    const bool is_first = check.status.output.empty();
+    // Other hosts take a transition for planned work, so they must learn how it has ended.
+    const bool is_first =
+        check.status.output.empty() || (is_unit_in_transition(check.definition, check.status) &&
+                                        !is_unit_in_transition(check.definition, status));
     output_bytes_ += status.output.size();
     std::swap(check.status, status);
     output_bytes_ -= status.output.size();

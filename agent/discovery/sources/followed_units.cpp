@@ -24,8 +24,13 @@ bool has_failed(const host::Unit& unit) { return !unit.result.empty() && unit.re
 
 // "failed: exit-code 3", "activating: signal 9", in systemd's words.
 std::string describe(const host::Unit& unit) {
+    if (unit.active_state == "inactive" && unit.has_job && !has_failed(unit))
+        return "waiting to start";
     auto text = unit.active_state;
-    if (has_failed(unit)) text += ": " + unit.result;
+    if (has_failed(unit))
+        text += ": " + unit.result;
+    else if (unit.awaits_restart)
+        text += ": auto-restart";
     const bool has_status = unit.result == "exit-code" || unit.result == "signal";
     // The status is that of the main process. It is 0 if another command has failed.
     if (has_status && unit.exit_status != 0) text += " " + std::to_string(unit.exit_status);

@@ -1,5 +1,7 @@
 #include "agent/status/overview/excuse.hpp"
 
+#include "agent/base/model/unit_transition.hpp"
+
 #include <algorithm>
 
 namespace agent::overview {
@@ -30,7 +32,16 @@ std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
             planned.find_instance(record.node(), record.service(), record.id(), now_ms))
         return excuse_of(*permit);
     const bool is_drained = instance.draining || instance.maintenance;
-    const auto until_ms = instance.is_starting && !is_drained ? end_of_start(instance) : 0;
+    if (is_drained) return std::nullopt;
+    const auto checks = record.checks();
+    const bool is_in_transition = std::any_of(checks.begin(), checks.end(), [](const Check& check) {
+        return is_unit_in_transition(check.definition, check.status);
+    });
+    const auto transition_ends_ms =
+        instance.since_ms + std::chrono::milliseconds(transition_lasts_max).count();
+    if (is_in_transition && now_ms < transition_ends_ms)
+        return Excuse{"systemd stops or starts its unit", transition_ends_ms};
+    const auto until_ms = instance.is_starting ? end_of_start(instance) : 0;
     if (now_ms >= until_ms) return std::nullopt;
     return Excuse{"it starts: its checks have not passed yet", until_ms};
 }

@@ -18,6 +18,7 @@
 namespace agent::overview {
 
 inline constexpr std::chrono::seconds start_lasts_min{15};
+inline constexpr std::chrono::seconds transition_lasts_max{30};
 inline constexpr std::chrono::minutes reboot_lasts_max{10};
 
 struct Excuse {
@@ -30,7 +31,7 @@ Excuse excuse_of(const gate::Permit& permit);
 // When the start of an instance is over, even if its checks have not passed.
 std::int64_t end_of_start(const catalog::InstanceView& instance);
 
-// For an instance that is not well: a permit, or its start.
+// For an instance that is not well: a permit, a stop or restart of its unit, or its start.
 std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
                                   const gate::PlannedWork& planned,
                                   std::int64_t now_ms);

@@ -294,6 +294,21 @@ TEST_F(RegistrationsTest, the_first_output_is_published_though_no_health_has_cha
     EXPECT_TRUE(state_.take_changes().paths.contains(web_path));
 }
 
+TEST_F(RegistrationsTest, the_failure_of_a_units_restart_is_published_at_once) {
+    auto service = web(1);
+    service.checks.at(0) = {};
+    service.checks[0].kind = CheckKind::systemd;
+    service.checks[0].systemd = "web.service";
+    ASSERT_FALSE(put(service));
+    const auto report = [this](const char* output) {
+        return state_.set_status("service:web-1", {Health::critical, output});
+    };
+    report("deactivating");
+
+    EXPECT_EQ(report("activating"), StatusChange::output);
+    EXPECT_EQ(report("failed: exit-code 3"), StatusChange::first_output);
+}
+
 TEST_F(RegistrationsTest, the_time_to_live_goes_on_while_the_agent_is_down) {
     using std::chrono_literals::operator""s;
     ASSERT_FALSE(put(web(1)));

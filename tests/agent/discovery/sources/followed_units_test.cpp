@@ -129,6 +129,17 @@ TEST_F(FollowedUnits, a_unit_that_stops_is_out_first_and_then_gone) {
     EXPECT_EQ(orders_.to_deregister, std::set<std::string>{"web"});
 }
 
+TEST_F(FollowedUnits, a_restart_by_order_reads_unlike_one_after_the_process_has_ended) {
+    units_.load(state("active"), declaration(80));
+    auto ordered = state("inactive");
+    ordered.has_job = true;
+    auto by_itself = state("activating");
+    by_itself.awaits_restart = true;
+
+    EXPECT_EQ(change(ordered), (CheckStatus{Health::critical, "waiting to start"}));
+    EXPECT_EQ(change(by_itself), (CheckStatus{Health::critical, "activating: auto-restart"}));
+}
+
 TEST_F(FollowedUnits, only_a_unit_that_has_failed_since_its_last_start_leaves_with_a_failure) {
     units_.load(state("active"), declaration(80));
     change(ended("failed", "exit-code", 3));

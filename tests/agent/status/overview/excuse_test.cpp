@@ -119,5 +119,22 @@ TEST_F(ExcuseTest, a_start_lasts_as_long_as_the_checks_say) {
     EXPECT_FALSE(picture.look().is_well()) << "it has reported a failure";
 }
 
+TEST_F(ExcuseTest, a_unit_may_restart_for_a_while_unless_it_has_failed) {
+    Check check;
+    check.definition.kind = CheckKind::systemd;
+    for (const auto* failure : {"deactivating: signal 9", "activating: auto-restart", "inactive"}) {
+        check.status.output = failure;
+        show(starting(check));
+        EXPECT_FALSE(picture.look().is_well()) << failure;
+    }
+    for (const auto* transition : {"deactivating", "waiting to start", "activating"}) {
+        check.status.output = transition;
+        show(starting(check));
+        EXPECT_TRUE(picture.look().is_well()) << transition;
+    }
+    now_ms = std::chrono::milliseconds(transition_lasts_max).count();
+    EXPECT_FALSE(picture.look().is_well());
+}
+
 }  // namespace
 }  // namespace agent::overview

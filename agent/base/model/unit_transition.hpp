@@ -1,0 +1,18 @@
+#pragma once
+// Tells a unit that was told to stop or to start from one that has failed, by its check's output.
+//
+// Fed by:  FollowedUnits, which adds the result of a failure to systemd's state.
+// Read by: the overview's excuses; Registrations, which publish the end of a transition at once.
+// Thread:  any; a pure function.
+
+#include "agent/base/model/service.hpp"
+
+namespace agent {
+
+inline bool is_unit_in_transition(const CheckDefinition& check, const CheckStatus& status) {
+    return check.kind == CheckKind::systemd &&
+           (status.output == "deactivating" || status.output == "activating" ||
+            status.output == "waiting to start");
+}
+
+}  // namespace agent
