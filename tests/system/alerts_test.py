@@ -20,7 +20,7 @@ after = "1s"
 enable_local_script_checks = true
 [[service]]
 name = "web"
-check = [{{ args = ["/usr/bin/test", "!", "-e", "{home}/down"], interval = "1s" }}]
+check = [{{ args = ["/bin/sh", "-c", "test ! -e {home}/down || exit 2"], interval = "1s" }}]
 [[files]]
 set = "site"
 services = ["web"]
@@ -66,7 +66,7 @@ class Alerts(Cluster):
     def test_a_push_is_silent_and_a_failure_after_it_is_not(self):
         file = self.directory / "a.conf"
         file.write_text("new\n")
-        with subprocess.Popen(self.command(self.servers[0], "files", "push", "site", str(file), "--batch", "3", "--force"),
+        with subprocess.Popen(self.command(self.servers[0], "files", "push", "site", str(file)),
                               stdout=subprocess.DEVNULL) as push:
             self.addCleanup(push.kill)
             status = wait_until("web is down", lambda: (now := self.status())["Services"]["Down"] and now, every=0.2)
