@@ -10,6 +10,7 @@
 #include <systemd/sd-bus.h>
 #include <systemd/sd-daemon.h>
 #include <thread>
+#include <unistd.h>
 #include <utility>
 
 namespace agent::host {
@@ -84,7 +85,8 @@ bool is_forced(::sd_bus* bus, int exit_code) {
     return false;
 }
 
-bool is_stopping(::sd_bus* bus) {
+// "running", "stopping"; empty if systemd does not answer.
+std::string system_state(::sd_bus* bus) {
     char* state = nullptr;
     const auto got = ::sd_bus_get_property_string(bus,
                                                   systemd,
@@ -94,7 +96,7 @@ bool is_stopping(::sd_bus* bus) {
                                                   nullptr,
                                                   &state);
     const std::unique_ptr<char, decltype(&std::free)> owned(state, &std::free);
-    return got >= 0 && std::string_view(state) == "stopping";
+    return got < 0 ? "" : state;
 }
 
 // Uses a separate thread, because libsystemd waits too long for a bus that does not answer.
@@ -153,7 +155,11 @@ bool ServiceManager::is_restart() {
 }
 
 bool ServiceManager::is_shutdown() {
-    return std::getenv("INVOCATION_ID") != nullptr && ask_bus(is_stopping);
+    if (std::getenv("INVOCATION_ID") == nullptr) return false;
+    if (ask_bus([](auto* bus) { return system_state(bus) == "stopping"; })) return true;
+    // A shutdown ends logins first, and may end the bus before us.
+    return ::access("/run/nologin", F_OK) == 0 &&
+           !ask_bus([](auto* bus) { return !system_state(bus).empty(); });
 }
 
 bool ServiceManager::restarts_after(int exit_code) {

@@ -86,6 +86,7 @@ void FollowedUnits::restore(const ServiceDefinition& service) {
     auto& followed = units_[service.unit];
     followed.ids.insert(service.id);
     followed.port = service.port;
+    followed.failure = "its unit " + service.unit + " ended while its agent did not run";
     followed.open_ports.insert(service.port);
     owners_[service.id] = service.unit;
 }

@@ -152,6 +152,12 @@ TEST_F(FollowedUnits, only_a_unit_that_has_failed_since_its_last_start_leaves_wi
     EXPECT_TRUE(orders_.failures.empty());
 }
 
+TEST_F(FollowedUnits, a_unit_that_has_not_come_back_with_its_host_leaves_with_a_failure) {
+    units_.restore(*declaration(80).service);
+    units_.listed();
+    EXPECT_TRUE(units_.take_orders().failures.contains("web"));
+}
+
 TEST_F(FollowedUnits, a_unit_that_has_ended_stays_while_it_may_restart) {
     units_.load(state("active"), declaration(80));
     auto exited = state("inactive");
