@@ -69,10 +69,16 @@ class Gate(BareHosts):
             (host.directory / "up").unlink()
         self.await_serving(1)
 
-    def test_the_last_instance_stays_unless_it_is_forced(self):
+    def test_the_gate(self):  # One cluster serves all cases, because forming it takes longest.
+        self.two_jobs_take_one_instance_at_a_time()
+        self.the_last_instance_stays_unless_it_is_forced()
+        self.a_holder_dies_and_the_majority_is_lost()
+
+    def the_last_instance_stays_unless_it_is_forced(self):
+        self.events.write_text("")
         self.break_two()
         ran = self.console.roster("jobs", "run", "hasty", "--on", "service=web", "--batch", "1", "--stop-on-failure", fails=True)
-        self.assertEqual(list(self.states(1).items()), [("host2", "done"), ("host3", "done"), ("host1", "failed")])
+        self.assertEqual(list(self.states(3).items()), [("host2", "done"), ("host3", "done"), ("host1", "failed")])
         self.assertIn("host1: waiting: web", ran.stdout)
 
         (self.directory / "a.conf").write_text("new")
@@ -91,7 +97,7 @@ class Gate(BareHosts):
         self.await_serving(0)
         self.assertEqual(self.order("start", "--batch", "1")["State"], "done")
 
-    def test_two_jobs_take_one_instance_at_a_time(self):
+    def two_jobs_take_one_instance_at_a_time(self):
         (self.webs[0].directory / "hold").touch()
         with subprocess.Popen([*self.console.inside, BINARY, "jobs", "run", "restart", "--on", "service=web", "--batch", "1"],
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as caller:
@@ -104,8 +110,10 @@ class Gate(BareHosts):
         self.assertEqual([self.ended(1), self.ended(again)], ["done", "done"])
         self.assertEqual(self.events.read_text().split()[::2], ["down", "up"] * 5)
 
-    def test_a_holder_dies_and_the_majority_is_lost(self):
+    def a_holder_dies_and_the_majority_is_lost(self):
         host1, host2, host3 = self.webs
+        self.await_serving(3)
+        self.events.write_text("")
         (host3.directory / "hold").touch()
         self.order("restart", "--batch", "1", "--wait", "0s", on="host3")
         self.await_serving(2)
@@ -119,7 +127,7 @@ class Gate(BareHosts):
         number = self.order("restart", "--batch", "1", "--wait", "0s", on="host1")["ID"]
         self.await_gate(number)
         host2.kill()
-        wait_until("the majority is lost", lambda: "majority" in self.console.roster("status", fails=None).stdout, 30)
+        wait_until("the majority is lost", lambda: self.console.roster("kv", "put", "a", "b", fails=None).returncode != 0, 30)
         self.assertNotIn("host1", self.events.read_text())
         (host2.directory / "up").touch()
         host2.launch()
