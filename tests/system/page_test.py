@@ -335,6 +335,8 @@ class OneAgent(PageTest):
         for version in ("1", "2"):
             register(self.agent, "db", "db", Meta={"version": version})
         report(self.agent, "db", "critical", "no space")
+        journal = self.agent.data_dir / "journal"
+        wait_until("the journal is on the disk", lambda: any(b"no space" in file.read_bytes() for file in journal.glob("*")))
         self.agent.kill()
         self.agent.env["CLOCK_AHEAD"] = "0"
         self.agent.start()

@@ -42,7 +42,7 @@ function nameOf({Kind, Name}) {
   return Kind === 'host' ? [quiet('host '), link('hosts', Name)] : link('services', Name);
 }
 
-const isDeed = entry => isRelease(entry) || entry.Kind === 'files' || entry.Kind === 'job' || (entry.Kind === 'key' && entry.By) ||
+const isDeed = entry => isRelease(entry) || entry.Kind === 'files' || entry.Kind === 'job' || (['key', 'service'].includes(entry.Kind) && entry.By) ||
   (entry.Change === 'state' && ['draining', 'maintenance'].includes(entry.To));
 
 // Returns the lines of the newest incident in which something fails, or else of the newest one; the oldest line first.

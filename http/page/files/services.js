@@ -14,7 +14,7 @@ import {
   share, since, table, tags, title, troubleChoice,
 } from './parts.js';
 import {catalogChanges, read} from './reads.js';
-import {clock, count, number, sentence, shellWord} from './words.js';
+import {clock, count, lookup, number, sentence} from './words.js';
 
 const LOST_MAX = 3; // that are named
 
@@ -66,7 +66,6 @@ function summary(service, lines, census, losses) {
   ];
 }
 
-const asArgument = name => (name.startsWith('-') ? '-- ' : '') + shellWord(name);
 const isDnsTag = tag => /^[^._][^.]*$/.test(tag) && tag !== '*' && new TextEncoder().encode(tag).length < 64;
 
 function dnsFacts(name, {HasDnsName}, serviceTags) {
@@ -80,7 +79,7 @@ function dnsFacts(name, {HasDnsName}, serviceTags) {
       named(`${name}.service`, 'all healthy instances'), named(`_${name}._tcp.service`, 'SRV: with their ports'), named(`${name}.one`, 'one of them'),
       serviceTags.filter(isDnsTag).map(tag => named(`${tag}.${name}.service`, 'those with this tag')),
     ],
-    'Look it up': copyable(`roster resolve ${asArgument(`${name}.service.${domain}`)} SRV`),
+    'Look it up': copyable(lookup(name, Dns)),
   };
 }
 

@@ -2,6 +2,8 @@
 
 import {UNSEEN, escapeCharacter} from './dom.js';
 
+const DNS_DEFAULT = '127.0.0.1:8600';
+
 let clockAhead = 0; // The agent's clock counts; the browser's may be wrong.
 
 export const now = () => Date.now() + clockAhead;
@@ -41,6 +43,13 @@ export function duration(ms) {
 export function bytes(size) {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(1, size)) / 10));
   return power === 0 ? count(size, 'byte') : `${(size / 1024 ** power).toFixed(1)} ${' KMGT'[power]}iB`;
+}
+
+// The command that looks up a name at the DNS server that listens on `dns`.
+export function lookup(name, dns = DNS_DEFAULT) {
+  const server = dns.replace(/^0\.0\.0\.0:/, '127.0.0.1:').replace('[::]:', '[::1]:');
+  const flag = server && server !== DNS_DEFAULT && `--dns-addr ${shellWord(server)}`;
+  return ['roster resolve', flag, name.startsWith('-') && '--', shellWord(name)].filter(Boolean).join(' ');
 }
 
 // Quotes a word so that bash and zsh read exactly this text.
