@@ -55,7 +55,10 @@ Response refuse_others() {
 
 coord::Task<Response> get_hosts(StatusApi& api, const Request& request) {
     auto hosts = find_hosts(api, request);
-    if (const auto& wanted = request.parameter; !wanted.empty()) {
+    const auto& wanted = request.parameter;
+    if (agent::catalog::is_same_name(wanted, api.options.node)) {
+        hosts = {api.options.node};  // Also before it has had the core.
+    } else if (!wanted.empty()) {
         const auto node = api.catalog.find_node(wanted);
         const bool is_there =
             node && std::find(hosts.begin(), hosts.end(), node->record.name) != hosts.end();

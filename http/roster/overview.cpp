@@ -128,6 +128,7 @@ overview::Reader within(const agent::following::Coverage& coverage, overview::Re
 // A caller on another host, such as an agent that has passed the request on, runs commands there.
 overview::Terminal terminal_of(const Api& api, const Who& who) {
     auto terminal = api.options.terminal;
+    terminal.lists_hosts = api.catalog.synced() && api.catalog.directory() == nullptr;
     if (!who->caller.user) terminal = {.asks_hosts = terminal.asks_hosts};
     return terminal;
 }

@@ -34,7 +34,6 @@ class Advice(BareHosts):
         """Runs each command. One that ends a drain comes last, because it changes the list."""
         commands = {line["Next"] for line in self.lines(host)}
         self.assertTrue(commands)
-        print(host.name, commands)
         for command in sorted(commands, key=lambda command: "undrain" in command):
             program, *arguments = shlex.split(command)
             ran = host.run(host.binary if program == "roster" else program, *arguments)
@@ -75,6 +74,14 @@ class Advice(BareHosts):
         for host in (member, sparing):
             self.await_line(host, "core")
             self.follow_all_advice(host)
+
+    def test_an_agent_that_has_never_had_a_core_gives_advice_that_runs(self):
+        host = self.hosts[0]
+        host.arguments += ["--coord-connect", "127.0.0.1:2181"]  # Nothing listens in its namespace.
+        host.launch()
+        wait_until("it answers", lambda: host.roster("status", fails=None).stdout)
+
+        self.follow_all_advice(host)
 
     def test_a_cause_has_only_what_was_seen(self):
         host = self.hosts[0].start()

@@ -13,9 +13,11 @@ bool can_run(const Terminal& terminal, const Core& core, const Line& line) {
         return can_write;
     if (command.starts_with("roster jobs") || command.starts_with("roster files "))
         return core.is_reachable;
+    if (command == "roster members") return terminal.lists_hosts;
     // Questions for other hosts travel through the tree.
     if (command.starts_with("roster members "))
-        return line.host == terminal.host || (terminal.asks_hosts && can_write);
+        return line.host == terminal.host ||
+               (terminal.asks_hosts && terminal.lists_hosts && can_write);
     return true;
 }
 
@@ -23,7 +25,8 @@ std::string choose_command(const Terminal& terminal, const Core& core, const Lin
     // A service without instances is not found.
     if (line.next.starts_with("roster services ") && line.all == 0)
         return "roster journal " + shell_argument(line.name);
-    return can_run(terminal, core, line) ? line.next : "roster members";
+    if (can_run(terminal, core, line)) return line.next;
+    return terminal.lists_hosts ? "roster members" : "roster members " + shell_word(terminal.host);
 }
 
 }  // namespace

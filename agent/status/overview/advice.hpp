@@ -16,6 +16,7 @@ struct Terminal {
     std::string host = {};    // empty: unknown
     bool has_server = false;  // of the core
     bool asks_hosts = false;  // the cluster has an authority: see questions.hpp
+    bool lists_hosts = true;  // its agent has all hosts, or gets them from a server
 };
 
 // Replaces each command that cannot run there by one that runs everywhere.

@@ -38,6 +38,11 @@ TEST(Advice, another_host_can_be_asked_only_with_an_authority_and_writes) {
         keeps_advice(ask, {.asks_hosts = true}, {.is_reachable = true, .refuses_writes = true}));
 }
 
+TEST(Advice, an_agent_without_a_list_of_hosts_can_only_show_its_own) {
+    EXPECT_FALSE(keeps_advice("roster members", {.host = "host1", .lists_hosts = false}, {}));
+    EXPECT_TRUE(keeps_advice("roster members host2", {.host = "host2", .lists_hosts = false}, {}));
+}
+
 TEST(Advice, a_drain_cannot_be_ended_without_the_core) {
     EXPECT_TRUE(keeps_advice("roster undrain --node host2", {}, {.is_reachable = true}));
     EXPECT_FALSE(keeps_advice("roster undrain --node host2", {}, {}));
