@@ -156,8 +156,15 @@ private:
     overview::ServiceKeeper services_{client_, expectations_, {[this] { return clock_.now_ms(); }}};
     Observation observation_{surroundings()};
     jobs::JobEngine jobs_{client_, catalog_, job_engine_options()};
-    Master master_{
-        client_, node_.name, session_keeper_, bulletins_, hosts_, services_, observation_, jobs_};
+    Master master_{client_,
+                   node_.name,
+                   session_keeper_,
+                   bulletins_,
+                   hosts_,
+                   services_,
+                   observation_,
+                   jobs_,
+                   acl_};
     dns_updates::DynamicNames dynamic_names_{client_};
     dns_updates::DynamicEntries dynamic_entries_{client_, catalog_, dynamic_names_};
 

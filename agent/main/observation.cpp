@@ -119,11 +119,13 @@ overview::HostWatchOptions Observation::host_options() {
     return options;
 }
 
+// It changes a key, because a disk that fills refuses these writes first. No key has this version.
 coord::Task<coord::Error> Observation::try_write() const {
     auto& client = around_.client;
     if (client.state() != coord::SessionState::connected) co_return coord::Errc::connection_loss;
     std::vector<coord::Op> nothing;
-    nothing.emplace_back(coord::CheckOp{"/", -1});
+    nothing.emplace_back(coord::SetDataOp{
+        std::string(kv_root) + "/trial", {}, std::numeric_limits<std::int32_t>::max()});
     const auto written = co_await client.multi(std::move(nothing));
     co_return written ? coord::Error() : written.error();
 }

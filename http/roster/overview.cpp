@@ -163,7 +163,7 @@ coord::Task<void> await_connection(const Api& api) {
 
 // The result reaches the picture before this returns, unless the agent is busy.
 coord::Task<void> look_at_this_host(StatusApi& api) {
-    constexpr std::chrono::milliseconds patience{2'500};  // a write may get no answer
+    constexpr std::chrono::milliseconds patience{3'000};  // a write may get no answer
     std::function<coord::Task<bool>()> work = [&api]() -> coord::Task<bool> {
         co_await api.parts.look_at_this_host();
         co_return true;

@@ -3,7 +3,6 @@
 
 import json
 import shlex
-import signal
 import subprocess
 
 import cases
@@ -103,28 +102,32 @@ class Problems(BareHosts):
 
 
 class EndedWrites(BareHosts):
-    def test_a_member_notices_that_the_servers_store_nothing(self):
+    def test_a_member_notices_full_disks_and_a_lost_majority(self):
         for host in self.hosts[:3]:
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=96m", "none", host.directory], check=True)
             self.addCleanup(subprocess.run, ["umount", "-l", host.directory], check=True)
-        leader, full, stopped, member = (host.start() for host in self.hosts)
-        for host in (full, stopped):
+        *servers, member = (host.start() for host in self.hosts)
+        leader = servers[0]
+        for host in servers[1:]:
             host.roster("join", leader.invite("--server"))
         member.roster("join", leader.invite())
         wait_until("all three vote", lambda: list(leader.servers().values()) == ["voter"] * 3)
-        wait_until("all is well", lambda: status(member)["Well"])
 
-        def knows():
-            return any(line["Kind"] == "core" for line in status(member)["Wrong"])
+        def await_refusal(expected):
+            wait_until(f"writes are refused: {expected}", lambda: status(member)["Core"]["RefusesWrites"] == expected, 30, 0.2)
 
-        fill_disk(full.directory / "filler", 0)
-        pause(stopped.process)
-        wait_until("writes have ended", lambda: member.roster("kv", "put", "a", "x" * 100_000, fails=None).returncode != 0, 60)
-        self.assertTrue(knows())
+        for host in servers:
+            fill_disk(host.directory / "filler", 20 << 20)
+        await_refusal(True)
+        for host in servers:
+            (host.directory / "filler").unlink()
+        await_refusal(False)
 
-        (full.directory / "filler").unlink()
-        stopped.process.send_signal(signal.SIGCONT)
-        wait_until("writes go on", lambda: not knows(), 60)
+        connections = member.run("ss", "-tnH", "state", "established", "dport = :2281").stdout
+        others = [host for host in servers if f"{host.address}:" not in connections]
+        for host in others:
+            pause(host.process)
+        wait_until("the member knows", lambda: any(line["Kind"] == "core" for line in status(member)["Wrong"]), 3)
 
 
 if __name__ == "__main__":

@@ -57,9 +57,8 @@ void HostMembership::take_credentials(config::Config& config) {
     if (!found) return;
     const bool is_other = !peers_.empty() && found->role == HostRole::agent;
     if (!connect_.empty() || has_tls_ || is_other) {
-        coord::logger("agent.authority")
-            .warn("roster.toml configures the core: the cluster {} is not used",
-                  found->authority_name());
+        unused_.raise(fmt::format("roster.toml configures the core: the cluster {} is not used",
+                                  found->authority_name()));
         return;
     }
     credentials_ = std::move(found);

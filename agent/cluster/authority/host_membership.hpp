@@ -20,6 +20,7 @@
 #include "agent/cluster/authority/joining.hpp"
 #include "agent/cluster/authority/server_mover.hpp"
 #include "agent/cluster/authority/this_host.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/client/client.hpp"
 #include "coord/server/server_options.hpp"
 
@@ -112,6 +113,7 @@ private:
     std::size_t changes_ = 0;                  // of the authority, in progress
     std::string why_restart_;                  // after these changes; empty: no restart is pending
     bool is_starting_again_ = false;
+    coord::Fault unused_{"agent.authority", "cluster_not_used", coord::Severity::notice};
     mutable std::mutex mutex_;  // guards state_
     ClusterState state_;
 };

@@ -171,6 +171,17 @@ coord::Task<Result<void>> AclStore::bootstrap(AclTable::Items tokens) {
 
 std::shared_ptr<const AclTable> AclStore::table() const { return state_->table; }
 
+Problems AclStore::problems() const {
+    Problems all;
+    if (!is_master_) return all;
+    for (const auto& name : state_->table->invalid_policies)
+        all.push_back(
+            {.name = "policy_invalid",
+             .text = "the policy \"" + name + "\" is invalid, so its tokens have no rights",
+             .about = name});
+    return all;
+}
+
 std::vector<coord::Metric> AclStore::metrics() const { return state_->metrics.read(); }
 
 }  // namespace agent::rights

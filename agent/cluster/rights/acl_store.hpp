@@ -7,6 +7,7 @@
 // Holds:   a write completes after this agent's own table has it. One cluster is bootstrapped once.
 // Fails:   coord::Errc; node_exists for a second bootstrap.
 
+#include "agent/base/model/problem.hpp"
 #include "agent/cluster/rights/acl_table.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/note.hpp"
@@ -27,8 +28,6 @@ enum class AclKind { token, policy, role };
 
 class AclStore {
 public:
-    static constexpr bool has_no_problems = true;
-
     // Policies and identities for other datacenters grant nothing. `datacenter` is this agent's.
     explicit AclStore(coord::Client& client, std::string datacenter = {});
     ~AclStore();
@@ -42,6 +41,9 @@ public:
     void restore(std::string_view saved);
     void start();
     void stop();
+    // As the master, which alone reports what is wrong for the whole cluster.
+    void begin() { is_master_ = true; }
+    void end() { is_master_ = false; }
 
     coord::Task<coord::Result<void>>
     put(AclKind kind, std::string id, boost::json::object item, coord::Note note = {});
@@ -54,10 +56,12 @@ public:
     // Never null.
     [[nodiscard]] std::shared_ptr<const AclTable> table() const;
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] Problems problems() const;
 
 private:
     struct State;
     std::shared_ptr<State> state_;
+    bool is_master_ = false;
 };
 
 }  // namespace agent::rights

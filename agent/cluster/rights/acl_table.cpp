@@ -74,6 +74,13 @@ public:
                                    ParsedRules{Rules::everything(), {}});
     }
 
+    [[nodiscard]] std::vector<std::string> list_invalid() const {
+        std::vector<std::string> names;
+        for (const auto& [id, parsed] : policies_)
+            if (!parsed.error.empty()) names.emplace_back(text_in(table_.policies.at(id), "Name"));
+        return names;
+    }
+
     // Returns null if a policy is invalid: it may deny what the others allow.
     [[nodiscard]] std::shared_ptr<const Rules> rules_of(const json::object& token) const {
         auto rules = std::make_shared<Rules>();
@@ -168,6 +175,7 @@ AclTable::Items built_in_policies() {
 void AclTable::compile() {
     policies.merge(built_in_policies());
     const TokenCompiler compiler(*this);
+    invalid_policies = compiler.list_invalid();
     by_secret_hash.clear();
     anonymous.reset();
     is_anonymous_invalid = false;

@@ -19,6 +19,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace agent::rights {
 
@@ -39,10 +40,11 @@ struct AclTable {
     Items policies;
     Items roles;
     std::map<std::string, AclToken, std::less<>> by_secret_hash;
-    std::shared_ptr<const Rules> anonymous;  // null: no such token
-    bool is_anonymous_invalid = false;       // one of its policies is invalid
-    std::string datacenter;                  // this agent's
-    bool is_current = false;                 // it comes from the core, not only from a file
+    std::shared_ptr<const Rules> anonymous;     // null: no such token
+    bool is_anonymous_invalid = false;          // one of its policies is invalid
+    std::vector<std::string> invalid_policies;  // their names
+    std::string datacenter;                     // this agent's
+    bool is_current = false;                    // it comes from the core, not only from a file
 
     // Computes the members that depend on the items. An invalid item grants nothing, and a token
     // that has a policy with invalid rules gets no rights at all.

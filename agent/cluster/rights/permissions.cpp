@@ -5,6 +5,7 @@
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/network_v4.hpp>
 #include <boost/asio/ip/network_v6.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -120,8 +121,8 @@ Permissions::Permissions(config::AccessControl access_control,
         }
         const auto user = grant.user.empty() ? 0 : number_of_user(grant.user);
         if (!user) {
-            coord::logger("agent.rights")
-                .warn("grant ignored: this host has no such user user={}", grant.user);
+            ignored_.raise(
+                fmt::format("grant ignored: this host has no such user user={}", grant.user));
             continue;
         }
         granted.user = *user;

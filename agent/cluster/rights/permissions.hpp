@@ -16,6 +16,7 @@
 #include "agent/base/config/settings/access_control.hpp"
 #include "agent/base/host/callers.hpp"
 #include "agent/cluster/rights/rules.hpp"
+#include "coord/base/fault.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -51,6 +52,7 @@ private:
     std::shared_ptr<const Rules> others_;   // of this host
     std::shared_ptr<const Rules> members_;  // hosts of the cluster
     std::vector<Granted> granted_;
+    coord::Fault ignored_{"agent.rights", "grant_ignored", coord::Severity::notice};
 };
 
 // Returns the line of the configuration that grants a right to the caller: `grant = [{ user =
