@@ -18,9 +18,9 @@ struct Alerter::State : std::enable_shared_from_this<State> {
           AlerterOptions given)
         : bulletins(store), alerts(its_alerts), options(std::move(given)), timer(io) {}
 
-    // Reviews take a tenth of the thread's time at most, however many problems there are.
+    // Reviews take a fifth of the thread's time at most, however many problems there are.
     void review_later(std::chrono::steady_clock::duration spent = {}) {
-        constexpr int rest = 9;
+        constexpr int rest = 4;
         timer.expires_after(
             std::max<std::chrono::steady_clock::duration>(options.pause, rest * spent));
         timer.async_wait([weak = weak_from_this()](const auto& cancelled) {

@@ -23,7 +23,10 @@ constexpr std::chrono::seconds steady_after{2};  // A leader that lasts less has
 struct Voters {
     std::size_t all = 0;
     std::vector<std::string> unreachable = {};  // their addresses
+    std::vector<std::string> full = {};         // their disks
     bool is_first = true;                       // it has the lowest id of those that it reaches
+
+    [[nodiscard]] std::size_t working() const { return all - unreachable.size() - full.size(); }
 };
 
 Voters count_voters(const coord::MembershipAnswer& answer, std::uint64_t self) {
@@ -35,17 +38,26 @@ Voters count_voters(const coord::MembershipAnswer& answer, std::uint64_t self) {
         if (server.role != coord::ListedServer::Role::voter) continue;
         ++voters.all;
         if (!is_reached) voters.unreachable.push_back(server.address);
+        if (is_reached && server.is_full) voters.full.push_back(server.address);
     }
     return voters;
 }
 
-std::string describe_loss(const std::string& node, const Voters& voters) {
-    auto text = fmt::format("{} finds no leader and reaches {} of {} voters, so it cannot write",
+// Voters with a full disk keep the leader, but store nothing.
+bool has_majority(const Voters& voters, bool has_leader) {
+    return has_leader && (voters.full.empty() || 2 * voters.working() > voters.all);
+}
+
+std::string describe_loss(const std::string& node, const Voters& voters, bool has_leader) {
+    auto text = fmt::format("{} cannot write: {}{} of {} voters work",
                             node,
-                            voters.all - voters.unreachable.size(),
+                            has_leader ? "" : "it finds no leader, and ",
+                            voters.working(),
                             voters.all);
-    if (voters.unreachable.empty()) return text;
-    return fmt::format("{}; unreachable: {}", text, fmt::join(voters.unreachable, ", "));
+    if (!voters.unreachable.empty())
+        text += fmt::format("; unreachable: {}", fmt::join(voters.unreachable, ", "));
+    if (!voters.full.empty()) text += fmt::format("; disk full: {}", fmt::join(voters.full, ", "));
+    return text;
 }
 
 // Returns nothing if there is no such file, or if it is damaged.
@@ -99,13 +111,14 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         auto told = co_await coord::on_disk(self->disk, load);
         self->resume(std::move(told));
         while (!self->is_stopped) {
-            if (self->options.has_leader()) {
-                self->see_leader();
-            } else {
-                const auto answer = co_await self->options.list_servers();
-                if (self->is_stopped) co_return;
-                self->miss_leader(count_voters(answer, self->options.member));
-            }
+            const auto answer = co_await self->options.list_servers();
+            if (self->is_stopped) co_return;
+            const auto voters = count_voters(answer, self->options.member);
+            const bool has_leader = self->options.has_leader();
+            if (has_majority(voters, has_leader))
+                self->see_majority();
+            else if (has_leader || voters.all > 1)  // Otherwise it has no cluster yet, or starts.
+                self->miss_majority(voters, has_leader);
             self->tell();
             self->pause.expires_after(self->options.pause);
             co_await self->pause.async_wait(coord::use_tuple);
@@ -118,14 +131,13 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         if (alert) loss = Loss{now, now, alert->since_ms, alert->cause, true, true};
     }
 
-    void miss_leader(const Voters& voters) {
-        if (voters.all < 2) return;  // It has no cluster yet, or needs nobody.
+    void miss_majority(const Voters& voters, bool has_leader) {
         const auto now = options.now();
         if (!loss) loss = Loss{now, now, options.clock_ms()};
         loss->seen = now;
         if (now - loss->since < election_max || loss->is_decided) return;
         const bool is_new = loss->cause.empty();
-        loss->cause = describe_loss(options.node, voters);
+        loss->cause = describe_loss(options.node, voters, has_leader);
         loss->is_first = voters.is_first;
         if (is_new) options.record(entry("majority lost", loss->since_ms, loss->cause));
         if (now - loss->since < alerts.after()) return;
@@ -141,7 +153,7 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
                                  .is_told = alert && alert->is_told};
     }
 
-    void see_leader() {
+    void see_majority() {
         if (!loss || options.now() - loss->seen < steady_after || !options.has_session()) return;
         const auto over = *std::exchange(loss, std::nullopt);
         if (over.cause.empty()) return;

@@ -97,6 +97,20 @@ TEST_F(MajorityWatchTest, tells_a_loss_once_and_its_end_also_after_a_restart) {
     EXPECT_TRUE(coord::run_until(io, [&] { return !std::filesystem::exists(directory / "lost"); }));
 }
 
+TEST_F(MajorityWatchTest, voters_with_a_full_disk_do_not_count_though_there_is_a_leader) {
+    answer.servers.erase(answer.servers.begin());
+    answer.servers.pop_back();
+    for (auto& server : answer.servers) server.connected = true;
+    answer.servers[0].is_full = true;
+    pass(50, true);
+    EXPECT_TRUE(recorded.empty());
+
+    answer.servers[1].is_full = true;
+    EXPECT_TRUE(has_told(1));
+    answer.servers[0].is_full = false;
+    EXPECT_TRUE(has_told(2));
+}
+
 TEST_F(MajorityWatchTest, leaves_the_telling_to_a_server_with_a_lower_id) {
     answer.servers.front().connected = true;
     pass(100, false);
