@@ -37,12 +37,13 @@ class FullDisks(ThreeMachines):
     def make_room(self, server):
         (self.data(server) / "filler").unlink(missing_ok=True)
 
-    @staticmethod
-    def may_be_stopped(server):
-        """Returns how many servers `roster servers` says that of."""
-        advice = server.request("GET", "/v1/operator/raft/configuration").json()["Advice"]
-        (line,) = [line for line in advice.splitlines() if line.startswith("May be stopped")]
-        return len(line.split(": ")[1].split(", "))
+    def expect_not_counted(self, full):
+        for server in self.others(full):
+            def get(path, server=server):
+                return server.request("GET", path).json()
+
+            wait_until("only the full one may be stopped", lambda: f"at a time: {full.name}\n" in get("/v1/operator/raft/configuration")["Advice"])
+            wait_until("no other may fail", lambda: get("/v1/roster/overview")["Core"]["MayFail"] == 0)
 
     def test_a_followers_disk_is_full(self):
         leader = self.leader()
@@ -50,10 +51,7 @@ class FullDisks(ThreeMachines):
         with self.load() as load:
             self.fill(full, 8 * MIB)
             self.wait_for_writes(load, 300, writers=[load.writers[self.servers.index(server)] for server in (leader, other)])
-            for server in (leader, other):
-                wait_until("only the full one may be stopped", lambda server=server: self.may_be_stopped(server) == 1)
-                wait_until("the overview does not count it",
-                           lambda server=server: server.request("GET", "/v1/roster/overview").json()["Core"]["MayFail"] == 0)
+            self.expect_not_counted(full)
             self.make_room(full)
 
     def test_a_leader_with_a_full_disk_hands_over(self):
@@ -62,6 +60,7 @@ class FullDisks(ThreeMachines):
             self.fill(full, 8 * MIB)
             self.leader(but=full)
             self.wait_for_writes(load, 300, writers=[load.writers[self.servers.index(server)] for server in self.others(full)])
+            self.expect_not_counted(full)
             self.make_room(full)
 
     def test_all_disks_are_full(self):

@@ -47,8 +47,10 @@ coord::Task<bool> RestartPermit::take(std::uint64_t change) {
     const auto reply = co_await api_.put(io_, std::move(path), std::string(), permit_patience);
     auto read = read_object(reply, read_permit_answer);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
-        read =
-            PermitAnswer{is_forced_ || !may_pass_soon(*failure), false, failure->message, after_};
+        read = PermitAnswer{is_forced_ || !may_pass_soon(*failure),
+                            false,
+                            "no permit: " + failure->message,
+                            after_};
     auto& answer = std::get<PermitAnswer>(read);
     after_ = std::move(answer.after);
     if (!answer.why.empty())
