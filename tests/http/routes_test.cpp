@@ -203,6 +203,7 @@ struct Deed {
 
 // Writes that change nothing of others: the entries of a queue belong to all its users. The author of
 // a job's cancellation needs an agent with orders, and so the system test of jobs.
+// The permit for a restart changes no instance, and names its holder itself.
 constexpr std::string_view harmless[] = {"/v1/roster/answers/",
                                          "/v1/roster/jobs/",
                                          "/v1/roster/progress/",
@@ -210,6 +211,7 @@ constexpr std::string_view harmless[] = {"/v1/roster/answers/",
                                          "/v1/roster/ids/",
                                          "/v1/roster/questions",
                                          "/v1/roster/queue/",
+                                         "/v1/roster/restarts/",
                                          "/v1/session/create",
                                          "/v1/session/renew/",
                                          "/v3/discovery:endpoints"};
