@@ -26,7 +26,7 @@ void log_problems(std::string_view event, const Problems& problems, const Proble
         const auto is_it = [&](const auto& other) { return other.is_same(problem); };
         if (std::none_of(others.begin(), others.end(), is_it))
             coord::logger("agent.problems")
-                .info("{} name={} what=\"{}\"", event, problem.name, problem.text);
+                .info("{} name={} about=\"{}\"", event, problem.name, problem.about);
     }
 }
 
