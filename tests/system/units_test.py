@@ -373,6 +373,12 @@ class Units(InstalledAgent):
             wait_until(complaint, lambda complaint=complaint: re.search(complaint, self.log()))
         self.expect({"web": 8080})
 
+        def reported():
+            status = json.loads(self.host.run(ROSTER, "status", "--json", check=False).stdout)
+            return {(line["Problem"], line["About"]) for line in status["Wrong"] + status["Notices"]}
+        expected = {("unit_without_port", "two.service"), ("unit_refused", "typo.service"), ("unit_id_taken", "taken.service")}
+        wait_until("the status has them", lambda: reported() >= expected)
+
 
 if __name__ == "__main__":
     private_host.enter(*SYSTEMD, "e2fsprogs")

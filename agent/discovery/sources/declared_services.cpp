@@ -109,8 +109,7 @@ Problems DeclaredServices::problems() const {
         all.push_back({.name = "declaration_refused",
                        .text = "declared in files, but not applied: " + unapplied_,
                        .next_here = "roster reload"});
-    for (const auto& [id, text] : unregistered_)
-        all.push_back({.name = "declaration_refused", .text = text, .about = id});
+    for (const auto& [id, problem] : unregistered_) all.push_back(problem);
     auto faults = unit_faults_;
     if (!file_fault_.empty()) faults.insert(file_fault_);
     for (const auto& fault : faults)
@@ -187,8 +186,11 @@ coord::Task<void> DeclaredServices::register_unit(ServiceDefinition service) {
         if (!refused && awaited_.contains(id)) co_await apply();  // adds its checks from files
         if (!refused || refused->kind == registry::Rejection::Kind::unavailable) co_return;
         why = refused->message;
-        unregistered_[id] = "service \"" + id + "\" of " + unit + " is not registered: " + why;
     }
+    unregistered_[id] = {.name = "declaration_refused",
+                         .text = "service \"" + id + "\" of " + unit + " is not registered: " + why,
+                         .severity = is_configured ? Severity::notice : Severity::problem,
+                         .about = id};
     coord::logger("agent.units")
         .error("service not registered unit={} id={} why=\"{}\"", unit, id, why);
 }

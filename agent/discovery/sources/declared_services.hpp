@@ -85,7 +85,7 @@ private:
     std::set<std::string> awaited_;  // services that checks name, but no file declares
     std::string file_fault_;         // the first in the repairs of files
     std::string unapplied_;          // why the registrar has refused what files declare
-    std::map<std::string, std::string> unregistered_;  // the same for units, by service id
+    std::map<std::string, Problem> unregistered_;  // the same for units, by service id
     ServicesDir directory_;
     SystemdUnits units_;
 };
