@@ -2,6 +2,7 @@
 """Real clients judge `roster status` and the alerts during faults and planned work. tests/bench/outages_bench.py is the long run."""
 
 import os
+import time
 import unittest
 
 import cases
@@ -12,7 +13,7 @@ from outage_script import Script
 from systemd_host import SYSTEMD
 
 SEED = int(os.environ.get("SEED", "1"))
-STEPS = ("unit_killed", "unit_on_loopback", "nginx_dead", "two_jobs", "push_to_all", "key_changed", "agent_restarted")
+STEPS = ("unit_on_loopback", "nginx_dead", "only_host_lost", "rolling_job", "push_to_all", "unit_restarted")
 
 
 @needs.root
@@ -22,6 +23,7 @@ class Outages(unittest.TestCase):
             script = Script(site, SEED, hasty=True)
             for kind in script.shuffled(STEPS):
                 step, violations = script.play(kind)
+                print(f"{time.monotonic() - step.begun:6.1f} s  {step.name}", flush=True)
                 self.assertEqual(violations, [], step.name)
 
 
