@@ -72,6 +72,7 @@ class Gate(BareHosts):
     def test_the_gate(self):  # One cluster serves all cases, because forming it takes longest.
         self.two_jobs_take_one_instance_at_a_time()
         self.the_last_instance_stays_unless_it_is_forced()
+        self.half_of_the_expected_number_stays()
         self.a_holder_dies_and_the_majority_is_lost()
 
     def the_last_instance_stays_unless_it_is_forced(self):
@@ -97,6 +98,15 @@ class Gate(BareHosts):
         self.await_serving(0)
         self.assertEqual(self.order("start", "--batch", "1")["State"], "done")
 
+    def half_of_the_expected_number_stays(self):
+        self.await_serving(3)
+        self.console.roster("expect", "web", "5")
+        number = self.order("restart", "--batch", "1", "--wait", "0s", on="host1")["ID"]
+        self.await_gate(number)
+        self.assertEqual(self.states(number), {"host1": "waiting"})
+        self.console.roster("expect", "web", "2")
+        self.assertEqual(self.ended(number), "done")
+
     def two_jobs_take_one_instance_at_a_time(self):
         (self.webs[0].directory / "hold").touch()
         with subprocess.Popen([*self.console.inside, BINARY, "jobs", "run", "restart", "--on", "service=web", "--batch", "1"],
@@ -112,7 +122,6 @@ class Gate(BareHosts):
 
     def a_holder_dies_and_the_majority_is_lost(self):
         host1, host2, host3 = self.webs
-        self.await_serving(3)
         self.events.write_text("")
         (host3.directory / "hold").touch()
         self.order("restart", "--batch", "1", "--wait", "0s", on="host3")
