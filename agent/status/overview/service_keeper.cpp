@@ -266,7 +266,12 @@ void ServiceKeeper::start() { state_->cache.start(); }
 coord::Task<void> ServiceKeeper::stop(host::Ending) {
     const auto state = state_;
     const auto now = state->term;
-    if (now) {
+    if (now && !(now->changed.empty() && now->postponed.empty())) {
+        // The report of a failure may still be on its way.
+        boost::asio::steady_timer report(state->client.io(), std::chrono::milliseconds(300));
+        co_await report.async_wait(coord::use_tuple);
+    }
+    if (now && state->term == now) {
         now->is_stopping = true;
         now->pause.cancel();
         now->done.expires_after(std::chrono::seconds(1));

@@ -41,8 +41,8 @@ public:
     ServiceKeeper& operator=(const ServiceKeeper&) = delete;
 
     void start();
-    // Call it before the master resigns. It writes what it knows, for a second at most: no other
-    // agent may have seen it.
+    // Call it before the master resigns. It writes what it knows, for about a second at most: no
+    // other agent may have seen it.
     coord::Task<void> stop(host::Ending ending);
     void publish(const catalog::Publication& publication);
     void publish(const expectations::Expectations& expectations);
