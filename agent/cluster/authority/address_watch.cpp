@@ -12,6 +12,9 @@
 
 namespace agent::authority {
 
+// One more than a move takes.
+constexpr int looks_before_problem = 3;
+
 AddressWatch::AddressWatch(boost::asio::io_context& io, AddressWatchOptions options)
     : options_(std::move(options)), timer_(io) {
     constexpr int address_bytes_max = 64;
@@ -53,7 +56,8 @@ void AddressWatch::look() {
     const auto is_neighbour = [&](const auto& own) { return net::is_in_subnet(address, own); };
     const bool should_have = address == last_ || std::ranges::any_of(addresses, is_neighbour);
     const bool is_lost = should_have && lacks(address);
-    looks_without_address_ = is_lost ? std::min(looks_without_address_ + 1, 2) : 0;
+    looks_without_address_ =
+        is_lost ? std::min(looks_without_address_ + 1, looks_before_problem) : 0;
     lost_.clear();
     if (is_lost) lost_.push_back(address);
     if (lacks(former_)) lost_.push_back(former_);
@@ -67,7 +71,7 @@ void AddressWatch::look() {
 }
 
 Problems AddressWatch::problems() const {
-    if (looks_without_address_ < 2) return {};
+    if (looks_without_address_ < looks_before_problem) return {};
     return {{.name = "address_lost",
              .text = "it publishes the address " + options_.address +
                      ", but does not have it: give it back, or set \"address\" in roster.toml and "

@@ -21,8 +21,7 @@ protected:
     }
     std::size_t count_problems(const std::string& address) {
         auto watch = make(address);
-        watch.look();
-        watch.look();
+        for (int i = 0; i < 3; ++i) watch.look();
         return watch.problems().size();
     }
 

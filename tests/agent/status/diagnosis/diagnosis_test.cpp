@@ -175,7 +175,7 @@ TEST(Diagnosis, says_what_repair_has_tried_in_vain) {
 }
 
 TEST(Diagnosis, repeats_where_an_instance_listens) {
-    const Sighting own{.service = "web", .instance = "web-1", .port = Port::refused};
+    const Sighting own{.service = "web", .instance = "web-1"};
 
     const auto cause = diagnose({.check = "check _service_reachable:web-1: there", .own = &own});
 
