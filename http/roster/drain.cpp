@@ -166,26 +166,34 @@ struct GatedDrain {
     DrainTarget target;
     agent::Drain drain;
     agent::gate::Request request;
-    bool is_only_if_safe = false;
     agent::gate::Verdict verdict = {};
 };
+
+// Drains of several hosts may be ordered here at once, so the holder names its host.
+std::string drain_holder(const DrainTarget& target) {
+    const auto& id = target.service_id;
+    return "drain of " + (id.empty() ? target.node : agent::instance_name(id, target.node));
+}
 
 // An instance of this host is added on the agent thread, without a search of the catalog.
 agent::gate::Request
 describe_drain(const Api& api, const Request& request, const DrainTarget& target) {
     const bool is_host = target.service_id.empty();
-    agent::gate::Permit permit{.holder = "drain of " + (is_host ? "the host" : target.service_id),
+    agent::gate::Permit permit{.holder = drain_holder(target),
                                .work = agent::gate::Work::drain,
                                .by = request.principal->describe(),
                                .why = std::string(request.query("reason")),
-                               .is_whole_host = is_host};
+                               .is_whole_host = is_host,
+                               .drained_host = target.node};
     if (!is_host && target.node != api.options.node) {
         for (const auto& [name, service] : api.catalog.services())
             for (const auto& instance : service.view->instances)
                 if (is_of(instance, target))
                     permit.instances.push_back({service.view->name, target.service_id});
     }
-    return {.permit = std::move(permit), .lasts = drain_permit_lasts};
+    return {.permit = std::move(permit),
+            .lasts = drain_permit_lasts,
+            .is_forced = !request.has("if_safe")};
 }
 
 // The gate judges only the services that this agent follows.
@@ -201,26 +209,32 @@ coord::Task<void> follow_services_of(Api& api, const DrainTarget& target) {
     }
 }
 
-// On the agent thread. Only the drain of this host can hold a permit.
+// On the agent thread.
 coord::Task<agent::registry::Verdict> drain_at_gate(Api& api, std::shared_ptr<GatedDrain> gated) {
     const auto& stores = api.stores;
+    auto& permit = gated->request.permit;
     const bool is_here = gated->target.node == api.options.node;
     const auto& services = stores.registrar.services();
     if (const auto own = services.find(gated->target.service_id); is_here && own != services.end())
-        gated->request.permit.instances = {{own->second.definition.name, own->first}};
-    const bool takes = gated->is_only_if_safe && is_here;
-    auto asked = takes ? stores.gate.take(gated->request)
-                       : stores.gate.ask(gated->target.node, gated->request);
-    const auto patience = gated->is_only_if_safe ? drain_permit_lasts : drain_warning_patience;
-    auto verdict = co_await agent::net::within(stores.io, patience, "ask gate", std::move(asked));
-    // Without an answer, the drain's own write says what is wrong with the core.
-    if (verdict && verdict->answer != agent::gate::Answer::unknown)
-        gated->verdict = std::move(*verdict);
-    if (gated->is_only_if_safe && !gated->verdict.may_go())
+        permit.instances = {{own->second.definition.name, own->first}};
+    if (permit.is_whole_host || !permit.instances.empty()) {
+        const auto patience =
+            gated->request.is_forced ? drain_warning_patience : drain_permit_lasts;
+        auto taken = stores.gate.take(gated->request);
+        auto verdict = co_await agent::net::within(stores.io, patience, "gate", std::move(taken));
+        // Without an answer, the drain's own write says what is wrong with the core.
+        if (verdict && verdict->answer != agent::gate::Answer::unknown)
+            gated->verdict = std::move(*verdict);
+    }
+    if (!gated->verdict.may_go())
         co_return agent::registry::Rejection{agent::registry::Rejection::Kind::invalid,
                                              gated->verdict.why};
     auto refused = co_await stores.registrar.drain(gated->target, gated->drain);
-    if (takes) stores.gate.release(gated->request.permit.holder);
+    // Another host's agent has yet to publish the drain.
+    if (is_here || refused)
+        stores.gate.release(permit.holder);
+    else
+        stores.gate.release_when_out(permit.holder);
     co_return refused;
 }
 
@@ -312,10 +326,8 @@ coord::Task<Response> put_drain(Api& api, const Request& request) {
         co_return std::move(*refusal);
     const auto& found = std::get<DrainTarget>(target);
     if (request.has("if_safe")) co_await follow_services_of(api, found);
-    const auto gated = std::make_shared<GatedDrain>(GatedDrain{found,
-                                                               std::get<agent::Drain>(drain),
-                                                               describe_drain(api, request, found),
-                                                               request.has("if_safe")});
+    const auto gated = std::make_shared<GatedDrain>(
+        GatedDrain{found, std::get<agent::Drain>(drain), describe_drain(api, request, found)});
     Write write = [&api, gated] { return drain_at_gate(api, gated); };
     write = if_permitted(api, request, found, std::move(write));
     auto out = encode(found);
@@ -324,7 +336,7 @@ coord::Task<Response> put_drain(Api& api, const Request& request) {
     auto response = co_await carry_out(api, std::move(write), std::move(done));
     if (response.status >= 500) co_return response;  // The agent thread may still be at work.
     const auto& verdict = gated->verdict;
-    if (gated->is_only_if_safe && !verdict.may_go()) co_return plain(412, verdict.why);
+    if (!verdict.may_go()) co_return plain(412, verdict.why);
     if (response.status != 200 || verdict.why.empty()) co_return response;
     out["Warning"] = text(verdict.why);
     co_return reply(request, out);
@@ -343,11 +355,13 @@ coord::Task<Response> delete_drain(Api& api, const Request& request) {
         if (auto denial = refuse_first_release(api, target, false)) co_return std::move(*denial);
     }
     Write write = [&registrar = api.stores.registrar,
+                   &gate = api.stores.gate,
                    target,
                    unknown]() -> coord::Task<agent::registry::Verdict> {
         if (!unknown.empty() && !registrar.has_drains(target.node))
             co_return agent::registry::Rejection{agent::registry::Rejection::Kind::not_found,
                                                  unknown};
+        gate.release(drain_holder(target));  // The catalog may never show the drain.
         co_return co_await registrar.drain(target, std::nullopt);
     };
     write = if_permitted(api, request, target, std::move(write));

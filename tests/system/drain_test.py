@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Draining services and hosts from another host, also during restarts."""
 
+import concurrent.futures
 import os
 import signal
 import socket
@@ -73,6 +74,12 @@ class Drain(unittest.TestCase):
             self.expect_answered([])
             self.roster(0, "undrain", "web-82")
             self.expect_answered([82])
+
+    def test_of_two_hosts_that_drain_each_other_at_once_one_passes(self):
+        asked = ((self.near, "web-82"), (self.far, "web-81"))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            replies = [pool.submit(agent.request, "PUT", f"/v1/roster/drain/{name}?if_safe") for agent, name in asked]
+        self.assertEqual(sorted(reply.result().status for reply in replies), [200, 412])
 
     def test_an_interrupted_command_says_how_to_end_the_drain(self):
         self.near.put("/v1/agent/service/register", {"Name": "slow", "Meta": {"dns-ttl": "10m"}})

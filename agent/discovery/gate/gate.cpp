@@ -23,6 +23,7 @@ constexpr std::size_t permit_text_bytes_max = 200;
 constexpr int take_attempts_max = 8;
 constexpr coord::Backoff conflict_backoff{std::chrono::milliseconds(5), std::chrono::seconds(1)};
 constexpr std::chrono::milliseconds ask_again_after{500};
+constexpr std::chrono::milliseconds look_again_after{50};
 constexpr std::chrono::seconds catalog_patience{5};
 
 Verdict without_core() { return {Answer::unknown, "the core does not answer"}; }
@@ -148,7 +149,8 @@ struct Gate::State {
     }
 
     // Lists the instances of a whole host, and says which instances serve.
-    [[nodiscard]] Permit complete(const std::string& host, Permit permit) const {
+    [[nodiscard]] Permit complete(Permit permit) const {
+        const auto& host = permit.host(options.node);
         std::vector<std::shared_ptr<const catalog::ServiceView>> services;
         std::map<std::pair<std::string, std::string>, bool> serving;  // by service and id
         if (permit.is_whole_host) {
@@ -199,7 +201,8 @@ struct Gate::State {
         std::int32_t version = 0;  // of the reading
     };
 
-    coord::Task<Decision> decide(const std::string& host, const Request& request) {
+    coord::Task<Decision> decide(const Request& request) {
+        const auto& host = request.permit.host(options.node);
         const auto reading = co_await read_permits();
         if (!reading) co_return Decision{without_core()};
         const auto& listed = request.permit.instances;
@@ -208,7 +211,7 @@ struct Gate::State {
             const auto reached = co_await catalog.reached(client.last_zxid(), catalog_patience);
             if (!reached) co_return Decision{without_core()};
         }
-        auto permit = complete(host, request.permit);
+        auto permit = complete(request.permit);
         auto expected = co_await read_expected(permit);
         if (!expected || is_stopped) co_return Decision{without_core()};
         for (const auto& service : request.had_several)
@@ -227,7 +230,7 @@ struct Gate::State {
     // ---- taking
 
     void seize(const Request& request) const {
-        own->add(issue(complete(options.node, request.permit), request.lasts));
+        own->add(issue(complete(request.permit), request.lasts));
     }
 
     coord::Task<Verdict> force(Request request) {
@@ -235,16 +238,19 @@ struct Gate::State {
         request.settling = {};
         // Of several that begin at once, the last sees all others.
         if (client.state() == coord::SessionState::connected) co_await own->flush();
-        auto decision = co_await decide(options.node, request);
+        auto decision = co_await decide(request);
         co_return Verdict{Answer::go, std::move(decision.verdict.why)};
     }
 
     coord::Task<Verdict> take(const Request& request) {
         if (request.is_forced) co_return co_await force(request);
+        // The caller may just have ended a drain through another server.
+        if (request.permit.work == Work::drain && client.state() == coord::SessionState::connected)
+            (void)co_await client.sync(std::string(permits_root));
         auto backoff = conflict_backoff;
         boost::asio::steady_timer pause(client.io());
         for (int attempt = 0; attempt < take_attempts_max && !is_stopped; ++attempt) {
-            auto decision = co_await decide(options.node, request);
+            auto decision = co_await decide(request);
             if (!decision.verdict.may_go()) co_return decision.verdict;
             auto permit = issue(std::move(decision.permit), request.lasts);
             if (!own->has_room(permit))
@@ -256,6 +262,22 @@ struct Gate::State {
             co_await pause.async_wait(coord::use_tuple);
         }
         co_return Verdict{Answer::wait, "other work is just beginning"};
+    }
+
+    static coord::Task<void> release_when_out(std::shared_ptr<State> self, std::string holder) {
+        boost::asio::steady_timer pause(self->client.io());
+        while (!self->is_stopped) {
+            const auto& held = self->own->held().permits;
+            const auto found = std::ranges::find(held, holder, &Permit::holder);
+            if (found == held.end()) co_return;
+            auto listed = *found;
+            listed.is_whole_host = false;  // Spares a search of the whole catalog.
+            const auto now = self->complete(std::move(listed));
+            if (std::ranges::none_of(now.instances, &Instance::served))
+                co_return self->own->remove(holder);
+            pause.expires_after(look_again_after);
+            co_await pause.async_wait(coord::use_tuple);
+        }
     }
 
     // Ends early when permits change, so that who has waited comes before a job's next host.
@@ -311,16 +333,6 @@ void Gate::on_session_state(coord::SessionState state) {
     if (state == coord::SessionState::connected) state_->own->refresh();
 }
 
-coord::Task<Verdict> Gate::ask(std::string host, Request request) {
-    const auto state = state_;
-    if (host.empty()) host = state->options.node;
-    // The caller may just have changed something through another server.
-    if (state->client.state() == coord::SessionState::connected)
-        (void)co_await state->client.sync(std::string(permits_root));
-    auto decision = co_await state->decide(host, request);
-    co_return std::move(decision.verdict);
-}
-
 coord::Task<Verdict> Gate::take(Request request) {
     const auto state = state_;
     auto verdict = co_await state->take(request);
@@ -352,6 +364,10 @@ bool Gate::renew(const std::string& holder, std::chrono::milliseconds lasts) {
 
 void Gate::release(const std::string& holder) { state_->own->remove(holder); }
 
+void Gate::release_when_out(std::string holder) {
+    coord::spawn(state_->client.io(), "gate", State::release_when_out(state_, std::move(holder)));
+}
+
 void Gate::set_unmended(std::vector<std::string> services) {
     state_->own->set_unmended(std::move(services));
 }
@@ -359,7 +375,7 @@ void Gate::set_unmended(std::vector<std::string> services) {
 const HostPermits& Gate::own() const { return state_->own->held(); }
 
 Problems Gate::problems() const {
-    return state_->waiters.notices(std::chrono::steady_clock::now());
+    return state_->waiters.problems(std::chrono::steady_clock::now());
 }
 
 std::vector<coord::Metric> Gate::metrics() const { return state_->metrics.read(); }

@@ -64,10 +64,8 @@ public:
     void stop();  // The permits stay in the tree.
     void on_session_state(coord::SessionState state);
 
-    // Says whether these instances of any host may go, and takes nothing. An empty host is this
-    // one. Only services that the catalog follows are judged.
-    coord::Task<Verdict> ask(std::string host, Request request);
-    // Tries once. With `go`, the permit is held until release() or its deadline.
+    // Tries once. With `go`, the permit is held until release() or its deadline. Only services
+    // that the catalog follows are judged.
     coord::Task<Verdict> take(Request request);
     // Tries until it has the permit, `patience` has passed, or `waiting` gives up.
     coord::Task<Verdict> wait(Request request, std::chrono::milliseconds patience, Waiting waiting);
@@ -78,10 +76,12 @@ public:
     bool renew(const std::string& holder, std::chrono::milliseconds lasts);
     // Call it when the instances serve again, or the tree says that they do not.
     void release(const std::string& holder);
+    // Releases the permit as soon as the catalog shows that none of its instances serves.
+    void release_when_out(std::string holder);
     void set_unmended(std::vector<std::string> services);  // see HostPermits
 
     [[nodiscard]] const HostPermits& own() const;
-    [[nodiscard]] Problems problems() const;                   // a notice for each who waits
+    [[nodiscard]] Problems problems() const;                   // see Waiters
     [[nodiscard]] std::vector<coord::Metric> metrics() const;  // from any thread
 
 private:

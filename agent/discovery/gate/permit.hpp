@@ -45,11 +45,16 @@ struct Permit {
     std::string by = {};   // "user deploy on host1"
     std::string why = {};  // "restart-web"
     std::vector<Instance> instances = {};
-    bool is_whole_host = false;  // any instance of the host may go; Gate lists them
-    bool reboots = false;        // the host goes too, so the permit outlasts its session
-    std::uint32_t batch = 1;     // permits for one service at a time; 0: any number
-    std::int64_t until_ms = 0;   // its deadline, by the core's clock; Gate sets it
+    bool is_whole_host = false;     // any instance of the host may go; Gate lists them
+    bool reboots = false;           // the host goes too, so the permit outlasts its session
+    std::uint32_t batch = 1;        // permits for one service at a time; 0: any number
+    std::int64_t until_ms = 0;      // its deadline, by the core's clock; Gate sets it
+    std::string drained_host = {};  // of a drain, which any host may order
 
+    // The host of its instances, if `holding` has written the permit.
+    [[nodiscard]] const std::string& host(const std::string& holding) const {
+        return work == Work::drain && !drained_host.empty() ? drained_host : holding;
+    }
     bool operator==(const Permit&) const = default;
 };
 
@@ -84,6 +89,7 @@ constexpr auto fields_of(const Permit*) {
         Field{&Permit::reboots, {.znode = "reboots"}},
         Field{&Permit::batch, {.znode = "batch"}},
         Field{&Permit::until_ms, {.znode = "until"}},
+        Field{&Permit::drained_host, {.znode = "drainedHost"}},
     };
 }
 constexpr auto fields_of(const HostPermits*) {

@@ -5,10 +5,6 @@
 namespace agent::gate {
 namespace {
 
-bool is_planned(const Permit& permit, std::int64_t now_ms) {
-    return permit.work != Work::repair && now_ms < permit.until_ms;
-}
-
 // Whether the permit lists such an instance. An empty id stands for any.
 bool lists_instance(const Permit& permit,
                     std::string_view service,
@@ -21,6 +17,10 @@ bool lists_instance(const Permit& permit,
 }
 
 }  // namespace
+
+bool is_planned(const Permit& permit, std::int64_t now_ms) {
+    return permit.work != Work::repair && permit.work != Work::drain && now_ms < permit.until_ms;
+}
 
 const Permit* PlannedWork::find_instance(std::string_view host,
                                          std::string_view service,

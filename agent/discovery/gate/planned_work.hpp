@@ -14,6 +14,9 @@
 
 namespace agent::gate {
 
+// Whether the permit explains a fault. A drain causes none, and the catalog shows it.
+bool is_planned(const Permit& permit, std::int64_t now_ms);
+
 // The functions return null if there is no such permit. `now_ms` is by the core's clock.
 struct PlannedWork {
     AllPermits hosts = {};

@@ -19,6 +19,12 @@ struct Taken {
     const Instance* instance = nullptr;
 };
 
+// The holder of a drain names its host itself.
+std::string describe_holder(const Taken& taken) {
+    const auto work = describe(*taken.permit);
+    return taken.permit->work == Work::drain ? work : work + " on " + std::string(taken.host);
+}
+
 // One service that the request has instances of.
 struct Concerned {
     std::string name;
@@ -49,7 +55,7 @@ public:
             one.loses_one = one.loses_one || instance.served;
         }
         for (const auto& held : situation.held)
-            for (const auto& permit : held->permits) add(held->host, permit);
+            for (const auto& permit : held->permits) add(permit.host(held->host), permit);
     }
 
     [[nodiscard]] Verdict verdict() const {
@@ -101,8 +107,7 @@ private:
             const Place place{taken.host, taken.instance->id};
             if (!place.second.empty() || place.first != host_) is_other(place);
             if (!taken.instance->served && !serving.contains(place)) continue;
-            if (rest.holders.empty())
-                rest.first_holder = describe(*taken.permit) + " on " + std::string(taken.host);
+            if (rest.holders.empty()) rest.first_holder = describe_holder(taken);
             rest.holders.insert(taken.permit);
         }
         return rest;

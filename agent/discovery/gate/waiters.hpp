@@ -5,7 +5,8 @@
 // Read by: Gate::problems().
 // Thread:  any; pure code.
 // Holds:   who stops asking is forgotten. Each change of a notice is a write, so a short wait has
-//          none, and a reason is named only once it has lasted.
+//          none, and a reason is named only once it has lasted. A restart never gives up, so it
+//          becomes a problem at its deadline.
 
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/gate/rule.hpp"
@@ -25,10 +26,13 @@ public:
     static constexpr std::chrono::seconds shown_after{2};
     static constexpr std::chrono::seconds named_after{5};
     static constexpr std::chrono::seconds forgotten_after{3};
+    static constexpr std::chrono::minutes restart_deadline{10};
+    // A slow answer of the core must not end the problem.
+    static constexpr std::chrono::seconds overdue_forgotten_after{15};
     static constexpr std::size_t waiters_max = 8;
 
     void note(const Permit& wanted, const Verdict& verdict, Time now);
-    [[nodiscard]] Problems notices(Time now) const;
+    [[nodiscard]] Problems problems(Time now) const;
 
 private:
     struct Waiter {
@@ -37,6 +41,11 @@ private:
         std::string work = {};
         std::string why = {};
         Time why_since = {};
+        bool is_overdue = false;
+
+        [[nodiscard]] bool has_left(Time now) const {
+            return now - last > (is_overdue ? overdue_forgotten_after : forgotten_after);
+        }
     };
     std::map<std::string, Waiter> waiters_;  // by holder
 };

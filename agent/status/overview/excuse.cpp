@@ -7,7 +7,9 @@
 namespace agent::overview {
 
 Excuse excuse_of(const gate::Permit& permit) {
-    return {describe(permit) + (permit.by.empty() ? "" : " by " + permit.by), permit.until_ms};
+    return {describe(permit) + (permit.by.empty() ? "" : " by " + permit.by),
+            permit.until_ms,
+            permit.work == gate::Work::restart};
 }
 
 std::int64_t end_of_start(const catalog::InstanceView& instance) {

@@ -24,6 +24,10 @@ inline constexpr std::chrono::minutes reboot_lasts_max{10};
 struct Excuse {
     std::string why;  // "job 17 (restart-web) by user deploy on host1"
     std::int64_t until_ms = 0;
+    bool is_lease = false;  // its holder renews it
+
+    // The end that people are told; 0: not known.
+    [[nodiscard]] std::int64_t end_ms() const { return is_lease ? 0 : until_ms; }
 };
 
 Excuse excuse_of(const gate::Permit& permit);

@@ -93,7 +93,7 @@ std::size_t keep_first(std::vector<Line>& lines, std::size_t lines_max) {
 
 void take_excuse(Line& line, Excuse excuse) {
     line.why = std::move(excuse.why);
-    line.until_ms = excuse.until_ms;
+    line.until_ms = excuse.end_ms();
     line.is_under_way = true;
 }
 
@@ -432,7 +432,7 @@ void Picture::add_permits(const Reader& reader, Overview& to) const {
 
 std::vector<Line> Picture::lines_of(const std::string& host, const gate::Permit& permit) const {
     std::vector<Line> lines;
-    if (permit.work == gate::Work::repair || permit.until_ms <= now_ms_) return lines;
+    if (!is_planned(permit, now_ms_)) return lines;
     if (permit.is_whole_host) lines.emplace_back(line_of(host, "", 0)).level = Level::off;
     for (const auto& one : permit.instances) {
         const auto service = services_.find(one.service);

@@ -89,7 +89,7 @@ std::size_t judge_instances(const catalog::ServiceView& service,
     to.worst = describe(*worst);
     if (worst_excuse) {
         to.worst.why = std::move(worst_excuse->why);
-        to.worst.until_ms = worst_excuse->until_ms;
+        to.worst.until_ms = worst_excuse->end_ms();
     }
     to.has_fault = worst_rank.first != off_rank;
     to.is_under_way = to.has_fault ? worst->is_starting : to.until_ms != 0;

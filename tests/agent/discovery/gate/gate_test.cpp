@@ -81,15 +81,28 @@ TEST_F(Gates, of_two_that_ask_at_once_one_passes) {
     EXPECT_EQ(std::count(answers.begin(), answers.end(), Answer::go), 1);
 }
 
-TEST_F(Gates, asking_takes_nothing_and_minds_the_expected_number) {
-    EXPECT_TRUE(run_task(io, first.gate.ask("host2", request)).may_go());
-    EXPECT_TRUE(run_task(io, first.gate.ask("", request)).may_go());
-
+TEST_F(Gates, minds_the_expected_number) {
     const auto path = expectations::expectation_path("web");
     run_task(io, second.client.ensure_path(path)).value();
     run_task(io, second.client.set_data(path, expectations::encode({.commanded = 3}))).value();
+    run_task(io, first.client.sync(path)).value();
 
-    EXPECT_EQ(run_task(io, first.gate.ask("", request)).answer, Answer::wait);
+    EXPECT_EQ(take(first), Answer::wait);
+}
+
+TEST_F(Gates, a_drain_of_another_host_holds_a_permit_until_its_instances_are_out) {
+    request.permit = {.holder = "drain", .work = Work::drain, .is_whole_host = true};
+    request.permit.drained_host = "host2";
+    ASSERT_EQ(take(first), Answer::go);
+    first.gate.release_when_out("drain");
+
+    request.permit.drained_host = "host/1";
+    EXPECT_EQ(take(second), Answer::wait);
+    EXPECT_EQ(second.planned->find_service("web", steady_ms()), nullptr);
+    EXPECT_EQ(first.gate.own().permits.size(), 1U);
+
+    run_task(io, second.client.remove(second.path)).value();
+    EXPECT_TRUE(run_until(io, [&] { return first.gate.own().permits.empty(); }));
 }
 
 TEST_F(Gates, a_permit_ends_with_its_release_its_deadline_or_its_session) {

@@ -7,10 +7,10 @@ namespace {
 
 struct GateWaiters : testing::Test {
     // Asks once a second.
-    void wait(int seconds, const std::string& holder = "job 7") {
+    void wait(int seconds, Work work = Work::job) {
         for (int i = 0; i < seconds; ++i) {
             now += std::chrono::seconds(1);
-            waiters.note({.holder = holder}, {Answer::wait, "web is needed"}, now);
+            waiters.note({.holder = "job 7", .work = work}, {Answer::wait, "web is needed"}, now);
         }
     }
 
@@ -20,23 +20,36 @@ struct GateWaiters : testing::Test {
 
 TEST_F(GateWaiters, shows_a_wait_and_then_its_reason_once_they_have_lasted) {
     wait(1);
-    EXPECT_TRUE(waiters.notices(now).empty());
+    EXPECT_TRUE(waiters.problems(now).empty());
 
     wait(2);
-    ASSERT_EQ(waiters.notices(now).size(), 1U);
-    EXPECT_FALSE(waiters.notices(now).front().text.ends_with("web is needed"));
+    ASSERT_EQ(waiters.problems(now).size(), 1U);
+    EXPECT_FALSE(waiters.problems(now).front().text.ends_with("web is needed"));
 
     wait(3);
-    EXPECT_TRUE(waiters.notices(now).front().text.ends_with("web is needed"));
-    EXPECT_EQ(waiters.notices(now).front().severity, Severity::notice);
+    EXPECT_TRUE(waiters.problems(now).front().text.ends_with("web is needed"));
+    EXPECT_EQ(waiters.problems(now).front().severity, Severity::notice);
+}
+
+TEST_F(GateWaiters, only_a_restart_becomes_a_problem_at_its_deadline) {
+    wait(600, Work::restart);
+    EXPECT_EQ(waiters.problems(now).at(0).severity, Severity::notice);
+
+    wait(1, Work::restart);
+    EXPECT_EQ(waiters.problems(now).at(0).name, "restart_overdue");
+    EXPECT_EQ(waiters.problems(now + std::chrono::seconds(10)).at(0).severity, Severity::problem);
+    EXPECT_TRUE(waiters.problems(now + std::chrono::seconds(16)).empty());
+
+    wait(1, Work::job);
+    EXPECT_EQ(waiters.problems(now).at(0).severity, Severity::notice);
 }
 
 TEST_F(GateWaiters, forgets_who_goes_or_stops_asking) {
     wait(3);
-    EXPECT_TRUE(waiters.notices(now + std::chrono::seconds(4)).empty());
+    EXPECT_TRUE(waiters.problems(now + std::chrono::seconds(4)).empty());
 
     waiters.note({.holder = "job 7"}, {}, now);
-    EXPECT_TRUE(waiters.notices(now).empty());
+    EXPECT_TRUE(waiters.problems(now).empty());
 }
 
 }  // namespace

@@ -60,6 +60,17 @@ TEST_F(ExcuseTest, planned_work_is_no_problem_until_its_deadline) {
     EXPECT_TRUE(picture.take_deadline());
 }
 
+TEST_F(ExcuseTest, the_lease_of_a_restart_is_not_shown_as_its_end) {
+    permit({.work = gate::Work::restart, .instances = {{"web", "web-1"}}});
+    show({good, good});
+    EXPECT_EQ(picture.look().on_purpose.at(0).until_ms, 0);
+    show({failing, good});
+    EXPECT_EQ(picture.look().on_purpose.at(0).until_ms, 0);
+
+    now_ms = 5000;
+    EXPECT_FALSE(picture.look().is_well());
+}
+
 TEST_F(ExcuseTest, a_permit_hides_no_other_fault_and_repair_hides_none) {
     show({failing, failing, good});
     permit({.instances = {{"web", "web-1"}}});
