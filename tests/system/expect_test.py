@@ -14,7 +14,7 @@ from kazoo.client import KazooClient
 import cases
 import machines
 from bare_hosts import BareHosts
-from roster import BINARY, PATIENCE, Agent, wait_until
+from roster import BINARY, PATIENCE, Agent, free_port, wait_until
 
 # Moves the first registration of a service back by an hour.
 AGE = """
@@ -110,7 +110,7 @@ class OneHost(unittest.TestCase):
         self.register("by-hand")
         wait_until("all are remembered", lambda: self.records() == sorted([*programs, "by-hand"]))
         subprocess.run([sys.executable, "-c", AGE, self.agent.coord, "old"], check=True)
-        self.register("critical", Check={"TTL": "1h", "DeregisterCriticalServiceAfter": "1s"})
+        self.register("critical", Check={"TCP": f"127.0.0.1:{free_port()}", "Interval": "1s", "DeregisterCriticalServiceAfter": "1s"})
         self.roster("deregister", "by-hand")
         programs["stopped"].send_signal(signal.SIGTERM)
         for name, code in (("old", b"3\n"), ("young", b"1\n"), ("done", b"0\n")):
