@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::chrono::seconds steady_after{2};  // A leader that lasts less has not ended the loss.
 
-// What one server sees of the voters.
+// The voters, as one server sees them.
 struct Voters {
     std::size_t all = 0;
     std::vector<std::string> unreachable = {};  // their addresses

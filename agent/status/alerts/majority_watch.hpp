@@ -4,7 +4,7 @@
 // Fed by:  this host's server, once a second.
 // Read by: a person, through Alerts; Journal, and afterwards all journals, through Notes.
 // Thread:  agent. The file is written on the disk thread.
-// Holds:   an election is no loss. A voter with a full disk does not count. Of the servers that
+// Holds:   an election does not count, nor does a voter with a full disk. Of the servers that
 //          reach each other, the one with the lowest id tells. It remembers that in a file, so that
 //          it tells the end also after a restart.
 // Fails:   without the file, a restart repeats the alert or loses its end. That is logged.

@@ -39,7 +39,7 @@ public:
 
     // `after`: how long a problem must last, unless its service is down.
     void review(const overview::Overview& overview, std::chrono::milliseconds after, Moment at);
-    // What a person does not know yet. A beginning comes before its end.
+    // Returns the news for a person. A beginning comes before its end.
     [[nodiscard]] std::vector<bulletins::Alert> untold() const;
     // `alert`: one of untold().
     void told(const bulletins::Alert& alert);
@@ -62,7 +62,7 @@ private:
         Time down_at = Time::min();
         Time kept_until = {};  // It has not ended if it is back by then.
         Time down_until = {};
-        Time planned_until = {};  // Its checks may not have noticed the end of planned work.
+        Time planned_until = {};  // Its checks need time to notice the end of planned work.
     };
 
     void adopt(const bulletins::Finding& finding, const overview::Overview& overview);
