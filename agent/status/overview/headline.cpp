@@ -53,17 +53,17 @@ std::string of_services(const Overview& overview) {
         return name_some(planned) + (planned.size() == 1 ? " has" : " have") +
                " no instance in service, because of planned work or a start.";
     const auto ill = overview.few + overview.trouble;
-    if (ill == 1) {
-        const auto line =
-            std::find_if(overview.wrong.begin(), overview.wrong.end(), [](const auto& each) {
-                return each.subject == Subject::service;
-            });
+    const auto line =
+        std::find_if(overview.wrong.begin(), overview.wrong.end(), [](const auto& each) {
+            return each.subject == Subject::service;
+        });
+    if (ill == 1 && line != overview.wrong.end()) {  // Older problems of hosts may fill the list.
         if (line->all < line->expected)
             return line->name + " works, but with only " + std::to_string(line->serving) + " of " +
                    std::to_string(line->expected) + " instances.";
         return line->name + " works, but not all of its instances are well.";
     }
-    if (ill > 1)
+    if (ill > 0)
         return std::to_string(ill) + " of " + std::to_string(overview.services) +
                " services work, but not with all of their instances.";
     if (overview.services == 0) return "No service is registered.";

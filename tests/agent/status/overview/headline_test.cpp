@@ -26,6 +26,14 @@ TEST(Headline, names_services_that_nobody_serves) {
     EXPECT_TRUE(says(with_down({}), "42"));
 }
 
+TEST(Headline, counts_an_ill_service_for_which_the_list_has_no_room) {
+    auto overview = with_down({});
+    overview.trouble = 1;
+    overview.wrong = {{.subject = Subject::host, .name = "host1"}};
+
+    EXPECT_TRUE(says(overview, "1 of 42"));
+}
+
 TEST(Headline, tells_whether_the_core_is_reachable) {
     auto overview = with_down({});
     const auto connected = headline(overview);
