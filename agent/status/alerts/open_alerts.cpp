@@ -123,8 +123,11 @@ OpenAlerts::OpenAlerts(const std::vector<Alert>& alerts,
         opened = at.now - one_burst;
         if (is_summary(alert) || alert.ended_ms != 0) continue;
         keys = {alert.key};
+        // The last master may be restarting, and report its own problems again.
+        const bool is_condition = !alert.is_down && alert.key.find(": ") != std::string::npos;
         auto& problem = problems_[alert.key];
-        problem.kept_until = problem.down_until = at.now + back_within;
+        problem.kept_until = at.now + (is_condition ? reported_in : back_within);
+        problem.down_until = at.now + back_within;
     }
     fill_summaries(overview);
 }

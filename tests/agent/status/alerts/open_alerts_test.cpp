@@ -136,6 +136,18 @@ TEST_F(OpenAlertsTest, each_problem_of_a_host_has_its_alert_also_over_a_restart_
     EXPECT_EQ(pass(60), News{"-host host1: sink_failing b"});
 }
 
+TEST_F(OpenAlertsTest, a_problem_of_the_master_keeps_its_alert_over_its_restart) {
+    const Line sink{.name = "web", .host = "host1", .problem = "sink_failing"};
+    seen.wrong = {sink};
+    EXPECT_EQ(pass(31).size(), 1U);
+
+    seen.wrong.clear();
+    change_master();
+    EXPECT_EQ(pass(11), News{});
+    seen.wrong = {sink};
+    EXPECT_EQ(pass(60), News{});
+}
+
 TEST_F(OpenAlertsTest, the_next_master_tells_only_the_end) {
     seen.wrong = {missed_service("a"), missed_service("b")};
     EXPECT_EQ(pass(2).size(), 2U);
