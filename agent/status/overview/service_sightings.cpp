@@ -5,6 +5,19 @@
 #include <utility>
 
 namespace agent::overview {
+namespace {
+
+// A host may replace an instance, and see the new one fail, before the catalog has that one. The
+// failure of any other instance says nothing about this one.
+bool is_failure_of(const expectations::Failure& failure,
+                   const PackedRecord& record,
+                   std::int64_t ended_ms) {
+    const std::chrono::milliseconds age(ended_ms - failure.registered_ms);
+    return failure.registered_ms == record.registered_ms() ||
+           (failure.registered_ms > record.registered_ms() && age < std::chrono::minutes(1));
+}
+
+}  // namespace
 
 void ServiceSightings::apply(const catalog::Publication& publication, std::int64_t now_ms) {
     for (const auto& change : publication.nodes) {
@@ -49,7 +62,7 @@ void ServiceSightings::apply(const coord::Change<expectations::HostFailures>& ch
         auto& end = found->second;
         for (const auto& instance : end.last->instances) {
             const auto& record = instance.record;
-            if (record.node() != host || record.registered_ms() > failure.registered_ms) continue;
+            if (record.node() != host || !is_failure_of(failure, record, end.at_ms)) continue;
             end.host = host;
             end.loss = failure.why;
         }
@@ -74,9 +87,8 @@ std::string ServiceSightings::find_loss(const catalog::InstanceView& gone,
         return has_expired ? "its lease in DNS was not renewed" : "";
     }
     if (record.external()) return {};
-    auto failure =
-        find_failure(record.node(), std::string(record.service()), record.registered_ms());
-    if (!failure.empty()) return failure;
+    const auto* failure = find_failure(record.node(), std::string(record.service()));
+    if (failure != nullptr && is_failure_of(*failure, record, now_ms)) return failure->why;
     const auto found = nodes_.find(record.node());
     const auto* node = found == nodes_.end() ? nullptr : found->second.get();
     if (node != nullptr && registry::is_revoked(node->record)) return "its host was revoked";
@@ -87,14 +99,12 @@ std::string ServiceSightings::find_loss(const catalog::InstanceView& gone,
     return has_session ? "" : "its host was lost";
 }
 
-std::string ServiceSightings::find_failure(std::string_view host,
-                                           const std::string& service,
-                                           std::int64_t since_ms) const {
+const expectations::Failure* ServiceSightings::find_failure(std::string_view host,
+                                                            const std::string& service) const {
     const auto reported = failures_.find(host);
-    if (reported == failures_.end()) return {};
+    if (reported == failures_.end()) return nullptr;
     const auto found = reported->second->services.find(service);
-    if (found == reported->second->services.end()) return {};
-    return found->second.registered_ms >= since_ms ? found->second.why : std::string();
+    return found == reported->second->services.end() ? nullptr : &found->second;
 }
 
 std::optional<ServiceEnd>
@@ -110,7 +120,8 @@ ServiceSightings::find_end(const std::string& service,
 ServiceEnd ServiceSightings::infer_end(const expectations::StoredExpectation& stored,
                                        std::int64_t now_ms) const {
     const auto& host = stored.expectation.host;
-    ServiceEnd end{.at_ms = now_ms, .host = host, .loss = find_failure(host, stored.service, 0)};
+    ServiceEnd end{.at_ms = now_ms, .host = host};
+    if (const auto* failure = find_failure(host, stored.service)) end.loss = failure->why;
     if (host.empty() || !end.loss.empty()) return end;
     const auto node = nodes_.find(host);
     if (node == nodes_.end())

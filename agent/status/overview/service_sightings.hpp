@@ -52,8 +52,8 @@ public:
 private:
     [[nodiscard]] std::string find_loss(const catalog::InstanceView& gone,
                                         std::int64_t now_ms) const;
-    [[nodiscard]] std::string
-    find_failure(std::string_view host, const std::string& service, std::int64_t since_ms) const;
+    [[nodiscard]] const expectations::Failure* find_failure(std::string_view host,
+                                                            const std::string& service) const;
     void explain(ServiceEnd& end) const;
 
     Living living_;

@@ -87,6 +87,21 @@ TEST_F(ServiceSightingsTest, a_failure_may_be_reported_later_but_not_that_of_an_
     EXPECT_TRUE(is_lost());
 }
 
+TEST_F(ServiceSightingsTest, the_failure_of_a_successor_counts) {
+    report(1500);
+    remove();
+    EXPECT_TRUE(is_lost());
+}
+
+TEST_F(ServiceSightingsTest, an_old_failure_of_another_instance_does_not_count) {
+    report(600);
+    auto step = support::publication(7);
+    step.services = {support::gone_service("web")};
+    sightings.apply(step, 3'600'000);
+    report(600);
+    EXPECT_FALSE(is_lost());
+}
+
 TEST_F(ServiceSightingsTest, an_instance_from_dns_is_lost_only_with_its_lease) {
     for (const std::int64_t expires_ms : {0, 1500, 60'000}) {
         auto step = support::publication(6);
