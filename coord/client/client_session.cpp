@@ -188,7 +188,9 @@ bool ClientSession::take(std::string_view frame) {
 // closes the connection.
 void ClientSession::check_server_version(const ReplyHeader& header) {
     if (Errc{header.error} != Errc::unimplemented) return;
-    old_server_.raise("this ZooKeeper ensemble is too old: upgrade its servers to 3.6 or newer");
+    // Each new connection raises it again, until the servers are upgraded.
+    old_server_.raise("this ZooKeeper ensemble is too old: upgrade its servers to 3.6 or newer",
+                      std::chrono::minutes(1));
 }
 
 bool ClientSession::take_reply(const ReplyHeader& header, std::string_view body) {
