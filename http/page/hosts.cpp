@@ -5,6 +5,7 @@
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/page/listing.hpp"
+#include "http/roster/overview.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -29,11 +30,15 @@ struct HostRow {
     Counts counts = {};
 };
 
+agent::Problems visible_problems(const agent::NodeRecord& host, const Principal& who) {
+    return filter_problems(agent::overview::problems_of(host), reader_of(who));
+}
+
 // Returns the host's own problem; empty if it has none.
-std::string problem_of(const agent::NodeRecord& host) {
+std::string problem_of(const agent::NodeRecord& host, const Principal& who) {
     if (const auto* check = agent::overview::find_worst(host.checks))
         return agent::catalog::describe(*check);
-    for (const auto& problem : agent::overview::problems_of(host))
+    for (const auto& problem : visible_problems(host, who))
         if (problem.severity == agent::Severity::problem) return problem.text;
     return {};
 }
@@ -43,10 +48,10 @@ bool has_left(const AbsentHost& host) {
 }
 
 // Absent hosts come first, then those with a problem, with ill instances, drained ones, the rest.
-std::size_t rank_of(const HostRow& row) {
+std::size_t rank_of(const HostRow& row, const Principal& who) {
     if (row.absent != nullptr) return has_left(*row.absent) ? 3 : 0;
     const auto& host = row.node->record;
-    if (!problem_of(host).empty()) return 1;
+    if (!problem_of(host, who).empty()) return 1;
     if (row.counts.of(State::failing) + row.counts.of(State::warning) > 0) return 2;
     return host.drain ? 3 : 4;
 }
@@ -73,10 +78,9 @@ json::object encode_absent(const AbsentHost& host, const Counts& counts, const P
 json::object encode_row(const HostRow& row, const Principal& who) {
     if (row.absent != nullptr) return encode_absent(*row.absent, row.counts, who);
     const auto& host = row.node->record;
-    const auto problem = problem_of(host);
+    const auto problem = problem_of(host, who);
     json::array conditions;
-    for (const auto& one : agent::overview::problems_of(host))
-        conditions.push_back(short_text(one.text));
+    for (const auto& one : visible_problems(host, who)) conditions.push_back(short_text(one.text));
     json::object out{{"Name", text(host.name)},
                      {"Address", text(host.address)},
                      {"Zone", short_text(host.zone)},
@@ -129,7 +133,7 @@ coord::Task<Response> get_hosts(Api& api, const Request& request) {
         if (!search.finds_name(name) && !search.finds_address(address) && !search.is_part_of(zone))
             return;
         row.counts = counts[name];
-        const auto rank = rank_of(row);
+        const auto rank = rank_of(row, *who);
         if (!listing.only_trouble || rank < 4) rows.add(rank, row);
     };
     for (const auto& absent : api.picture.bulletins().hosts.absent) {

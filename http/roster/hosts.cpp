@@ -3,6 +3,7 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/questions.hpp"
+#include "http/roster/overview.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -25,11 +26,12 @@ coord::Task<std::optional<Answers>> ask(StatusApi& api, std::vector<std::string>
     co_return co_await api.agent.run<Answers>(std::move(work), agent_patience);
 }
 
-json::object encode(const Api& api, const agent::overview::HostFacts& facts) {
+json::object encode(const Api& api, const agent::overview::HostFacts& facts, const Principal& who) {
     auto out = fields_json(facts, &agent::Keys::consul, agent::Defaults::written);
     json::object conditions;
     if (const auto node = api.catalog.find_node(facts.node))
-        for (const auto& one : agent::overview::problems_of(node->record))
+        for (const auto& one :
+             filter_problems(agent::overview::problems_of(node->record), reader_of(who)))
             conditions[text(conditions.contains(text(one.name)) ? one.name + " " + one.about
                                                                 : one.name)] = text(one.text);
     out["Conditions"] = std::move(conditions);
@@ -68,7 +70,8 @@ coord::Task<Response> get_hosts(StatusApi& api, const Request& request) {
     const auto answers = co_await ask(api, std::move(hosts));
     if (!answers) co_return refuse_late();
     json::array out;
-    for (const auto& facts : answers->facts) out.emplace_back(encode(api, facts));
+    for (const auto& facts : answers->facts)
+        out.emplace_back(encode(api, facts, *request.principal));
     co_return reply(request, json::object{{"Hosts", std::move(out)}, {"Why", text(answers->why)}});
 }
 

@@ -95,17 +95,6 @@ json::object encode(const overview::Overview& all) {
             {"LeftOut", all.left_out}};
 }
 
-overview::Reader reader_of(const Who& who) {
-    using agent::rights::Resource;
-    const auto sees = [who](Resource resource) {
-        return [who, resource](std::string_view name) { return !who->is_hidden(resource, name); };
-    };
-    return {.sees_service = sees(Resource::service),
-            .sees_host = sees(Resource::node),
-            .sees_core = !who->is_hidden(Resource::operations, ""),
-            .is_here = who->caller.user.has_value()};
-}
-
 // An agent that follows only a part answers itself only if no server does.
 void admit_partial_sight(const Api& api, overview::Overview& known) {
     overview::Line line{.subject = overview::Subject::host,
@@ -134,7 +123,7 @@ overview::Terminal terminal_of(const Api& api, const Who& who) {
 }
 
 overview::Overview look(Api& api, const Who& who) {
-    auto reader = reader_of(who);
+    auto reader = reader_of(*who);
     if (api.stores.following != nullptr)
         reader = within(api.stores.following->coverage(), std::move(reader));
     auto known = api.picture.look(reader);
@@ -173,6 +162,18 @@ coord::Task<void> look_at_this_host(StatusApi& api) {
 
 }  // namespace
 
+overview::Reader reader_of(const Principal& who) {
+    using agent::rights::Resource;
+    const auto sees = [&who](Resource resource) {
+        return [&who, resource](std::string_view name) { return !who.is_hidden(resource, name); };
+    };
+    return {.sees_service = sees(Resource::service),
+            .sees_host = sees(Resource::node),
+            .sees_core = !who.is_hidden(Resource::operations, ""),
+            .is_here = who.caller.user.has_value(),
+            .sees_all_services = who.sees_all(Resource::service)};
+}
+
 coord::Task<Response> get_overview(StatusApi& api, const Request& request) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
@@ -199,7 +200,7 @@ std::shared_ptr<const std::string> share_overview(Api& api, const Who& who) {
 
 std::string write_service(Api& api, const Who& who, const std::string& name) {
     if (who->is_hidden(agent::rights::Resource::service, name)) return {};
-    if (const auto line = api.picture.find(name, reader_of(who)))
+    if (const auto line = api.picture.find(name, reader_of(*who)))
         return json::serialize(encode_line(*line));
     return json::serialize(json::object{{"Kind", "service"}, {"Name", text(name)}, {"Gone", true}});
 }

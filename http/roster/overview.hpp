@@ -6,6 +6,7 @@
 // Thread:  http.
 // Holds:   the body has absolute times only, so that a blocking query returns when something has changed.
 
+#include "agent/status/overview/picture.hpp"
 #include "http/roster/parts.hpp"
 #include "http/server/gate.hpp"
 
@@ -24,5 +25,8 @@ std::shared_ptr<const std::string> share_overview(Api& api, const Who& who);
 // The service's line; {"Kind", "Name", "Gone"} if it has no instances any more. Empty if the caller
 // cannot see it.
 std::string write_service(Api& api, const Who& who, const std::string& name);
+
+// The caller's rights. The result refers to `who`.
+agent::overview::Reader reader_of(const Principal& who);
 
 }  // namespace http

@@ -59,10 +59,17 @@ bool Need::changes_common() const {
 
 // ---- the caller
 
-bool Principal::is_hidden(Resource resource, std::string_view name) const {
+bool Principal::is_filtered() const {
     return (!token.empty() || granted) &&
-           from->access_control() == agent::config::AccessControl::on &&
-           rules->find(resource, name) < Access::read;
+           from->access_control() == agent::config::AccessControl::on;
+}
+
+bool Principal::is_hidden(Resource resource, std::string_view name) const {
+    return is_filtered() && rules->find(resource, name) < Access::read;
+}
+
+bool Principal::sees_all(Resource resource) const {
+    return !is_filtered() || rules->covers(resource, "", Access::read);
 }
 
 // A configured right to a service includes seeing its hosts.

@@ -40,10 +40,13 @@ struct Principal {
     // The configured rules alone; null unless the anonymous token adds to them.
     std::shared_ptr<const agent::rights::Rules> granted = {};
 
+    // Whether lists have only what the caller's rules allow.
+    [[nodiscard]] bool is_filtered() const;
     // Whether lists omit this item for the caller.
     [[nodiscard]] bool is_hidden(agent::rights::Resource resource, std::string_view name) const;
     // The same for an instance, which reveals its service and its host.
     [[nodiscard]] bool is_hidden(std::string_view service, std::string_view node) const;
+    [[nodiscard]] bool sees_all(agent::rights::Resource resource) const;
     // Equal for callers who see the same items in lists.
     [[nodiscard]] std::string view() const;
     [[nodiscard]] agent::registry::Owner owner() const;

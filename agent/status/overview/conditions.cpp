@@ -170,4 +170,10 @@ Problems problems_of(const NodeRecord& host, std::int64_t since_ms) {
     return host.problems.empty() ? as_problems(host.conditions, since_ms) : host.problems;
 }
 
+bool is_of_host(const Problem& problem) {
+    constexpr std::array names{
+        disk_is_full, disk_fills, clock_is_wrong, certificate_ends, backup_is_late};
+    return std::find(names.begin(), names.end(), problem.name) != names.end();
+}
+
 }  // namespace agent::overview

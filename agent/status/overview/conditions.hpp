@@ -48,5 +48,7 @@ Conditions sum_up(const Problems& problems);
 
 // Returns the problems of a host of any release. `since_ms` is for those that have no time.
 Problems problems_of(const NodeRecord& host, std::int64_t since_ms = 0);
+// Whether the problem is one of the host itself, so that its texts name no service.
+bool is_of_host(const Problem& problem);
 
 }  // namespace agent::overview

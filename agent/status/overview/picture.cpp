@@ -103,6 +103,20 @@ bool sees(const std::function<bool(std::string_view)>& may, std::string_view nam
 
 }  // namespace
 
+Problems filter_problems(Problems problems, const Reader& reader) {
+    std::erase_if(problems, [&](const Problem& problem) {
+        return !problem.service.empty() && !sees(reader.sees_service, problem.service);
+    });
+    for (auto& problem : problems) {
+        if (reader.sees_all_services || !problem.service.empty() || is_of_host(problem)) continue;
+        problem = {.name = problem.name,
+                   .text = problem.name + ": the details need the right to read all services",
+                   .severity = problem.severity,
+                   .since_ms = problem.since_ms};
+    }
+    return problems;
+}
+
 const Check* find_worst(const std::vector<Check>& checks) {
     const auto worst = std::max_element(checks.begin(), checks.end(), [](auto& a, auto& b) {
         return a.status.health < b.status.health;
@@ -252,8 +266,7 @@ void Picture::add_problems(const Reader& reader,
                            const std::string& host,
                            const Problems& problems,
                            Overview& to) const {
-    for (const auto& problem : problems) {
-        if (!problem.service.empty() && !sees(reader.sees_service, problem.service)) continue;
+    for (const auto& problem : filter_problems(problems, reader)) {
         auto line = line_of(host, problem.text, problem.since_ms);
         if (problem.name == gate::waits_at_gate) line.level = Level::off;
         line.problem = problem.name;

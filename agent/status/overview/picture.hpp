@@ -32,7 +32,11 @@ struct Reader {
     std::function<bool(std::string_view)> sees_host = {};
     bool sees_core = true;
     bool is_here = true;  // it runs its commands on this agent's host
+    bool sees_all_services = true;
 };
+
+// Returns the problems of a host without what may name a service that is hidden from the reader.
+Problems filter_problems(Problems problems, const Reader& reader);
 
 // The worst check that does not pass; null: all do.
 const Check* find_worst(const std::vector<Check>& checks);

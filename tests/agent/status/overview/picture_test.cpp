@@ -276,6 +276,23 @@ TEST(Picture, shows_a_problem_under_the_service_that_it_harms) {
     EXPECT_TRUE(picture.look({.sees_service = [](auto) { return false; }}).is_well());
 }
 
+TEST(Picture, problems_name_no_service_that_is_hidden_from_the_reader) {
+    const Problems all{{.name = "disk_full", .text = "/var"},
+                       {.name = "sink_empty", .text = "web", .service = "web"},
+                       {.name = "sink_empty", .text = "secret", .service = "secret"},
+                       {.name = "file_refused", .text = "secret.toml", .about = "secret.toml"}};
+
+    const auto seen = filter_problems(
+        all, {.sees_service = [](auto name) { return name == "web"; }, .sees_all_services = false});
+
+    ASSERT_EQ(seen.size(), 3U);
+    EXPECT_EQ(seen[0], all[0]);
+    EXPECT_EQ(seen[1], all[1]);
+    EXPECT_EQ(seen[2].name, "file_refused");
+    EXPECT_EQ((seen[2].text + seen[2].about).find("secret"), std::string::npos);
+    EXPECT_EQ(filter_problems(all, {}), all);
+}
+
 TEST(Picture, a_service_without_a_name_in_dns_is_a_notice) {
     Picture picture({}, {}, [](auto name) { return name == "web"; });
     picture.apply(publish("web", {{.node = seen_host}}));
