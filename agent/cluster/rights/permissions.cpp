@@ -121,7 +121,7 @@ Permissions::Permissions(config::AccessControl access_control,
         }
         const auto user = grant.user.empty() ? 0 : number_of_user(grant.user);
         if (!user) {
-            ignored_.raise(
+            ignored_->raise(
                 fmt::format("grant ignored: this host has no such user user={}", grant.user));
             continue;
         }

@@ -52,7 +52,9 @@ private:
     std::shared_ptr<const Rules> others_;   // of this host
     std::shared_ptr<const Rules> members_;  // hosts of the cluster
     std::vector<Granted> granted_;
-    coord::Fault ignored_{"agent.rights", "grant_ignored", coord::Severity::notice};
+    // Copies share it.
+    std::shared_ptr<coord::Fault> ignored_ =
+        std::make_shared<coord::Fault>("agent.rights", "grant_ignored", coord::Severity::notice);
 };
 
 // Returns the line of the configuration that grants a right to the caller: `grant = [{ user =
