@@ -37,16 +37,23 @@ struct Alerter::State : std::enable_shared_from_this<State> {
         const auto overview = options.look();
         if (!overview.core.is_reachable) return;
         const Moment at{options.now(), options.clock_ms()};
-        if (!open) {
-            published = bulletins.now().alerts.alerts;
-            open.emplace(published, *earlier_findings, overview, at);
-            earlier_findings->clear();
-        }
+        if (open_fence != fence) take_over(overview, at);
         open->review(overview, alerts.after(), at);
         tell();
     }
 
+    // If no other master has written since, this agent may know more than its last bulletin.
+    void take_over(const overview::Overview& overview, Moment at) {
+        const auto& last = bulletins.now().alerts;
+        published = last.alerts;
+        const auto known = open && last.fence <= open_fence ? open->all() : last.alerts;
+        open.emplace(known, *earlier_findings, overview, at);
+        earlier_findings->clear();
+        open_fence = fence;
+    }
+
     void tell() {
+        if (open_fence != fence) return;
         if (auto all = open->all(); all != published) {
             published = all;
             bulletins.put(bulletins::AlertsBulletin{.alerts = std::move(all)});
@@ -67,7 +74,8 @@ struct Alerter::State : std::enable_shared_from_this<State> {
     std::int64_t fence = 0;  // 0: this agent is not the master
     // Of the last other master; empty: the bulletins have not been read.
     std::optional<std::vector<bulletins::Finding>> earlier_findings;
-    std::optional<OpenAlerts> open;  // from the first review of this master
+    std::optional<OpenAlerts> open;
+    std::int64_t open_fence = 0;  // under which this agent has last reviewed them
     std::vector<bulletins::Alert> published;
     boost::asio::steady_timer timer;
 };
@@ -86,7 +94,6 @@ void Alerter::begin(coord::Zxid fence) {
 
 void Alerter::end() {
     state_->fence = 0;
-    state_->open.reset();
     state_->timer.cancel();
 }
 

@@ -42,7 +42,7 @@ std::string key_of(const Line& line) {
                            line.about.empty() ? "" : " ",
                            line.about,
                            line.host == line.name ? "" : "@" + line.host);
-    if (line.subject == Subject::core) return key + ": " + line.why;
+    if (line.subject == Subject::core) return line.name + ": " + line.why;
     // A host that is here has a check that fails, or a server that is stuck.
     const bool is_ill_host = line.subject == Subject::host && !is_down(line);
     return is_ill_host ? key + ": ill" : key;

@@ -75,5 +75,17 @@ TEST_F(AlerterTest, tells_a_problem_once_and_its_end_across_a_change_of_the_mast
     EXPECT_EQ(alerts.metrics().at(0).value, 2);
 }
 
+TEST_F(AlerterTest, a_master_that_comes_back_remembers_what_it_could_not_write) {
+    seen.wrong = {{.name = "web", .level = overview::Level::down}};
+    alerter.begin(coord::Zxid{1});  // The store writes nothing.
+    ASSERT_TRUE(run_until(io, [&] { return alerts.metrics().at(0).value == 1; }));
+
+    alerter.end();
+    begin();
+
+    ASSERT_TRUE(run_until(io, [&] { return !written().empty() && written()[0].is_told; }));
+    EXPECT_EQ(alerts.metrics().at(0).value, 1);
+}
+
 }  // namespace
 }  // namespace agent::alerts
