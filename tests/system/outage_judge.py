@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 GREEN_OUTAGE, FALSE_ALARM, LOST_REQUEST = "outage that was green", "false alarm", "request lost in planned work"
 NO_ADDRESS = "no address"  # the error of a request whose lookup was empty
-# If one of several instances fails, most requests succeed. Failures that are no further apart are one outage.
+# If one of several instances fails, most requests succeed. Failures within this time of each other are one outage.
 GAP = 3.0
 
 

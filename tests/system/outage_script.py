@@ -117,6 +117,21 @@ class Script:
             self.hold()
             host.run("rm", f"/run/{name}.broken")
 
+    def bad_release(self) -> None:
+        """It looks like a planned restart, but the program ends at once."""
+        name, host = self.instance("web", "api", "db", "billing")
+        with self.fault(AT_ONCE + 3):  # with the drain
+            host.run("sh", "-ec", f"touch /run/{name}.broken; systemctl restart {name}")
+            self.hold()
+            host.run("sh", "-ec", f"rm /run/{name}.broken; systemctl restart {name}")
+
+    def stopped_by_mistake(self) -> None:
+        host, unit = self.host(SERVICES["db"].hosts), self.service("db", "roster")
+        with self.fault(AT_ONCE + 3, *([host] if unit == "roster" else [])):
+            host.run("systemctl", "stop", unit)
+            self.hold()
+            host.run("systemctl", "start", unit)
+
     def process_hung(self) -> None:
         name, host = self.instance("web", "api", "db")
         with self.fault(SLOWLY + 10 if name == "api" else AT_ONCE + 2):  # with the check's timeout
@@ -251,7 +266,7 @@ class Script:
         self.host().run("systemctl", "restart", "roster")
 
 
-FAULTS = ("unit_killed", "unit_failing", "process_hung", "unit_on_loopback", "nginx_dead", "host_unplugged", "agent_killed", "only_host_lost",
-          "majority_lost", "address_changed", "disk_full", "job_amid_failures")
+FAULTS = ("unit_killed", "unit_failing", "bad_release", "stopped_by_mistake", "process_hung", "unit_on_loopback", "nginx_dead", "host_unplugged",
+          "agent_killed", "only_host_lost", "majority_lost", "address_changed", "disk_full", "job_amid_failures")
 WORK = ("rolling_job", "two_jobs", "push_to_all", "rolling_push", "job_and_push", "instance_drained", "host_drained", "unit_restarted", "key_changed",
         "agent_restarted")
