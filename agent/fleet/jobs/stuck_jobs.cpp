@@ -22,16 +22,6 @@ std::string find_standstill(const JobEntry& entry, std::int64_t now_ms) {
     return std::chrono::milliseconds(now_ms - changed_ms) < stuck_after ? "" : why;
 }
 
-// Returns what a host has long been waiting for at the gate; empty if none has.
-std::string find_long_wait(const JobEntry& entry, std::int64_t now_ms) {
-    for (const auto& [host, task] : entry.tasks) {
-        const bool is_long = std::chrono::milliseconds(now_ms - task.changed_ms) >= stuck_after;
-        if (is_claimed(task.value.state) && task.value.waits && is_long)
-            return "on " + host + ", " + task.value.why;
-    }
-    return {};
-}
-
 bool has_stopped_halfway(const JobEntry& entry) {
     const auto& job = entry.job->value;
     if (job.state != JobState::failed || job.step + 1 != job.steps.size()) return false;
@@ -61,8 +51,6 @@ Problems find_stuck_jobs(const JobIndex& index, std::int64_t now_ms) {
         const std::chrono::milliseconds age(now_ms - entry.job->changed_ms);
         if (const auto why = entry.is_running() ? find_standstill(entry, now_ms) : ""; !why.empty())
             add("job_stuck", Severity::problem, "is stuck: " + why);
-        else if (const auto wait = find_long_wait(entry, now_ms); !wait.empty())
-            add("job_waiting", Severity::notice, "waits at the gate: " + wait);
         else if (is_newest && age < halfway_shown && has_stopped_halfway(entry))
             add("job_stopped", Severity::notice, "has not reached all its hosts: " + job.why);
     }

@@ -16,9 +16,8 @@ namespace agent::jobs {
 inline constexpr std::chrono::seconds stuck_after{60};  // without any change
 inline constexpr std::chrono::hours halfway_shown{1};
 
-// A running job for which no host works is a problem. One that waits at the gate is a notice,
-// and so is one that has failed before it reached all its hosts, until it is ordered again.
-// `now_ms`: by the core's clock.
+// A running job for which no host works is a problem. A job that has failed before it reached all
+// its hosts is a notice, until it is ordered again. `now_ms`: by the core's clock.
 Problems find_stuck_jobs(const JobIndex& index, std::int64_t now_ms);
 
 }  // namespace agent::jobs

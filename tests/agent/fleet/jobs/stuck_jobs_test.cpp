@@ -32,17 +32,6 @@ TEST(StuckJobs, a_job_is_stuck_if_no_host_has_worked_for_it_for_long) {
     EXPECT_EQ(find_stuck_jobs(index, long_after_ms).at(0).severity, Severity::problem);
 }
 
-TEST(StuckJobs, a_long_wait_at_the_gate_is_a_notice) {
-    JobIndex index;
-    put_restart(index, 1, JobState::running, TaskState::running);
-    auto task = index.find(1)->tasks.at("a").value;
-    task.waits = true;
-
-    ASSERT_FALSE(index.put({task_path("a", 1), encode(task), {}}).failed());
-
-    EXPECT_EQ(find_stuck_jobs(index, long_after_ms).at(0).name, "job_waiting");
-}
-
 TEST(StuckJobs, one_that_has_stopped_halfway_is_a_notice_until_it_is_ordered_again) {
     JobIndex index;
     put_restart(index, 1, JobState::failed, TaskState::unknown);
