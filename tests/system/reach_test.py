@@ -57,7 +57,7 @@ class Hosts(BareHosts):
         second.roster("register", "--name", "web", "--port", "81", "--check-tcp", "127.0.0.1:81")
         first.roster("register", "--name", "db", "--port", "86")
 
-        wait_until("the status says why", lambda: "port 81 is open only on 127.0.0.1" in wrong(first))
+        wait_until("the status says why", lambda: '"Why": "port 81 is open only on 127.0.0.1' in wrong(first))
         there = [second.address]
         self.expect(first, web=[], udp=there, db=[first.address], **{"local-udp": [], "behind-nat": there, "no-socket": there})
 
