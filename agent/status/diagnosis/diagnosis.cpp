@@ -66,7 +66,7 @@ Cause diagnose_reach(const Sighting& own, const Outside& outside, const std::str
                 join_texts("its own host", " and ", outside.open) + ", but not from " + closed)};
 }
 
-// A full disk may or may not be why an instance fails, so the text has both.
+// A full disk is not always why an instance fails, so the text has both.
 Cause diagnose_fault(const IllCase& ill) {
     const auto& own = *ill.own;
     auto cause = own.process >= Process::ended

@@ -1,4 +1,4 @@
-// What an agent without services shows: how to begin.
+// Tells how to begin on an agent without services.
 
 import {token} from './agent.js';
 import {h} from './dom.js';

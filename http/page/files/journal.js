@@ -19,7 +19,7 @@ export function spanMinutes() {
 // entries: the oldest first. knownFromMs: no later entry is missing.
 let kept = {};
 
-// What an entry says beyond its verb: "version 1.2 → 1.3".
+// Returns the details of an entry: "version 1.2 → 1.3".
 export function detailOf({Kind, Change, Reason}) {
   if (Kind !== 'instance' || !['registered', 'changed'].includes(Change)) return Reason;
   return (Change === 'changed' ? Reason : /, (version .*)/s.exec(Reason)?.[1] ?? '').replace(' -> ', ' → ');
