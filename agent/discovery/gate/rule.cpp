@@ -43,6 +43,11 @@ struct Rest {
     std::string first_holder = {};
 };
 
+// A job without a batch may be a backup that takes hours. Only what it really takes out counts.
+bool reserves(const Permit& permit) {
+    return permit.work != Work::job || permit.batch != 0 || permit.reboots;
+}
+
 class Judgement {
 public:
     Judgement(const std::string& host, const Permit& wanted, const Situation& situation)
@@ -73,7 +78,7 @@ private:
     void add(std::string_view host, const Permit& permit) {
         if (permit.until_ms <= situation_.now_ms) return;
         if (host == host_ && permit.holder == wanted_.holder) return;
-        if (permit.is_whole_host) whole_hosts_.insert(host);
+        if (permit.is_whole_host && reserves(permit)) whole_hosts_.insert(host);
         for (const auto& instance : permit.instances)
             if (const auto found = services_.find(fold_case(instance.service));
                 found != services_.end())
@@ -89,7 +94,8 @@ private:
             return !is_wanted;
         };
         std::set<Place> out;
-        for (const auto& taken : service.taken) out.emplace(taken.host, taken.instance->id);
+        for (const auto& taken : service.taken)
+            if (reserves(*taken.permit)) out.emplace(taken.host, taken.instance->id);
         std::set<Place> serving;
         const auto view = situation_.find_service(service.name);
         const std::vector<catalog::InstanceView> none;
@@ -106,6 +112,7 @@ private:
         for (const auto& taken : service.taken) {
             const Place place{taken.host, taken.instance->id};
             if (!place.second.empty() || place.first != host_) is_other(place);
+            if (!reserves(*taken.permit)) continue;
             if (!taken.instance->served && !serving.contains(place)) continue;
             if (rest.holders.empty()) rest.first_holder = describe_holder(taken);
             rest.holders.insert(taken.permit);

@@ -93,6 +93,20 @@ TEST_F(GateRule, all_holders_share_the_largest_batch) {
     EXPECT_TRUE(may_go());
 }
 
+TEST_F(GateRule, a_job_without_a_batch_counts_only_by_what_it_takes_out) {
+    place("ab");
+    auto& backup = hold("b", "web-2", 0);
+    backup.is_whole_host = true;
+    EXPECT_TRUE(may_go());
+
+    backup.reboots = true;
+    EXPECT_FALSE(may_go());
+
+    backup.reboots = false;
+    place("a");
+    EXPECT_FALSE(may_go()) << "it is deregistered while it restarts";
+}
+
 TEST_F(GateRule, work_on_a_broken_instance_fills_no_batch) {
     place("abc");
     hold("b", "web-2").instances[0].served = false;
