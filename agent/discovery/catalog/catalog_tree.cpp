@@ -1,5 +1,6 @@
 #include "agent/discovery/catalog/catalog_tree.hpp"
 
+#include "agent/base/model/unit_transition.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
@@ -37,12 +38,25 @@ auto state_of(const InstanceView& instance) {
     return std::tuple(instance.health, instance.maintenance, instance.draining);
 }
 
+bool has_unit_that(bool (*is_so)(const CheckDefinition&, const CheckStatus&),
+                   const InstanceView& instance) {
+    const auto checks = instance.record.checks();
+    return std::any_of(checks.begin(), checks.end(), [&](const Check& check) {
+        return is_so(check.definition, check.status);
+    });
+}
+
 // An instance that has passed starts again with its unit, or if a check awaits its first result.
+// One that has failed stays failed until it passes, however often systemd starts it.
 void note_start(InstanceView& now, const InstanceView& before) {
+    if (!now.is_starting) return;
+    now.is_starting = !has_unit_that(has_unit_failed, now);
     if (!now.is_starting || before.is_starting) return;
+    const bool has_failed =
+        before.record.health() == Health::critical && !has_unit_that(is_unit_in_transition, before);
     const auto checks = now.record.checks();
-    now.is_starting = std::any_of(checks.begin(), checks.end(), [](const Check& check) {
-        return awaits_start(check.definition) ||
+    now.is_starting = std::any_of(checks.begin(), checks.end(), [&](const Check& check) {
+        return (awaits_start(check.definition) && !has_failed) ||
                (is_polled(check.definition.kind) && check.status == CheckStatus());
     });
 }

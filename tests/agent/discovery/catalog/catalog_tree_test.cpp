@@ -204,6 +204,33 @@ TEST_F(CatalogTreeTest, an_instance_starts_until_its_checks_have_passed) {
     EXPECT_TRUE(is_starting_with({})) << "the check has begun anew";
 }
 
+TEST_F(CatalogTreeTest, a_unit_that_fails_again_and_again_does_not_count_as_starting) {
+    // Without an output, the unit is active, but does not listen yet.
+    const auto is_starting_with = [&](const std::string& output) {
+        InstanceRecord record;
+        record.service.name = record.service.id = "web";
+        record.node = "host1";
+        auto& check = record.checks.emplace_back();
+        check.status = {Health::critical, output};
+        check.definition.id = output.empty() ? std::string(reach_check_prefix) + "web" : "unit";
+        if (output.empty()) {
+            check.definition.start_period = std::chrono::seconds(30);
+        } else {
+            check.definition.kind = CheckKind::systemd;
+            check.definition.systemd = "web.service";
+        }
+        put("/services/web/web@host1", encode(record));
+        settle();
+        return tree.find_service("web")->instances.at(0).is_starting;
+    };
+
+    EXPECT_TRUE(is_starting_with(""));
+    EXPECT_FALSE(is_starting_with("activating: exit-code 3"));
+    EXPECT_FALSE(is_starting_with(""));
+    EXPECT_FALSE(is_starting_with("deactivating"));
+    EXPECT_TRUE(is_starting_with("")) << "a person has restarted it";
+}
+
 class LostHost : public CatalogTreeTest {
 protected:
     LostHost() {
