@@ -60,6 +60,18 @@ class Problems(BareHosts):
         for host in self.hosts:
             wait_until(f"{host.name} has {expected}", lambda host=host: set(problems(host, section)) == expected, 20, 0.2)
 
+    def assert_hides_services(self, host):
+        def call(path, *options):
+            return host.run("curl", "-fsS", f"http://127.0.0.1:8500/v1/{path}", *options).stdout
+
+        rules = 'service "web" { policy = "read" }\nnode_prefix "" { policy = "read" }\nagent_prefix "" { policy = "read" }'
+        call("acl/policy", "-X", "PUT", "-d", json.dumps({"Name": "web", "Rules": rules}))
+        token = json.loads(call("acl/token", "-X", "PUT", "-d", json.dumps({"Policies": [{"Name": "web"}]})))
+        for path in ("roster/overview", "roster/page/hosts", "roster/hosts"):
+            seen = call(path, "-H", f"X-Consul-Token: {token['SecretID']}")
+            self.assertIn("file_refused", seen)
+            self.assertNotRegex(seen, r"mail\.toml|\bapi\b|instance of db")
+
     def test_a_member_reports_them_to_all_hosts(self):
         server, member = self.hosts
         folder = member.directory
@@ -87,6 +99,7 @@ class Problems(BareHosts):
         for host in self.hosts:
             for line in [*problems(host).values(), *problems(host, "Notices").values()]:
                 self.assertIn(host.roster(*shlex.split(line["Next"])[1:], fails=None).returncode, (0, 1), line)
+        self.assert_hides_services(server)
 
         share.terminate()
         (files / "mail.toml").unlink()
