@@ -132,6 +132,8 @@ void read_properties(::sd_bus_message* in, Unit& unit) {
 }  // namespace
 
 struct Units::State {
+    static constexpr std::string_view shutdown_target = "shutdown.target";
+
     State(asio::io_context& io, UnitReports told)
         : reports(std::move(told)),
           bus(io,
@@ -158,6 +160,7 @@ struct Units::State {
         if (std::exchange(is_followed, false))
             fault.raise("connection to systemd lost: units keep their state");
         known.await_list();
+        is_shutting_down = false;
         questions = 0;
         to_ask.clear();
         newcomers.clear();
@@ -282,6 +285,7 @@ struct Units::State {
         }
         if (::sd_bus_message_is_signal(signal, manager, "JobRemoved") > 0)
             return take_job_end(signal);
+        if (::sd_bus_message_is_signal(signal, manager, "JobNew") > 0) return take_new_job(signal);
         const bool is_new = ::sd_bus_message_is_signal(signal, manager, "UnitNew") > 0;
         const bool is_gone = ::sd_bus_message_is_signal(signal, manager, "UnitRemoved") > 0;
         const char* name = "";
@@ -297,12 +301,21 @@ struct Units::State {
         }
     }
 
+    // systemd announces all jobs of a shutdown before it runs the first one.
+    void take_new_job(::sd_bus_message* signal) {
+        const char* name = "";
+        ::sd_bus_message_skip(signal, "uo");
+        ::sd_bus_message_read(signal, "s", &name);
+        if (name == shutdown_target) is_shutting_down = true;
+    }
+
     void take_job_end(::sd_bus_message* signal) {
         const char* name = "";
         const char* result = "";
         ::sd_bus_message_skip(signal, "uo");
         if (::sd_bus_message_read(signal, "ss", &name, &result) > 0)
             known.take_job_end(name, result);
+        if (name == shutdown_target) is_shutting_down = false;
     }
 
     void take_change(::sd_bus_message* signal) {
@@ -326,6 +339,7 @@ struct Units::State {
     UnitReports reports;
     KnownUnits known;
     bool is_followed = false;  // since the first list
+    bool is_shutting_down = false;
     coord::Fault fault{"agent.units", "systemd_unreachable", coord::Severity::notice};
     std::size_t questions = 0;  // unanswered
     std::set<std::string> to_ask;
@@ -342,6 +356,8 @@ Units::~Units() = default;
 void Units::start() { state_->bus.open(); }
 
 void Units::stop() { state_->bus.close(); }
+
+bool Units::is_shutting_down() const { return state_->is_shutting_down; }
 
 void Units::look_at(const std::string& name) {
     if (state_->bus.get() == nullptr) return;

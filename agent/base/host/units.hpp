@@ -29,6 +29,7 @@ public:
     void stop();
     // Asks for everything about a unit, and reports it as loaded.
     void look_at(const std::string& name);
+    [[nodiscard]] bool is_shutting_down() const;
 
 private:
     struct State;

@@ -2,7 +2,6 @@
 
 #include "agent/base/config/services.hpp"
 #include "agent/base/config/spelling.hpp"
-#include "agent/base/host/service_manager.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
@@ -149,8 +148,7 @@ void DeclaredServices::carry_out(const UnitOrders& orders) {
         if (options_.started) options_.started(id, std::chrono::steady_clock::time_point(since));
     }
     // Without logind, the registrar does not know of a shutdown.
-    const bool is_shutdown = !orders.to_deregister.empty() && host::ServiceManager::is_shutdown();
-    const std::string otherwise = is_shutdown ? "its host was shut down" : "";
+    const std::string otherwise = units_.is_shutting_down() ? "its host was shut down" : "";
     for (const auto& id : orders.to_deregister) {
         const auto failed = orders.failures.find(id);
         const auto failure = failed == orders.failures.end() ? otherwise : failed->second;

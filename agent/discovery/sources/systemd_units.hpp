@@ -39,6 +39,7 @@ public:
         return followed_.find(name);
     }
     [[nodiscard]] const FollowedUnits& followed() const { return followed_; }
+    [[nodiscard]] bool is_shutting_down() const { return units_.is_shutting_down(); }
 
 private:
     void load(const host::Unit& unit);
