@@ -32,8 +32,13 @@ void AddressWatch::start() {
     look();
     timer_.expires_after(std::chrono::seconds(2));
     timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled) start();
+        if (!cancelled && !is_stopped_) start();
     });
+}
+
+void AddressWatch::stop() {
+    is_stopped_ = true;
+    timer_.cancel();
 }
 
 void AddressWatch::remember(const net::OwnAddresses& addresses) {

@@ -35,7 +35,7 @@ public:
     AddressWatch(boost::asio::io_context& io, AddressWatchOptions options);
 
     void start();
-    void stop() { timer_.cancel(); }
+    void stop();
     void look();
 
     // The address of the last process, if this one has replaced it because it was lost.
@@ -55,6 +55,7 @@ private:
     std::string chosen_;  // at the last look
     std::vector<std::string> lost_;
     int looks_without_address_ = 0;
+    bool is_stopped_ = false;
 };
 
 }  // namespace agent::authority

@@ -14,7 +14,7 @@ namespace agent::authority {
 
 namespace asio = boost::asio;
 
-std::string find_own_address(const std::string& other) {
+std::string find_own_address(const std::string& other) try {
     const asio::ip::udp::endpoint to(asio::ip::make_address(other), 9);
     asio::io_context io;
     asio::ip::udp::socket socket(io, to.protocol());
@@ -22,6 +22,8 @@ std::string find_own_address(const std::string& other) {
     socket.connect(to, failed);
     const auto own = socket.local_endpoint(failed).address();
     return failed || own.is_unspecified() ? std::string() : own.to_string();
+} catch (const boost::system::system_error&) {
+    return {};  // The kernel has no IPv6, or this process has no file descriptor left.
 }
 
 std::string find_port_fault(const std::string& address,

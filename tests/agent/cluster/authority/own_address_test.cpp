@@ -4,11 +4,26 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <gtest/gtest.h>
 
+#include <sys/resource.h>
+
 namespace agent::authority {
 namespace {
 
 TEST(OwnAddress, is_the_one_from_which_the_other_host_is_reached) {
     EXPECT_EQ(find_own_address("127.0.0.1"), "127.0.0.1");
+}
+
+TEST(OwnAddress, is_unknown_if_no_socket_can_be_opened) {
+    ::rlimit before{};
+    ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
+    const ::rlimit none{0, before.rlim_max};
+    ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
+
+    std::string own = "thrown";
+    EXPECT_NO_THROW(own = find_own_address("127.0.0.1"));
+
+    ::setrlimit(RLIMIT_NOFILE, &before);
+    EXPECT_EQ(own, "");
 }
 
 TEST(OwnAddress, tells_this_host_from_others) {
