@@ -31,6 +31,17 @@ std::string name_listener(const host::Listener& listener) {
     return listener.address.is_v4() ? "IPv4 addresses" : "IPv6 addresses";
 }
 
+// A name or a public address may lead to this host for others only. An address in one of its
+// subnets is that of a container or a neighbour, and can be tried.
+bool may_be_forwarded_here(const net::HostPort& at, const HostNetwork& network) {
+    const auto listeners = network.listeners.find(at.port);
+    const auto is_public = [](const auto& listener) { return !listener.address.is_loopback(); };
+    const auto is_neighbour = [&](const auto& own) { return net::is_in_subnet(at.host, own); };
+    return listeners != network.listeners.end() &&
+           std::ranges::any_of(listeners->second, is_public) &&
+           std::ranges::none_of(network.addresses, is_neighbour);
+}
+
 }  // namespace
 
 net::HostPort published_at(const ServiceDefinition& service, const std::string& node_address) {
@@ -53,7 +64,8 @@ Reach judge_reach(const ServiceDefinition& service,
     boost::system::error_code is_name;
     const auto address = boost::asio::ip::make_address(at.host, is_name);
     const bool is_here = own != nullptr || address.is_loopback();
-    if (is_name || (!is_here && at.host != node_address)) return {Listening::unknown};
+    if (is_name || (!is_here && at.host != node_address))
+        return {may_be_forwarded_here(at, network) ? Listening::there : Listening::unknown};
     const auto listeners = network.listeners.find(at.port);
     if (listeners == network.listeners.end())
         return {Listening::nowhere, fmt::format("nothing listens on port {}", at.port)};

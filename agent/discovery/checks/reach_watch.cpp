@@ -56,14 +56,14 @@ void ReachWatch::tell(const std::string& id) {
 }
 
 const HostNetwork& ReachWatch::network() {
-    const auto now = std::chrono::steady_clock::now();
-    if (now - network_read_ < reach_soon) return network_;
-    network_read_ = now;
+    if (std::chrono::steady_clock::now() - network_read_ < reach_soon) return network_;
     network_ = {host::list_listeners(), net::list_own_addresses(), options_.lost_addresses()};
     if (routes_to_loopback("all")) network_.routed_to_loopback.insert("all");
     const auto* own = net::find_address(network_.addresses, registrar_.node().address);
     if (own != nullptr && routes_to_loopback(own->interface))
         network_.routed_to_loopback.insert(own->interface);
+    // Only now: with many sockets, the reading takes longer than `reach_soon`.
+    network_read_ = std::chrono::steady_clock::now();
     return network_;
 }
 

@@ -53,6 +53,16 @@ TEST_F(ReachTest, the_sockets_of_this_host_say_nothing_about_a_container) {
     }
 }
 
+TEST_F(ReachTest, a_name_or_a_public_address_may_lead_to_a_socket_of_this_host) {
+    for (const auto* address : {"203.0.113.9", "web.example"}) {
+        service_.address = address;
+        EXPECT_EQ(judge({"0.0.0.0"}), Listening::there);
+        EXPECT_EQ(judge({}), Listening::unknown);
+    }
+    service_.address = "10.0.0.6";
+    EXPECT_EQ(judge({"0.0.0.0"}), Listening::unknown);
+}
+
 TEST_F(ReachTest, nat_may_lead_to_any_address_but_to_loopback_only_if_that_is_routed) {
     node_ = "203.0.113.9";
     EXPECT_EQ(judge({"10.0.0.5"}), Listening::there);
