@@ -3,6 +3,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/net/decimal.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/fleet/jobs/job_engine.hpp"
 #include "agent/status/overview/picture.hpp"
@@ -54,6 +55,18 @@ std::optional<Response> refuse_expected_name(const std::string& name) {
     return std::nullopt;
 }
 
+// Lookups ignore case, but numbers and rights do not. A number for "WEB" would miss a living "web".
+std::optional<Response> refuse_other_spelling(Api& api, const Request& request) {
+    if (api.picture.find(request.parameter)) return std::nullopt;
+    for (const auto& one : agent::catalog::spellings(api.catalog.services(), request.parameter)) {
+        const auto& name = one.view->name;
+        if (api.picture.find(name) &&
+            !request.principal->is_hidden(agent::rights::Resource::service, name))
+            return plain(400, "This service is registered as '" + name + "': use that spelling");
+    }
+    return std::nullopt;
+}
+
 // On the agent thread. Half of the records are kept for the services that exist.
 coord::Task<Response>
 write_expected(FleetApi& api, std::string service, ExpectedNumber number, PreparedNote note) {
@@ -77,6 +90,9 @@ change_expected(FleetApi& api, const Request& request, ExpectedNumber number) {
         auto refused = api.gate.refuse(
             *who, agent::rights::Resource::service, service, agent::rights::Access::own);
         if (refused) co_return plain(403, std::move(refused->message));
+    }
+    if (number.value_or(0) > 0) {
+        if (auto refusal = refuse_other_spelling(api, request)) co_return std::move(*refusal);
     }
     Response response;
     if (api.parts.job_engine.is_member()) {

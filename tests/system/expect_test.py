@@ -89,6 +89,13 @@ class OneHost(unittest.TestCase):
         self.roster("expect", "web", "0")
         self.roster("status")
 
+    def test_a_number_for_another_spelling_of_a_living_service_is_refused(self):
+        self.register("web")
+        self.roster("expect", "web", "1")
+        self.assertEqual(self.agent.request("PUT", "/v1/roster/expected/WEB?count=1").status, 400)
+        self.roster("status")
+        self.roster("expect", "WEB", "0")
+
     def test_a_name_that_never_existed_is_expected_with_a_warning(self):
         self.assertIn("warning", self.roster("expect", "a b/c", "2").stderr)
         self.assertEqual(services_in(self.status(), "Wrong"), {"a b/c": (0, 2)})
