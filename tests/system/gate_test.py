@@ -81,6 +81,7 @@ class Gate(BareHosts):
         ran = self.console.roster("jobs", "run", "hasty", "--on", "service=web", "--batch", "1", "--stop-on-failure", fails=True)
         self.assertEqual(list(self.states(3).items()), [("host2", "done"), ("host3", "done"), ("host1", "failed")])
         self.assertIn("host1: waiting: web", ran.stdout)
+        self.assertIn("host2: warning: no instance of web", ran.stdout)
 
         (self.directory / "a.conf").write_text("new")
         push = ["files", "push", "site", "a.conf", "-C", str(self.directory), "--batch", "1"]

@@ -207,6 +207,15 @@ private:
         }
     }
 
+    // A host waits only for what served before, so `done` alone would hide that nothing was mended.
+    void warn_if_still_out() {
+        if (task_.batch == 0 || command_.recovery.count() == 0 || !task_.warning.empty() ||
+            !is_recovery())
+            return;
+        task_.warning = "no instance of " + task_.services.front() +
+                        " serves here yet; none did before, so the job does not wait for one";
+    }
+
     coord::Task<void> recover() {
         const auto error = task_.memo[ended_key];
         const auto patience = error.empty()
@@ -221,6 +230,7 @@ private:
         else if (task_.is_down)
             why += (why.empty() ? "" : "; ") + std::string("waited ") +
                    net::short_duration(patience) + " in vain for " + missing;
+        if (why.empty()) warn_if_still_out();
         const auto failure = task_.is_cancelled ? TaskState::cancelled : TaskState::failed;
         end(why.empty() ? TaskState::done : failure, why);
         permit_.release();  // before the next host has its task

@@ -139,7 +139,7 @@ struct HostTask {
     std::vector<std::string> services = {};
     // From the host:
     bool waits = false;        // it is `running`, but has no permit yet: see `why`
-    std::string warning = {};  // why the gate would have stopped it
+    std::string warning = {};  // why the gate would have stopped it, or what is still out
 
     bool operator==(const HostTask&) const = default;
 };
