@@ -97,7 +97,7 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         std::int64_t since_ms = 0;
         std::string cause = {};   // empty: it may still be an election
         bool is_first = false;    // see Voters
-        bool is_decided = false;  // who tells
+        bool is_decided = false;  // whether it tells
     };
 
     State(boost::asio::io_context& context,
@@ -142,7 +142,8 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         if (is_new) options.record(entry("majority lost", loss->since_ms, loss->cause));
         if (now - loss->since < alerts.after()) return;
         loss->is_decided = true;
-        if (!loss->is_first || !alerts.is_on()) return;
+        // It cannot know whether another server has [alerts], so each one tells.
+        if (!alerts.is_on()) return;
         // If the end of the last loss has not been told, that alert goes on.
         alert = bulletins::Alert{.id = "core: no majority on " + options.node,
                                  .kind = "majority_lost",

@@ -4,9 +4,9 @@
 // Fed by:  this host's server, once a second.
 // Read by: a person, through Alerts; Journal, and afterwards all journals, through Notes.
 // Thread:  agent. The file is written on the disk thread.
-// Holds:   an election does not count, nor does a voter with a full disk. Of the servers that
-//          reach each other, the one with the lowest id tells. It remembers that in a file, so that
-//          it tells the end also after a restart.
+// Holds:   an election does not count, nor does a voter with a full disk. Each server with
+//          [alerts] tells. It remembers that in a file, so that it tells the end also after a
+//          restart. Of the servers that reach each other, the one with the lowest id writes the note.
 // Fails:   without the file, a restart repeats the alert or loses its end. That is logged.
 
 #include "agent/status/alerts/alerts.hpp"

@@ -111,14 +111,14 @@ TEST_F(MajorityWatchTest, voters_with_a_full_disk_do_not_count_though_there_is_a
     EXPECT_TRUE(has_told(2));
 }
 
-TEST_F(MajorityWatchTest, leaves_the_telling_to_a_server_with_a_lower_id) {
+TEST_F(MajorityWatchTest, tells_but_leaves_the_note_to_a_server_with_a_lower_id) {
     answer.servers.front().connected = true;
     pass(100, false);
     pass(50, true);
 
     EXPECT_EQ(recorded.size(), 1U);
     EXPECT_TRUE(noted.empty());
-    EXPECT_TRUE(has_told(0));
+    EXPECT_TRUE(has_told(2));
 }
 
 }  // namespace
