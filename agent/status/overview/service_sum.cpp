@@ -64,6 +64,16 @@ std::size_t count_serving(const catalog::ServiceView& service, catalog::Question
     return static_cast<std::size_t>(serving);
 }
 
+// A start that listens at the wrong address is not slow: it has failed.
+bool may_still_start(const InstanceView& instance) {
+    const auto checks = instance.record.checks();
+    return instance.is_starting &&
+           std::none_of(checks.begin(), checks.end(), [](const Check& check) {
+               return check.definition.id.starts_with(reach_check_prefix) &&
+                      !awaits_start(check.definition);
+           });
+}
+
 // Finds the worst instance. Returns how many are out on purpose, or start.
 std::size_t judge_instances(const catalog::ServiceView& service,
                             const gate::PlannedWork& planned,
@@ -92,7 +102,7 @@ std::size_t judge_instances(const catalog::ServiceView& service,
         to.worst.until_ms = worst_excuse->end_ms();
     }
     to.has_fault = worst_rank.first != off_rank;
-    to.is_under_way = to.has_fault ? worst->is_starting : to.until_ms != 0;
+    to.is_under_way = to.has_fault ? may_still_start(*worst) : to.until_ms != 0;
     return off;
 }
 

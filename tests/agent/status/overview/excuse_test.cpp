@@ -1,6 +1,7 @@
 #include "agent/status/overview/excuse.hpp"
 
 #include "agent/status/overview/picture.hpp"
+#include "agent/status/overview/service_sum.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -42,6 +43,17 @@ protected:
     std::int64_t now_ms = 1000;
     Picture picture{{}, [this] { return now_ms; }};
 };
+
+TEST_F(ExcuseTest, a_start_that_cannot_be_reached_is_not_under_way) {
+    Check reach;
+    reach.definition.id = std::string(reach_check_prefix) + "web-1";
+    reach.status.health = Health::critical;
+    reach.status.output = "why";
+    EXPECT_FALSE(sum_up(starting(reach), {}, {}, {}, 1'000'000).is_under_way);
+
+    reach.definition.start_period = std::chrono::seconds(30);
+    EXPECT_TRUE(sum_up(starting(reach), {}, {}, {}, 1'000'000).is_under_way);
+}
 
 TEST_F(ExcuseTest, planned_work_is_no_problem_until_its_deadline) {
     show({failing, good});
