@@ -1,5 +1,6 @@
 #include "agent/status/overview/host_keeper.hpp"
 
+#include "agent/discovery/gate/permit.hpp"
 #include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/host_book.hpp"
 #include "agent/status/overview/host_sightings.hpp"
@@ -59,6 +60,7 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
         coord::Mirror<WrittenHost> written{{read_written, skipped}};
         HostRecords known;  // what is written, and the master's changes to it
         std::set<std::string, std::less<>> unwritten;  // nodes whose record is newer than the znode
+        std::set<std::string> forgotten;  // nodes that may have left the permit of a reboot
         std::optional<Clock::time_point> judges_all_from;
         std::optional<bulletins::HostsBulletin> told_hosts;
         bulletins::CoreBulletin told_core;
@@ -78,6 +80,7 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
     coord::Task<void> tell_core(TermPtr now);
     void tell_hosts(Term& now);
     coord::Task<void> write(TermPtr now);
+    coord::Task<void> remove_permits(TermPtr now);
 
     coord::Client& client;
     bulletins::BulletinStore& bulletins;
@@ -92,6 +95,7 @@ void HostKeeper::State::Term::take(const coord::MirrorStep<WrittenHost>& step) {
     is_changed = true;
     for (const auto& change : step.changes) {
         const auto& node = change.either().node;
+        if (!change.after) forgotten.insert(node);
         if (unwritten.contains(node)) continue;
         if (change.after && change.after->record)
             known[node] = *change.after->record;
@@ -132,6 +136,7 @@ coord::Task<void> HostKeeper::State::work(TermPtr now) {
         if (now->cache.synced() && sightings.is_synced()) {
             tell_hosts(*now);
             if (!now->unwritten.empty()) co_await write(now);
+            co_await remove_permits(now);
             if (term != now) co_return;
         }
         now->pause.expires_after(look_every);
@@ -190,6 +195,23 @@ coord::Task<void> HostKeeper::State::write(TermPtr now) {
         co_return;
     }
     coord::logger("agent.overview").warn("hosts not written error={}", error.message());
+}
+
+coord::Task<void> HostKeeper::State::remove_permits(TermPtr now) {
+    while (term == now && !now->forgotten.empty()) {
+        const auto node = *now->forgotten.begin();
+        const auto path = gate::permits_path(node);
+        const auto found = co_await client.get_data(path);
+        if (!found && found.error() != coord::Errc::no_node)
+            co_return;  // The next look tries again.
+        if (found && found->stat.ephemeral_owner == coord::SessionId() &&
+            !sightings.here().contains(node)) {
+            const auto removed = co_await client.remove(path, found->stat.version);
+            // A server of release 0.3.0 refuses it.
+            if (!removed && removed.error() != coord::Errc::no_auth) co_return;
+        }
+        now->forgotten.erase(node);
+    }
 }
 
 // ---- HostKeeper

@@ -42,6 +42,14 @@ std::string allowed(const CoreClient& client, std::string_view path) {
     return all;
 }
 
+TEST(ZnodeRules, a_server_removes_the_persistent_permits_of_another_host) {
+    const CoreClient server{"host1", true, {}};
+
+    EXPECT_EQ(allowed(server, "/roster/repairs/host2"), "rd");
+    EXPECT_TRUE(judge(server, {Kind::remove, "/roster/repairs/host2"}).spares_ephemerals);
+    EXPECT_EQ(allowed(agent_of("host1"), "/roster/repairs/host2"), "r");
+}
+
 TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) {
     const auto agent = agent_of("host 1");
 

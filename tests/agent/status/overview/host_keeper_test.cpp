@@ -134,8 +134,11 @@ TEST_F(HostKeeperTest, a_host_that_leaves_has_stopped_and_can_be_forgotten) {
     EXPECT_EQ(absent->why, bulletins::Absence::stopped);
     ASSERT_TRUE(knows(master, "stopped", Presence::stopped));
 
+    ASSERT_TRUE(run_task(io, other.agent().client().ensure_path("/roster/repairs/stopped")));
+
     EXPECT_EQ(run_task(io, other.hosts().forget("stopped")), Forgotten::done);
 
+    EXPECT_TRUE(run_until(io, [&] { return !other.agent().read("/roster/repairs/stopped"); }));
     EXPECT_TRUE(run_until(io, [&] { return other.told().absent.empty(); }));
     EXPECT_EQ(run_task(io, other.hosts().forget("stopped")), Forgotten::unknown);
 }
