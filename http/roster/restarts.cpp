@@ -41,6 +41,16 @@ const agent::gate::Permit* find_restart_permit(const Api& api, const Request& re
     return found == permits.end() || found->instances.empty() ? nullptr : &*found;
 }
 
+// Otherwise a drain would only make the outage longer.
+bool has_other_serving(const Api& api, const std::string& name, const std::string& id) {
+    const auto service = api.stores.catalog.find_service(name);
+    return service && std::ranges::any_of(service->instances, [&](const auto& instance) {
+               const bool is_itself =
+                   instance.record.id() == id && instance.record.node() == api.options.node;
+               return !is_itself && agent::gate::serves(instance);
+           });
+}
+
 coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
     const auto& id = request.parameter;
     const auto& registrar = api.stores.registrar;
@@ -70,15 +80,18 @@ coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
         return restart->earlier.front() + " has restarted for the same change, and is not back";
     };
     agent::gate::Verdict verdict;
-    if (registrar.service_health(id) == agent::Health::critical)
+    const bool is_down = registrar.service_health(id) == agent::Health::critical;
+    if (is_down)
         api.stores.gate.seize(std::move(wanted));
     else
         verdict = co_await api.stores.gate.take(std::move(wanted));
+    const bool should_drain = !is_down && has_other_serving(api, restart->service, id);
     json::array after;
     for (const auto& instance : restart->earlier) after.emplace_back(text(instance));
     co_return reply(request,
                     json::object{{"Granted", verdict.may_go()},
                                  {"Why", text(verdict.why)},
+                                 {"Drain", should_drain},
                                  {"After", std::move(after)}});
 }
 

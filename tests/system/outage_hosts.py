@@ -60,7 +60,7 @@ SERVICES = {
     "billing": Service(8085, (5,), START + DRAIN + "[X-Roster]\nPort={port}\n"),
 }
 BALANCED = ("web", "api", "shop", "db")
-KINDS = Services(several=frozenset({"web", "api", "shop"}), draining=frozenset({"web", "api"}), young=frozenset({"billing"}))
+KINDS = Services(several=frozenset({"web", "api", "shop"}), draining=frozenset({"web", "api", "shop"}), young=frozenset({"billing"}))
 
 # Like most programs, it does not listen at once, and SIGTERM ends it at once. Files in /run make it misbehave.
 SERVE = """

@@ -247,7 +247,7 @@ class Script:
 
     def host_drained(self) -> None:
         host = self.host([2, 3, 4, 5])
-        self.drain(host, [name for name in sorted(KINDS.draining) if host.number in SERVICES[name].hosts], "--all")
+        self.drain(host, [name for name in ("api", "web") if host.number in SERVICES[name].hosts], "--all")
 
     def unit_restarted(self) -> None:
         name, host = self.instance("web", "api", "db", "billing")

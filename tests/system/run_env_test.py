@@ -111,6 +111,13 @@ class OneAtATime(unittest.TestCase):
         first, second = wait_until("the others have restarted", lambda: len(starts := self.starts("green")) == 2 and starts, 30)
         self.assertGreater(second - first, 2.5)
 
+    def test_a_program_is_drained_before_it_stops_and_serves_again(self):
+        self.set("green")
+        wait_until("one is drained", lambda: len(self.near.healthy_ports("app")) == 2)
+        self.assertEqual(len(self.near.get("/v1/catalog/service/app").json()), 3)
+        self.assertEqual(self.starts("green"), [])
+        wait_until("it serves again", lambda: self.starts("green") and len(self.near.healthy_ports("app")) == 3)
+
 
 if __name__ == "__main__":
     cases.main()

@@ -4,6 +4,8 @@
 #include "agent/cli/reply.hpp"
 #include "coord/base/encoding.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+
 #include <utility>
 
 namespace agent::cli {
@@ -11,16 +13,23 @@ namespace {
 
 constexpr std::chrono::seconds permit_patience{8};
 constexpr std::chrono::seconds permit_renewal_patience{2};
+constexpr std::chrono::seconds restart_drain_max{30};
+constexpr std::chrono::milliseconds restart_drain_pause{200};
 
 struct PermitAnswer {
     bool is_granted = false;
     bool serves = false;
     std::string why;
     std::vector<std::string> after;
+    bool should_drain = false;
 };
 
 PermitAnswer read_permit_answer(const JsonReader& in) {
-    return {in.flag("Granted"), in.flag("Serves"), in.text("Why"), read_texts(in, "After")};
+    return {in.flag("Granted"),
+            in.flag("Serves"),
+            in.text("Why"),
+            read_texts(in, "After"),
+            in.flag("Drain")};
 }
 
 bool may_pass_soon(const ApiFailure& failure) {
@@ -34,6 +43,7 @@ RestartPermit::RestartPermit(boost::asio::io_context& io, const Console& console
       console_(console),
       api_(std::move(options.http_addr)),
       path_("/v1/roster/restarts/" + coord::percent_encode(options.service_id)),
+      drain_path_("/v1/roster/drain/" + coord::percent_encode(options.service_id) + "?node=_agent"),
       is_forced_(options.is_forced) {}
 
 coord::Task<bool> RestartPermit::take(std::uint64_t change) {
@@ -53,10 +63,40 @@ coord::Task<bool> RestartPermit::take(std::uint64_t change) {
                             after_};
     auto& answer = std::get<PermitAnswer>(read);
     after_ = std::move(answer.after);
+    should_drain_ = answer.should_drain && !is_forced_;
     if (!answer.why.empty())
         say_once((answer.is_granted ? "warning: " : "a key has changed, but the restart waits: ") +
                  answer.why);
     co_return answer.is_granted;
+}
+
+coord::Task<void> RestartPermit::drain() {
+    if (!should_drain_) co_return;
+    const auto end = std::chrono::steady_clock::now() + restart_drain_max;
+    // The drain ends by itself if this process dies.
+    const auto lasts = restart_drain_max + 3 * permit_renewal_patience;
+    auto path = drain_path_ + "&reason=restart&until=" + std::to_string(lasts.count()) + "s";
+    auto reply = co_await api_.put(io_, std::move(path), std::string(), permit_renewal_patience);
+    boost::asio::steady_timer pause(io_);
+    // Without an answer, the drain may still take effect.
+    const auto* refusal = std::get_if<ApiFailure>(&reply);
+    if (refusal != nullptr && !may_pass_soon(*refusal))
+        co_return say_once("warning: no drain: " + refusal->message);
+    for (;;) {
+        (void)co_await renew();
+        reply = co_await api_.get(io_, drain_path_, permit_renewal_patience);
+        const auto waits =
+            read_object(reply, [](const JsonReader& in) { return read_texts(in, "Waits"); });
+        const auto* failure = std::get_if<ApiFailure>(&waits);
+        if (failure == nullptr && std::get<0>(waits).empty()) co_return;
+        if (std::chrono::steady_clock::now() >= end ||
+            (failure != nullptr && !may_pass_soon(*failure)))
+            co_return say_once(
+                "warning: clients may still come: " +
+                (failure != nullptr ? failure->message : std::get<0>(waits).front()));
+        pause.expires_after(restart_drain_pause);
+        co_await pause.async_wait(coord::use_tuple);
+    }
 }
 
 coord::Task<bool> RestartPermit::renew() {

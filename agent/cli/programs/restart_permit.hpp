@@ -27,6 +27,9 @@ public:
     // Tries once. If it must wait, it prints for what, unless it has just done so. `change` is the
     // index of the key's change, which is the same on all hosts.
     coord::Task<bool> take(std::uint64_t change);
+    // Call it with the permit. If another instance can take the clients, it drains this one, and
+    // waits until no new clients come, for 30 s at most. The deregistration ends the drain.
+    coord::Task<void> drain();
     // Call it every few seconds at least. Returns whether the permit is still needed, because the
     // instance has not served for a while.
     coord::Task<bool> renew();
@@ -39,7 +42,9 @@ private:
     const Console& console_;
     const ApiClient api_;
     const std::string path_;
+    const std::string drain_path_;
     const bool is_forced_;
+    bool should_drain_ = false;
     std::uint64_t change_ = 0;
     std::vector<std::string> after_;  // instances that have restarted for it, and are not back
     std::string said_;

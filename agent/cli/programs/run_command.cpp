@@ -122,9 +122,12 @@ private:
         if (!std::exchange(is_at_gate_, true)) coord::spawn(io_, "permit", restart_with_permit());
     }
 
+    [[nodiscard]] bool may_restart() const {
+        return is_running_ && !is_restarting_ && !runner_->is_told_to_end();
+    }
+
     [[nodiscard]] bool is_outdated() const {
-        return is_running_ && !is_restarting_ && !runner_->is_told_to_end() &&
-               environment_.variables() != given_;
+        return may_restart() && environment_.variables() != given_;
     }
 
     coord::Task<void> restart_with_permit() {
@@ -135,7 +138,8 @@ private:
                 continue;
             }
             if (is_outdated()) {
-                restart();
+                co_await permit_->drain();
+                if (may_restart()) restart();  // even if the old value is back: that ends the drain
                 co_await hold_permit();
             }
             co_await permit_->release();

@@ -34,6 +34,16 @@ TEST_F(RestartsApi, lets_one_instance_go_at_a_time) {
     EXPECT_TRUE(is_granted("c?force"));
 }
 
+TEST_F(RestartsApi, advises_a_drain_only_if_another_instance_serves) {
+    const auto should_drain = [this] {
+        return boost::json::parse(face.put("/v1/roster/restarts/a").body).at("Drain").as_bool();
+    };
+    add("a");
+    EXPECT_FALSE(should_drain());
+    add("b");
+    EXPECT_TRUE(should_drain());
+}
+
 TEST_F(RestartsApi, keeps_the_last_serving_instance_but_not_a_broken_one) {
     add("a");
     add("b", "critical");
