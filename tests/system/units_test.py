@@ -104,7 +104,7 @@ class Units(InstalledAgent):
             self.assertEqual(self.host.run("systemctl", "is-active", name, check=False).stdout, "inactive\n", name)
 
     def finding(self, service):
-        status = json.loads(self.host.run("/host/usr/local/bin/roster", "status", "--json", check=False).stdout)
+        status = json.loads(self.host.run(ROSTER, "status", "--json", check=False).stdout)
         return next(((line["Finding"], line["Why"]) for line in status["Wrong"] if line["Name"] == service), None)
 
     def test_the_status_says_how_a_process_has_ended(self):
@@ -332,6 +332,26 @@ class Units(InstalledAgent):
         self.boot()
         start()
         self.assertEqual(self.host.run("dig", "+short", "@127.0.0.1", "-p", "8600", "web.service.roster.internal").stdout, "127.0.0.1\n")
+
+    def test_a_shutdown_without_logind_is_no_deregistration(self):
+        """A unit that does not stop keeps the agent running."""
+        self.unit("slow.service", "/bin/sleep inf", ExecStop="/bin/sleep inf")
+        self.host.write("/etc/systemd/system/slow.service.d/order.conf", "[Unit]\nAfter=roster.service dbus.service\n")
+        self.unit("web.service", roster="Port=8080")
+        self.unit("api.service", f"{SERVER} 8081", roster="Port=8081")
+        self.systemctl("mask", "--runtime", "--now", "systemd-logind")
+        self.systemctl("start", "roster", "slow", "web", "api")
+        self.expect({"web": 8080})
+        self.expect({"api": 8081}, "api")
+        self.systemctl("stop", "api")
+        self.expect({}, "api")
+
+        self.systemctl("start", "--no-block", "reboot.target")
+
+        def missed():
+            status = json.loads(self.host.run(ROSTER, "status", "--json", check=False).stdout)
+            return [line["Name"] for line in status["Notices"] if line["Kind"] == "service"]
+        wait_until("only web is missed", lambda: missed() == ["web"])
 
     def test_clients_come_back_if_the_host_stays_up(self):
         """A reboot that fails: its target is masked while another program still delays it."""
