@@ -39,15 +39,17 @@ struct FilesAgent {
           registrar(
               io, client, {.node = node_of(host), .data_dir = {}, .clock_ms = [] { return 1; }}),
           runner(io, {}, {}),
+          gate(client, catalog, {host.name, [] { return 0; }}),
           engine(client, catalog, {host.name, true, [] { return true; }, [] { return 0; }}),
           keeper(client,
                  engine,
                  registrar,
                  runner,
-                 {host.name, {host.config()}, host.root.path(), [] { return true; }}),
+                 {host.name, {host.config()}, host.root.path(), [] { return true; }, gate}),
           store(client, engine, {[] { return 1; }}) {
         client.on_state([this](coord::SessionState state) {
             registrar.on_session_state(state);
+            gate.on_session_state(state);
             engine.on_session_state(state);
             keeper.on_session_state(state);
             catalog.set_connected(state == coord::SessionState::connected);
@@ -55,6 +57,7 @@ struct FilesAgent {
         catalog.subscribe([this](const auto& publication) { engine.publish(*publication); });
         catalog.start();
         registrar.start();
+        gate.start();
         keeper.start();
         engine.start();
         store.start();
@@ -69,6 +72,7 @@ struct FilesAgent {
         store.stop();
         keeper.stop();
         engine.stop();
+        gate.stop();
         registrar.stop();
         catalog.stop();
     }
@@ -77,6 +81,7 @@ struct FilesAgent {
     catalog::Catalog catalog{client};
     registry::Registrar registrar;
     checks::CheckRunner runner;
+    gate::Gate gate;
     jobs::JobEngine engine;
     Keeper keeper;
     VersionStore store;
