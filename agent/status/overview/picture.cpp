@@ -68,7 +68,10 @@ int closeness(const Line& line, const bulletins::Finding& finding) {
         if (!line.problem.empty()) return 0;
         if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
         if (finding.service != line.name) return 0;
-        return finding.instance == line.instance ? 3 : is_summary ? 2 : 0;
+        // Instances on several hosts may have the same id. A reader may not see the host.
+        const bool is_there = line.host.empty() || finding.host == line.host;
+        if (finding.instance == line.instance && is_there) return 3;
+        return is_summary ? 2 : 0;
     }
     if (!finding.service.empty()) return 0;
     // A host that is here may have several problems, each with its own line.

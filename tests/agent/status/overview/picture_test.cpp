@@ -229,8 +229,13 @@ TEST(Picture, prefers_the_closest_finding) {
         {.kind = bulletins::FindingKind::hung, .service = "web", .hosts = 9});
     picture.apply(bulletins);
     EXPECT_EQ(kind_of("web"), bulletins::FindingKind::hung);
-    bulletins.ill.findings.push_back(
-        {.kind = bulletins::FindingKind::process_ended, .service = "web", .instance = "web-1"});
+    bulletins.ill.findings.push_back({.kind = bulletins::FindingKind::process_ended,
+                                      .service = "web",
+                                      .instance = "web-1",
+                                      .host = "host2"});
+    picture.apply(bulletins);
+    EXPECT_EQ(kind_of("web"), bulletins::FindingKind::hung) << "the same id on another host";
+    bulletins.ill.findings.back().host = "host1";
     picture.apply(bulletins);
     EXPECT_EQ(kind_of("web"), bulletins::FindingKind::process_ended);
     bulletins.ill.findings.back().ended_ms = 5;
