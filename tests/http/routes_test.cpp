@@ -203,8 +203,10 @@ struct Deed {
 
 // Writes that change nothing of others: the entries of a queue belong to all its users. The author of
 // a job's cancellation needs an agent with orders, and so the system test of jobs.
+// That of an expected number needs a server's agent, and so expect_test.py.
 // The permit for a restart changes no instance, and names its holder itself.
 constexpr std::string_view harmless[] = {"/v1/roster/answers/",
+                                         "/v1/roster/expected/",
                                          "/v1/roster/jobs/",
                                          "/v1/roster/progress/",
                                          "/v1/roster/shares/",

@@ -68,6 +68,13 @@ class OneHost(unittest.TestCase):
     def register(self, name, **more):
         self.agent.put("/v1/agent/service/register", {"Name": name, **more})
 
+    def test_the_journal_says_who_has_set_a_number(self):
+        self.roster("expect", "web", "3")
+        self.roster("expect", "web", "--unset")
+
+        wait_until("both are in the journal, with an author",
+                   lambda: len([entry for entry in self.agent.get("/v1/roster/journal").json() if entry["Service"] == "web" and entry["By"]]) == 2)
+
     def test_the_command_wins_over_the_definition(self):
         definition = self.folder / "web.toml"
         definition.write_text('[[service]]\nname = "web"\nport = 80\nexpect = 3\n')

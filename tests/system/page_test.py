@@ -93,8 +93,11 @@ class DuringAnIncident(PageTest):
     def test_the_overview_names_what_is_wrong_what_fell_first_and_what_came_before(self):
         self.show("overview")
 
-        browser.wait_texts("tbody:nth-of-type(-n + 2) tr:has(.share) th a", ["ledger", "web", "postgres", "checkout", "search"])
-        browser.wait_for("the host is named", lambda: "intranet" in self.cells("host app-1"))
+        browser.wait_for("the sink is named under its service", lambda: "intranet" in self.cells("wiki"))
+        # The sink has failed at about the same time as the others, so its row has no fixed place.
+        rows = "[...document.querySelectorAll('tbody:nth-of-type(-n + 2) tr:has(.share)')].filter(row => !row.innerText.includes('intranet'))"
+        names = f"return {rows}.map(row => row.querySelector('th a').textContent)"
+        browser.wait_for("the worst comes first", lambda: browser.run(names) == ["ledger", "web", "postgres", "checkout", "search"])
         self.assertEqual(browser.texts(".first a"), ["web"])
         browser.wait_texts(".before a", ["web"])
         browser.wait_text(".before", "three of six instances were changed (version 4.17.2 → 4.18.0)")
@@ -102,7 +105,7 @@ class DuringAnIncident(PageTest):
         self.assertIn("3 of 6", self.cells("web"))
         self.assertIn("on host app-2", self.cells("checkout"))
         self.assertIn("disk replaced", self.cells("search"))
-        newest_bars = ("return [...document.querySelectorAll('tr:has(.share) .lane')].map(lane => [...lane.querySelectorAll('.bar')].at(-1))"
+        newest_bars = (f"return {rows}.map(row => [...row.querySelectorAll('.lane .bar')].at(-1))"
                        ".slice(0, 4).map(bar => [bar?.classList[1], parseInt(bar?.getAttribute('height'))])")
         browser.wait_for("the bars show the shares that are out",
                          lambda: browser.run(newest_bars) == [["failing", 100], ["failing", 50], ["failing", 50], ["warning", 33]])

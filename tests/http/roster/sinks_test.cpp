@@ -14,10 +14,10 @@ TEST(SinksApi, lists_them_and_renders_one) {
     agent::sinks::Sinks sinks(io, configs, support::sink_options());
     const Face face({}, {}, nullptr, &sinks);
 
-    EXPECT_EQ(
-        face.get("/v1/roster/sinks").body,
-        R"([{"Name":"edge","Kind":"exec","Services":["web"],"Into":"","Wanted":0,"Live":0,)"
-        R"("LiveSince":0,"Confirmed":false,"Note":"","Error":"","NextTry":0,"LeftOut":0,"Unknown":["web"],"Leaving":{}}])");
+    EXPECT_EQ(face.get("/v1/roster/sinks").body,
+              R"([{"Name":"edge","Kind":"exec","Services":["web"],"Into":"","Wanted":0,"Live":0,)"
+              R"("LiveSince":0,"Confirmed":false,"Stopped":false,"Note":"","Error":"",)"
+              R"("NextTry":0,"LeftOut":0,"Unknown":["web"],"Leaving":{}}])");
     const auto rendered = face.get("/v1/roster/sinks/render/edge?with=web%3D1");
     EXPECT_EQ(rendered.status, 200);
     EXPECT_NE(rendered.body.find(R"("id":"web-1")"), std::string::npos) << rendered.body;
