@@ -82,7 +82,7 @@ coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
     agent::gate::Verdict verdict;
     const bool is_down = registrar.service_health(id) == agent::Health::critical;
     if (is_down)
-        api.stores.gate.seize(std::move(wanted));
+        api.stores.gate.seize(wanted);
     else
         verdict = co_await api.stores.gate.take(std::move(wanted));
     const bool should_drain = !is_down && has_other_serving(api, restart->service, id);

@@ -61,7 +61,7 @@ void note_start(InstanceView& now, const InstanceView& before) {
     });
 }
 
-Parsed<NodeView> read_node(const std::string& name, const coord::CachedZnode& znode) {
+Parsed<NodeView> read_node_view(const std::string& name, const coord::CachedZnode& znode) {
     auto read = decode_node(znode.data);
     if (!read.value) return {std::nullopt, std::move(read.error)};
     read.value->name = name;
@@ -77,7 +77,7 @@ Parsed<NodeView> read_node(const std::string& name, const coord::CachedZnode& zn
 CatalogTree::CatalogTree(CatalogOptions options)
     : options_(options),
       guard_(options.guard),
-      nodes_({.read = read_node,
+      nodes_({.read = read_node_view,
               .malformed = skipped_,
               .entries_max = options.nodes_max,
               .over_limit = over_limit_}) {}

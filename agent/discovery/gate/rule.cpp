@@ -48,6 +48,13 @@ bool reserves(const Permit& permit) {
     return permit.work != Work::job || permit.batch != 0 || permit.reboots;
 }
 
+std::set<Place> list_reserved(const Concerned& service) {
+    std::set<Place> places;
+    for (const auto& taken : service.taken)
+        if (reserves(*taken.permit)) places.emplace(taken.host, taken.instance->id);
+    return places;
+}
+
 class Judgement {
 public:
     Judgement(const std::string& host, const Permit& wanted, const Situation& situation)
@@ -93,9 +100,7 @@ private:
             rest.has_any = rest.has_any || !is_wanted;
             return !is_wanted;
         };
-        std::set<Place> out;
-        for (const auto& taken : service.taken)
-            if (reserves(*taken.permit)) out.emplace(taken.host, taken.instance->id);
+        const auto out = list_reserved(service);
         std::set<Place> serving;
         const auto view = situation_.find_service(service.name);
         const std::vector<catalog::InstanceView> none;
@@ -112,8 +117,8 @@ private:
         for (const auto& taken : service.taken) {
             const Place place{taken.host, taken.instance->id};
             if (!place.second.empty() || place.first != host_) is_other(place);
-            if (!reserves(*taken.permit)) continue;
-            if (!taken.instance->served && !serving.contains(place)) continue;
+            const bool counts = taken.instance->served || serving.contains(place);
+            if (!counts || !reserves(*taken.permit)) continue;
             if (rest.holders.empty()) rest.first_holder = describe_holder(taken);
             rest.holders.insert(taken.permit);
         }

@@ -93,36 +93,9 @@ bool is_crash(const host::Unit& unit) {
            std::find(crashes.begin(), crashes.end(), unit.exit_status) != crashes.end();
 }
 
-}  // namespace
-
-std::string encode(const Report& report) {
-    return boost::json::serialize(fields_json(report, &Keys::znode));
-}
-
-Parsed<Report> decode_report(std::string_view json) {
-    if (json.size() > report_bytes_max) return {std::nullopt, "it is too large"};
-    auto read = decode_fields<Report>(json);
-    if (read.value && read.value->saw.size() > sightings_max)
-        return {std::nullopt, "it has too many entries"};
-    return read;
-}
-
-// While systemd waits to start a unit again, the result is that of the process before.
-void look_at(const host::Unit& unit, Sighting& saw) {
+// For a unit that has failed.
+void note_end(const host::Unit& unit, Sighting& saw) {
     const auto status = std::to_string(unit.exit_status);
-    const bool has_failed = !unit.result.empty() && unit.result != "success";
-    const bool is_active = unit.active_state == "active";
-    if (is_active || !has_failed) {
-        const bool is_off = unit.active_state == "inactive" || unit.active_state == "failed";
-        // A unit that starts or stops, or an active one of Type=oneshot, may have no process.
-        const bool runs = is_active && unit.type != "oneshot";
-        saw.process = runs ? Process::runs : Process::unknown;
-        if (is_off || unit.awaits_restart) saw.process = Process::ended;
-        return;
-    }
-    saw.process = Process::unknown;
-    const bool is_being_killed = unit.result == "timeout" || unit.result == "watchdog";
-    if (unit.active_state == "deactivating" && is_being_killed) return;
     saw.process = Process::ended;
     if (unit.result == "oom-kill") {
         saw.process = Process::killed;
@@ -140,6 +113,38 @@ void look_at(const host::Unit& unit, Sighting& saw) {
     } else {
         saw.end = "systemd says " + unit.result;
     }
+}
+
+}  // namespace
+
+std::string encode(const Report& report) {
+    return boost::json::serialize(fields_json(report, &Keys::znode));
+}
+
+Parsed<Report> decode_report(std::string_view json) {
+    if (json.size() > report_bytes_max) return {std::nullopt, "it is too large"};
+    auto read = decode_fields<Report>(json);
+    if (read.value && read.value->saw.size() > sightings_max)
+        return {std::nullopt, "it has too many entries"};
+    return read;
+}
+
+// While systemd waits to start a unit again, the result is that of the process before.
+void look_at(const host::Unit& unit, Sighting& saw) {
+    const bool has_failed = !unit.result.empty() && unit.result != "success";
+    const bool is_active = unit.active_state == "active";
+    if (is_active || !has_failed) {
+        const bool is_off = unit.active_state == "inactive" || unit.active_state == "failed";
+        // A unit that starts or stops, or an active one of Type=oneshot, may have no process.
+        const bool runs = is_active && unit.type != "oneshot";
+        saw.process = runs ? Process::runs : Process::unknown;
+        if (is_off || unit.awaits_restart) saw.process = Process::ended;
+        return;
+    }
+    saw.process = Process::unknown;
+    const bool is_being_killed = unit.result == "timeout" || unit.result == "watchdog";
+    if (unit.active_state == "deactivating" && is_being_killed) return;
+    note_end(unit, saw);
 }
 
 void look_at(const CheckDefinition& failed, std::uint16_t port, Sighting& saw) {

@@ -68,7 +68,7 @@ int closeness(const Line& line, const bulletins::Finding& finding) {
         if (!line.problem.empty()) return 0;
         if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
         if (finding.service != line.name) return 0;
-        // Instances on several hosts may have the same id. A reader may not see the host.
+        // Instances on several hosts may have the same id. The host is empty if it is hidden.
         const bool is_there = line.host.empty() || finding.host == line.host;
         if (finding.instance == line.instance && is_there) return 3;
         return is_summary ? 2 : 0;
@@ -426,10 +426,9 @@ void Picture::move_planned(const Reader& reader, Overview& to) const {
 void Picture::add_permits(const Reader& reader, Overview& to) const {
     if (planned_.hosts.empty()) return;
     std::set<std::pair<Subject, std::string>> shown;
-    for (const auto* list : {&to.wrong, &to.on_purpose})
-        for (const auto& line : *list)
-            if (line.subject == Subject::service || list == &to.on_purpose)
-                shown.emplace(line.subject, fold_case(line.name));
+    for (const auto& line : to.on_purpose) shown.emplace(line.subject, fold_case(line.name));
+    for (const auto& line : to.wrong)
+        if (line.subject == Subject::service) shown.emplace(line.subject, fold_case(line.name));
     for (const auto& held : planned_.hosts) {
         for (const auto& permit : held->permits) {
             for (auto& line : lines_of(held->host, permit)) {

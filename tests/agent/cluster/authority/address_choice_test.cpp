@@ -11,52 +11,52 @@ namespace {
 class AddressChoice : public testing::Test {
 protected:
     [[nodiscard]] Routes routes() const {
-        return {addresses_, [this](const std::string& to) {
-                    for (const auto& own : addresses_)
+        return {addresses, [this](const std::string& to) {
+                    for (const auto& own : addresses)
                         if (net::is_in_subnet(to, own)) return own.address;
-                    return by_default_;
+                    return by_default;
                 }};
     }
     [[nodiscard]] std::string choose(const std::string& current = "127.0.0.1") const {
-        return choose_address(find_address_hints(config_), current, routes());
+        return choose_address(find_address_hints(settings), current, routes());
     }
     [[nodiscard]] std::string
     choose(HostRole role, const std::string& current, const std::string& former = {}) const {
         Credentials host;
         host.role = role;
         host.address = current;
-        host.servers = servers_;
+        host.servers = servers;
         return choose_address(host, former, routes());
     }
 
-    config::Config config_;
-    net::OwnAddresses addresses_{{"127.0.0.1", 8}, {"192.168.1.5", 24}, {"10.0.0.5", 24}};
-    std::string by_default_ = "192.168.1.5";
-    std::vector<std::string> servers_{"10.0.0.4", "10.0.0.1"};
+    config::Config settings;
+    net::OwnAddresses addresses{{"127.0.0.1", 8}, {"192.168.1.5", 24}, {"10.0.0.5", 24}};
+    std::string by_default = "192.168.1.5";
+    std::vector<std::string> servers{"10.0.0.4", "10.0.0.1"};
 };
 
 TEST_F(AddressChoice, a_host_on_its_own_stays_on_loopback) {
     EXPECT_EQ(choose(), "127.0.0.1");
-    config_.coord.connect = "127.0.0.1:2181,localhost,[::1]:2181/chroot";
+    settings.coord.connect = "127.0.0.1:2181,localhost,[::1]:2181/chroot";
     EXPECT_EQ(choose(), "127.0.0.1");
 }
 
 TEST_F(AddressChoice, a_client_of_an_ensemble_takes_the_route_to_it) {
-    config_.coord.connect = "127.0.0.1:2181,10.0.0.1/chroot";
+    settings.coord.connect = "127.0.0.1:2181,10.0.0.1/chroot";
     EXPECT_EQ(choose(), "10.0.0.5");
-    config_.coord.connect = "zookeeper.example:2181";
+    settings.coord.connect = "zookeeper.example:2181";
     EXPECT_EQ(choose(), "192.168.1.5");
 }
 
 TEST_F(AddressChoice, a_server_takes_the_address_of_its_core) {
-    config_.http.listen = {"0.0.0.0:8500"};
-    config_.coord.peer_address = "10.0.0.5:2888";
+    settings.http.listen = {"0.0.0.0:8500"};
+    settings.coord.peer_address = "10.0.0.5:2888";
 
     EXPECT_EQ(choose(), "10.0.0.5");
 }
 
 TEST_F(AddressChoice, a_listener_on_all_addresses_takes_the_default_route) {
-    for (auto* listen : {&config_.http.listen, &config_.dns.listen, &config_.coord.listen}) {
+    for (auto* listen : {&settings.http.listen, &settings.dns.listen, &settings.coord.listen}) {
         *listen = {"0.0.0.0:1"};
         EXPECT_EQ(choose(), "192.168.1.5");
         *listen = {"127.0.0.1:1"};
@@ -64,8 +64,8 @@ TEST_F(AddressChoice, a_listener_on_all_addresses_takes_the_default_route) {
 }
 
 TEST_F(AddressChoice, without_a_default_route_a_host_stays_in_its_subnet) {
-    config_.http.listen = {"[::]:8500"};
-    by_default_.clear();
+    settings.http.listen = {"[::]:8500"};
+    by_default.clear();
 
     EXPECT_EQ(choose(), "192.168.1.5");
     EXPECT_EQ(choose("10.0.0.5"), "10.0.0.5");
@@ -82,7 +82,7 @@ TEST_F(AddressChoice, a_member_moves_only_if_its_address_is_lost_or_its_former_o
 TEST_F(AddressChoice, a_server_moves_only_within_its_subnet_and_not_alone) {
     EXPECT_EQ(choose(HostRole::server, "10.0.0.4"), "10.0.0.5");
     EXPECT_EQ(choose(HostRole::server, "10.9.9.9"), "10.9.9.9");
-    servers_ = {"10.0.0.4"};
+    servers = {"10.0.0.4"};
     EXPECT_EQ(choose(HostRole::server, "10.0.0.4"), "10.0.0.4");
 }
 

@@ -13,11 +13,11 @@ protected:
 
     // With an empty choice, the address is configured.
     AddressWatch make(const std::string& address) {
-        AddressWatchOptions options{address, directory_.path() / "address"};
-        if (!choice_.empty()) options.choose = [this](const auto&) { return choice_; };
-        options.move = [this](const auto& to) { moves_.push_back(to); };
-        options.list_addresses = [this] { return addresses_; };
-        return {io_, options};
+        AddressWatchOptions options{address, directory.path() / "address"};
+        if (!chosen.empty()) options.choose = [this](const auto&) { return chosen; };
+        options.move = [this](const auto& to) { moves.push_back(to); };
+        options.list_addresses = [this] { return addresses; };
+        return {io, options};
     }
     std::size_t count_problems(const std::string& address) {
         auto watch = make(address);
@@ -25,30 +25,30 @@ protected:
         return watch.problems().size();
     }
 
-    boost::asio::io_context io_;
-    coord::TemporaryDirectory directory_;
-    net::OwnAddresses addresses_{{"10.0.0.5", 24}};
-    std::string choice_;
-    Addresses moves_;
+    boost::asio::io_context io;
+    coord::TemporaryDirectory directory;
+    net::OwnAddresses addresses{{"10.0.0.5", 24}};
+    std::string chosen;
+    Addresses moves;
 };
 
 TEST_F(AddressWatchTest, a_host_moves_after_two_looks_with_the_same_result) {
-    choice_ = "10.0.0.5";
+    chosen = "10.0.0.5";
     auto watch = make("10.0.0.5");
 
     for (const auto* choice : {"10.0.0.5", "10.0.0.5", "10.0.0.6", "10.0.0.7", "10.0.0.7"}) {
-        choice_ = choice;
+        chosen = choice;
         watch.look();
     }
 
-    EXPECT_EQ(moves_, Addresses{"10.0.0.7"});
+    EXPECT_EQ(moves, Addresses{"10.0.0.7"});
 }
 
 TEST_F(AddressWatchTest, only_the_first_start_with_a_new_address_moves_registrations) {
-    choice_ = "10.0.0.5";
+    chosen = "10.0.0.5";
     EXPECT_EQ(make("10.0.0.5").moved_from(), "");
-    addresses_ = {{"10.0.0.6", 24}};
-    choice_ = "10.0.0.6";
+    addresses = {{"10.0.0.6", 24}};
+    chosen = "10.0.0.6";
 
     EXPECT_EQ(make("10.0.0.6").moved_from(), "10.0.0.5");
 
@@ -60,7 +60,7 @@ TEST_F(AddressWatchTest, only_the_first_start_with_a_new_address_moves_registrat
 
 TEST_F(AddressWatchTest, a_configured_address_is_missed_also_after_a_restart) {
     EXPECT_EQ(count_problems("10.0.0.5"), 0U);
-    addresses_ = {{"192.168.1.5", 24}};
+    addresses = {{"192.168.1.5", 24}};
 
     EXPECT_EQ(count_problems("10.0.0.5"), 1U);
 }

@@ -12,7 +12,7 @@ struct RestartOrder : testing::Test {
     using Names = std::vector<std::string>;
     static constexpr std::int64_t later_ms = 60'000;
 
-    Names find(Health health, std::int64_t now_ms, bool is_held) const {
+    [[nodiscard]] Names find(Health health, std::int64_t now_ms, bool is_held) const {
         const auto web = support::make_service(
             "web", {{.node = support::make_node("h1", "10.0.0.1"), .health = health}});
         AllPermits held;

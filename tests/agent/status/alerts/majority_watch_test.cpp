@@ -19,7 +19,7 @@ protected:
         restart();
     }
 
-    coord::Task<coord::MembershipAnswer> list() const { co_return answer; }
+    [[nodiscard]] coord::Task<coord::MembershipAnswer> list() const { co_return answer; }
     void restart() {
         watch.emplace(io,
                       disk,

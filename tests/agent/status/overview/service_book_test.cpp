@@ -49,7 +49,7 @@ protected:
         return record->is_notice() ? "notice" : "missed";
     }
 
-    const expectations::Expectation blank;
+    const expectations::Expectation blank{};
     const std::chrono::milliseconds over_72_hours = missed_services_kept + std::chrono::minutes(1);
     std::int64_t now_ms = 1'000'000;
     std::shared_ptr<catalog::ServiceView> view;

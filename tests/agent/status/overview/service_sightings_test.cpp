@@ -18,7 +18,7 @@ protected:
     }
 
     template <class Edit>
-    std::shared_ptr<const catalog::ServiceView> web(Edit edit) const {
+    [[nodiscard]] std::shared_ptr<const catalog::ServiceView> web(Edit edit) const {
         auto view = *support::make_service("web", {{.node = host}});
         support::change_record(view.instances.front(), [&](auto& record) {
             record.registered_ms = 500;
