@@ -14,6 +14,9 @@ TEST(OwnAddress, is_the_one_from_which_the_other_host_is_reached) {
 }
 
 TEST(OwnAddress, is_unknown_if_no_socket_can_be_opened) {
+#ifdef __SANITIZE_ADDRESS__
+    GTEST_SKIP() << "UBSan needs a pipe to check an exception";
+#endif
     ::rlimit before{};
     ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
     const ::rlimit none{0, before.rlim_max};
