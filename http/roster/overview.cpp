@@ -141,7 +141,7 @@ overview::Overview look(Api& api, const Who& who) {
     return known;
 }
 
-// A restart of this agent or of its server is no problem of the cluster.
+// A restart of this agent or of its server is not a problem of the cluster.
 coord::Task<void> await_connection(const Api& api) {
     boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor);
     while (api.catalog.is_connecting(std::chrono::steady_clock::now())) {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What should be there is remembered: numbers of `roster expect` and of definitions, and services that are missed without one."""
+"""Expected services: numbers of `roster expect` and of definitions, and services that are missed without one."""
 
 import json
 import pathlib

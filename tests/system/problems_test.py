@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What one agent knows to be wrong is in `roster status` on every host, and goes when it is mended."""
+"""An agent's problems are in `roster status` on every host, and go when they are mended."""
 
 import json
 import shlex

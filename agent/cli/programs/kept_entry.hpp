@@ -30,7 +30,7 @@ public:
     coord::Task<Failure> begin();
     // Call this once after begin(), when the program runs.
     virtual void started();
-    // Call this before end() if the program has ended although nobody told it to.
+    // Call this before end() if the program has ended by itself.
     virtual void exited(int /*code*/) {}
     // Removes what begin() has created. Harmless after a refusal, and a second time.
     coord::Task<void> end();

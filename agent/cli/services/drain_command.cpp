@@ -207,7 +207,7 @@ Vote find_vote(const DrainOptions& options) {
     return found == votes->end() ? Vote() : *found;
 }
 
-// A unit that stops may have a terminal, but nobody sits there.
+// A unit that stops may have a terminal, but no user to answer.
 bool asks_first(const Console& console, const DrainOptions& options) {
     return !options.yes && !options.end && can_ask(console);
 }

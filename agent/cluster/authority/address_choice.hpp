@@ -17,7 +17,7 @@
 
 namespace agent::authority {
 
-// What the configuration says about the address of a host that has not joined.
+// The settings that hint at the address of a host that has not joined.
 struct AddressHints {
     std::string named = {};               // the address at which its core listens
     std::vector<std::string> peers = {};  // the IP addresses of servers, beyond loopback

@@ -135,7 +135,7 @@ struct IllBulletin {
     bool operator==(const IllBulletin&) const = default;
 };
 
-// What the command of [alerts] gets about one problem, or about many alike.
+// The input of the command of [alerts]: one problem, or many similar ones.
 struct Alert {
     std::string id = {};
     std::string kind = {};  // that of a finding, or another word

@@ -1,5 +1,5 @@
 #pragma once
-// What the cluster remembers of a service: how many instances should serve, and whether it is missed.
+// The cluster's record of a service: how many instances should serve, and whether it is missed.
 //
 // Fed by:  `roster expect`, with a number; the master, with all the rest.
 // Read by: Picture, through publications; the gate, from the znode.

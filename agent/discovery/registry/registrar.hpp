@@ -84,7 +84,7 @@ public:
     coord::Task<Verdict> deregister_service(std::string id);
     // Like deregister_service(), but keeps the service's drain for its next registration.
     coord::Task<Verdict> withdraw_service(std::string id);
-    // Call it just before a deregistration that nobody has asked for: "its unit failed". If this is
+    // Call it just before an unintended deregistration: "its unit failed". If this is
     // the last instance, its service is then missed.
     void report_failure(const std::string& id, std::string why);
     // Drains a service or a whole host, or ends the drain if `drain` is empty. An empty node means

@@ -66,7 +66,7 @@ ChosenAction choose_action(const config::Repairable& repairable,
                            const Assessment& assessment,
                            FindingKind finding,
                            const diagnosis::Sighting& saw) {
-    // Nobody has seen the process end, but nothing serves on its port. The same actions help.
+    // The process was not seen to end, but nothing serves on its port. The same actions help.
     if (finding == FindingKind::check_failed && saw.is_port_unused &&
         saw.process == diagnosis::Process::unknown)
         finding = FindingKind::process_ended;

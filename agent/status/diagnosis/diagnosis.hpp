@@ -4,8 +4,8 @@
 //
 // Fed by:  Investigation, with the reports of all witnesses.
 // Thread:  any; pure functions.
-// Holds:   a cause says only what was seen: a process has ended only if systemd says so, and nobody
-//          sees why a port cannot be reached. Without evidence for a better cause, the check's own
+// Holds:   a cause says only what was seen: a process has ended only if systemd says so, and it is
+//          unknown why a port is unreachable. Without evidence for a better cause, the check's own
 //          words remain. If half of the hosts disappear, nothing is concluded about them: the
 //          network of this side may have failed.
 

@@ -41,7 +41,7 @@ struct HostWatchOptions {
     // Sends the core a write that changes nothing. Empty on a server that is alone, whose metrics
     // tell whether it takes writes. Others learn that only by trying.
     std::function<coord::Task<coord::Error>()> try_write = {};
-    // Whether to try that every ten seconds, though nobody asks.
+    // Whether to try that every ten seconds, even without a request.
     std::function<bool()> doubts_writes = [] { return false; };
     std::chrono::milliseconds write_patience{2'000};
 };

@@ -379,7 +379,7 @@ Picture::GoneServices Picture::find_gone() const {
 bool Picture::excuse_service(Line& line, const GoneServices& all_gone) const {
     const auto service = services_.find(line.name);
     const auto sum = service == services_.end() ? ServiceSum() : service->second.sum;
-    // What a part reports about a service may follow from its having no instance in service.
+    // A part's problem with a service may only be the result of having no serving instance.
     if (sum.has_fault || (!line.problem.empty() && sum.serving > 0)) return false;
     const auto wanted = std::max<std::size_t>(line.expected, 1);
     if (sum.all >= wanted) {
@@ -398,7 +398,7 @@ bool Picture::excuse_service(Line& line, const GoneServices& all_gone) const {
     return true;
 }
 
-// Whoever has added a line to `wrong`, it is no problem if planned work explains it.
+// Moves every line that planned work explains out of `wrong`.
 void Picture::move_planned(const Reader& reader, Overview& to) const {
     const auto gone = find_gone();
     for (auto& line : std::exchange(to.wrong, {})) {

@@ -6,7 +6,7 @@
 // Thread:  agent. Pure.
 // Holds:   every agent that may become the master looks, so that it knows what went together with
 //          the last master. An end counts as a deregistration unless there is evidence against
-//          that. What a saved catalog had, and the first read does not find, was not seen ending.
+//          that. An instance that only the saved catalog had does not count as seen ending.
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/expectations/failures.hpp"
