@@ -24,6 +24,7 @@
 #include "agent/cluster/rights/acl_table.hpp"
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/connections/unreachable.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
@@ -141,6 +142,7 @@ private:
                                     Readers<consul::ConsulPublication>,
                                     Readers<dns_updates::DynamicPublication>,
                                     Readers<gate::PlannedWork>,
+                                    Readers<connections::Unreachable>,
                                     Readers<expectations::Expectations>,
                                     Readers<journal::News>,
                                     Readers<bulletins::Bulletins>,
