@@ -25,6 +25,7 @@
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/connections/unreachable.hpp"
+#include "agent/discovery/connections/virtual_address.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
@@ -141,6 +142,7 @@ private:
                                     Readers<keys::KvPublication>,
                                     Readers<consul::ConsulPublication>,
                                     Readers<dns_updates::DynamicPublication>,
+                                    Readers<connections::VirtualAddresses>,
                                     Readers<gate::PlannedWork>,
                                     Readers<connections::Unreachable>,
                                     Readers<expectations::Expectations>,

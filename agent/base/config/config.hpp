@@ -12,6 +12,7 @@
 #include "agent/base/config/settings/catalog.hpp"
 #include "agent/base/config/settings/checks.hpp"
 #include "agent/base/config/settings/commands.hpp"
+#include "agent/base/config/settings/connections.hpp"
 #include "agent/base/config/settings/coord.hpp"
 #include "agent/base/config/settings/dns.hpp"
 #include "agent/base/config/settings/files.hpp"
@@ -60,6 +61,7 @@ struct Config {
     LogConfig log;
     GuardConfig guard;
     CatalogConfig catalog;
+    ConnectionsConfig connections;
     AlertsConfig alerts;
     RepairConfig repair;
     std::vector<Grant> grants;                 // [[grant]]

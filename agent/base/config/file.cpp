@@ -117,6 +117,31 @@ void read_catalog(TableReader& in, Config& config) {
     in.finish();
 }
 
+// Programs must go on reaching these: this host, loopback, link-local and multicast addresses.
+Kind<net::Ipv4Range> virtual_range() {
+    return {
+        "an IPv4 network such as \"198.18.0.0/15\", at least a /30, and outside 0.0.0.0/8, "
+        "127.0.0.0/8, 169.254.0.0/16 and 224.0.0.0/4",
+        [](const toml::node& node) -> std::optional<net::Ipv4Range> {
+            const auto range = net::parse_ipv4_range(node.value_or(std::string()));
+            for (const auto* text : {"0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/4"})
+                if (range && range->overlaps(*net::parse_ipv4_range(text))) return std::nullopt;
+            return range;
+        }};
+}
+
+void read_connections(TableReader& in, ConnectionsConfig& connections) {
+    in.take("virtual", connections.is_virtual, boolean());
+    in.take("close_dead", connections.close_dead, boolean());
+    in.take("range", connections.range, virtual_range());
+    // A znode's path has the same rules: absolute, without "." and "..".
+    in.take("cgroup",
+            connections.cgroup,
+            text_that(R"(a control group such as "/system.slice", or "/" for all programs)",
+                      [](const auto& path) { return coord::is_valid_path(path); }));
+    in.finish();
+}
+
 void read_alerts(TableReader& in, AlertsConfig& alerts) {
     constexpr milliseconds longest{300'000};
     in.take_list("command", alerts.command, text());
@@ -272,6 +297,7 @@ Config read_config(TableReader& in) {
     read_section(in, "log", config.log, read_log);
     read_section(in, "guard", config.guard, read_guard);
     read_section(in, "catalog", config, read_catalog);
+    read_section(in, "connections", config.connections, read_connections);
     read_section(in, "alerts", config.alerts, read_alerts);
     read_grants(in, config.grants);
     ServicesFile declared;

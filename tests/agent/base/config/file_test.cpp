@@ -29,6 +29,29 @@ TEST(Config, an_empty_file_gives_the_defaults) {
     EXPECT_TRUE(config.services.empty());
 }
 
+TEST(Config, connections_are_off_unless_they_are_switched_on) {
+    const auto off = good("").connections;
+    const auto on = good("[connections]\nvirtual = true\nclose_dead = true\n"
+                         "range = \"240.0.0.0/4\"\ncgroup = \"/a.slice/b.service\"")
+                        .connections;
+
+    EXPECT_FALSE(off.is_virtual || off.close_dead);
+    EXPECT_EQ(agent::net::format(off.range), "198.18.0.0/15");
+    EXPECT_EQ(
+        on, (agent::config::ConnectionsConfig{true, true, {0xF000'0000, 4}, "/a.slice/b.service"}));
+}
+
+TEST(Config, a_reserved_range_and_a_control_group_outside_the_hierarchy_are_refused) {
+    for (const std::string line : {"range = \"127.1.0.0/16\"",
+                                   "range = \"128.0.0.0/1\"",
+                                   "range = \"198.18.0.1/15\"",
+                                   "range = 15",
+                                   "cgroup = \"\"",
+                                   "cgroup = \"system.slice\"",
+                                   "cgroup = \"/a/../..\""})
+        EXPECT_EQ(wrong("[connections]\n" + line).size(), 1U) << line;
+}
+
 TEST(Config, every_section_is_read) {
     const auto config = good(R"(
 node = "host1"
