@@ -1,0 +1,67 @@
+#pragma once
+// Does the work for [connections] that needs privileges: in the root helper, or in an agent that
+// runs as root.
+//
+// Fed by:  Redirector and the part that closes connections, through RootWork.
+// Thread:  that of `io`. The work runs on threads of its own: one for the hook, one for the rest.
+// Holds:   a request has a verb and data. The root helper takes the range, the control group and
+//          the switches from root's configuration file. To add a request, add a row to `verbs` in
+//          root_duty.cpp.
+// Fails:   with a message that says what to do.
+//
+// roster-host.socket must be enabled, and roster-host.service needs this drop-in, and a restart:
+//
+//   [Service]
+//   CapabilityBoundingSet=CAP_BPF CAP_NET_ADMIN CAP_SETPCAP
+//   SystemCallFilter=bpf
+//   ReadWritePaths=-/sys/fs/bpf
+//
+// CAP_SETPCAP lets the helper hide all three from the commands that it runs. roster.service needs
+// nothing. An agent with User=root in that sandbox lacks the capabilities, and asks the helper too.
+
+#include "agent/base/config/settings/connections.hpp"
+#include "agent/base/host/root_helper.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/parsed.hpp"
+
+#include <boost/asio/io_context.hpp>
+
+#include <filesystem>
+#include <memory>
+#include <string>
+
+namespace agent::connections {
+
+inline constexpr const char* root_duty_name = "connections";
+
+struct DutySettings {
+    config::ConnectionsConfig connections;
+    std::filesystem::path data_dir;
+};
+
+class Duty;
+
+// Asks for such work. It starts no thread before the first request.
+class RootWork {
+public:
+    RootWork(boost::asio::io_context& io, DutySettings settings);
+    ~RootWork();
+    RootWork(const RootWork&) = delete;
+    RootWork& operator=(const RootWork&) = delete;
+
+    // Returns what the verb's function has returned. `data` has no newline.
+    coord::Task<coord::Parsed<std::string>> ask(std::string verb, std::string data);
+
+    [[nodiscard]] const DutySettings& settings() const { return settings_; }
+
+private:
+    boost::asio::io_context& io_;
+    DutySettings settings_;
+    std::unique_ptr<Duty> own_;  // null: the root helper does the work
+};
+
+// Returns the root helper's duty. Call it before the process has a second thread: it hides the
+// capabilities from all commands that the process will run.
+host::RootDuty make_root_duty(const std::filesystem::path& config);
+
+}  // namespace agent::connections
