@@ -255,6 +255,8 @@ constexpr Route table[] = {
      .remove = {change_queries, delete_query}},
 
     {.pattern = "/v1/roster/answers/", .put = {read_hosts, with_parts<put_answer>, a_body}},
+    {.pattern = "/v1/roster/clients/",
+     .get = {read_service, with_parts<get_clients>, Sight::everything}},
     {.pattern = "/v1/roster/cluster", .get = {read_agent, with_parts<get_cluster>}},
     {.pattern = "/v1/roster/cluster/authority",
      .put = {operate, with_parts<put_cluster_authority>, a_replacement}},
@@ -412,9 +414,10 @@ bool takes_any_name(const Request& request) {
     const auto& path = request.target.path;
     if (path.starts_with("/v1/kv/"))
         return request.has("release") || (request.method != "PUT" && request.method != "POST");
-    constexpr std::array<std::string_view, 8> prefixes{"/v1/agent/",
+    constexpr std::array<std::string_view, 9> prefixes{"/v1/agent/",
                                                        "/v1/catalog/",
                                                        "/v1/health/",
+                                                       "/v1/roster/clients/",
                                                        "/v1/roster/drain/",
                                                        "/v1/roster/expected/",
                                                        "/v1/roster/hosts/",

@@ -150,9 +150,10 @@ diagnosis::InvestigationOptions Observation::investigation_options() const {
 
 // Only a cluster with an authority of its own gives every host a certificate.
 overview::QuestionsOptions Observation::questions_options() {
-    overview::QuestionsOptions options{.node = around_.node.name,
-                                       .clock_ms = wall_clock_ms,
-                                       .ask_here = [this] { return host_.ask(); }};
+    overview::QuestionsOptions options{
+        .node = around_.node.name, .clock_ms = wall_clock_ms, .ask_here = [this](auto of) {
+            return host_.ask(std::move(of));
+        }};
     const auto& coord = around_.config.coord;
     if (around_.cluster.empty()) return options;
     if (coord.connect_tls.enabled) {

@@ -18,10 +18,11 @@ namespace {
 
 using agent::overview::Answers;
 
-coord::Task<std::optional<Answers>> ask(StatusApi& api, std::vector<std::string> hosts) {
+coord::Task<std::optional<Answers>> ask(StatusApi& api, agent::overview::Question question) {
     std::function<coord::Task<Answers>()> work =
-        [&questions = api.parts.questions, hosts = std::move(hosts)]() -> coord::Task<Answers> {
-        co_return co_await questions.ask(hosts);
+        [&questions = api.parts.questions,
+         question = std::move(question)]() -> coord::Task<Answers> {
+        co_return co_await questions.ask(question);
     };
     co_return co_await api.agent.run<Answers>(std::move(work), agent_patience);
 }
@@ -49,6 +50,24 @@ std::vector<std::string> find_hosts(const Api& api, const Request& request) {
     return hosts;
 }
 
+json::object encode_clients(Answers answers) {
+    std::ranges::sort(answers.facts, {}, &agent::overview::HostFacts::node);
+    json::array rows;
+    auto& why = answers.why;
+    for (const auto& facts : answers.facts) {
+        const auto clients = facts.clients.value_or(
+            agent::overview::Clients{.why = "its agent, or that of a server, is older than 0.4.0"});
+        if (!clients.why.empty())
+            why += (why.empty() ? "" : "; ") + facts.node + " lists no connections: " + clients.why;
+        for (const auto& unit : clients.units) {
+            auto row = fields_json(unit, &agent::Keys::consul, agent::Defaults::written);
+            row["Node"] = text(facts.node);
+            rows.emplace_back(std::move(row));
+        }
+    }
+    return {{"Clients", std::move(rows)}, {"Why", text(why)}};
+}
+
 Response refuse_others() {
     return plain(403, "Only hosts of the cluster may do this, with their certificates");
 }
@@ -67,7 +86,8 @@ coord::Task<Response> get_hosts(StatusApi& api, const Request& request) {
         if (!is_there) co_return plain(404, "No agent runs on host \"" + wanted + "\" now");
         hosts = {node->record.name};
     }
-    const auto answers = co_await ask(api, std::move(hosts));
+    agent::overview::Question question{.hosts = std::move(hosts)};
+    const auto answers = co_await ask(api, std::move(question));
     if (!answers) co_return refuse_late();
     json::array out;
     for (const auto& facts : answers->facts)
@@ -75,11 +95,25 @@ coord::Task<Response> get_hosts(StatusApi& api, const Request& request) {
     co_return reply(request, json::object{{"Hosts", std::move(out)}, {"Why", text(answers->why)}});
 }
 
+coord::Task<Response> get_clients(StatusApi& api, const Request& request) {
+    const auto service = api.catalog.find_service(request.parameter);
+    if (!service || service->instances.empty())
+        co_return plain(404, "Service \"" + request.parameter + "\" has no instances");
+    agent::overview::Question question{.hosts = find_hosts(api, request),
+                                       .clients_of = agent::overview::addresses_of(*service)};
+    if (question.clients_of.empty())
+        co_return reply(request,
+                        encode_clients({.why = "no instance has an IP address and a port"}));
+    auto answers = co_await ask(api, std::move(question));
+    if (!answers) co_return refuse_late();
+    co_return reply(request, encode_clients(std::move(*answers)));
+}
+
 coord::Task<Response> put_question(StatusApi& api, const Request& request) {
     if (request.principal->caller.host.empty()) co_return refuse_others();
     auto question = agent::overview::decode_question(request.body);
     if (!question.value) co_return plain(400, "Malformed question: " + question.error);
-    const auto answers = co_await ask(api, std::move(question.value->hosts));
+    const auto answers = co_await ask(api, std::move(*question.value));
     if (!answers) co_return refuse_late();
     Response response;
     response.content_type = "application/json";

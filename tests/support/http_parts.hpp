@@ -58,7 +58,8 @@ struct HttpParts {
                           .coordination = coordination,
                           .expectations = expectations}};
     }
-    static coord::Task<agent::overview::HostFacts> describe_host() {
+    static coord::Task<agent::overview::HostFacts>
+    describe_host(std::vector<agent::overview::InstanceAddress> /*clients_of*/) {
         agent::overview::HostFacts facts;
         facts.node = "host1";
         co_return facts;

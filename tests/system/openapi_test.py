@@ -231,6 +231,8 @@ class OneAgent(unittest.TestCase, Covering):
                    {event for event, _ in events_of(reply)} >= {"overview", "service", "journal"})
         self.assertEqual(api.get("hosts")["Hosts"][0]["Node"], api.get("hosts/test-host")["Hosts"][0]["Node"])
         api.expect(404, "GET", "hosts/nobody")
+        api.get("clients/web")
+        api.expect(404, "GET", "clients/nothing")
         api.get("/metrics")
         self.assertEqual(api.get("openapi"), DOCUMENT)
         self.expect_covered("status", self.succeeded)

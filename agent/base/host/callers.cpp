@@ -159,14 +159,6 @@ bool sees_host(const std::string& group) {
     return is_known;
 }
 
-std::string name_of_user(std::uint32_t user) {
-    ::passwd entry{};
-    ::passwd* found = nullptr;
-    std::array<char, 4096> texts{};
-    const int failed = ::getpwuid_r(user, &entry, texts.data(), texts.size(), &found);
-    return failed != 0 || found == nullptr ? std::to_string(user) : found->pw_name;
-}
-
 enum class Maker { systemd, engine, anybody };
 
 // Returns which program created a control group, judging by its name. A scope may have any name:
@@ -238,6 +230,25 @@ std::string_view unit_in(std::string_view path) {
 }
 
 }  // namespace
+
+std::string name_of_user(std::uint32_t user) {
+    ::passwd entry{};
+    ::passwd* found = nullptr;
+    std::array<char, 4096> texts{};
+    const int failed = ::getpwuid_r(user, &entry, texts.data(), texts.size(), &found);
+    return failed != 0 || found == nullptr ? std::to_string(user) : found->pw_name;
+}
+
+std::map<std::uint64_t, std::string> list_control_groups() {
+    std::map<std::uint64_t, std::string> groups;
+    const auto root = root_of_groups();
+    if (root.empty()) return groups;
+    find_group(root, "", id_of_group("/"), [&](const std::string& group, std::uint64_t id) {
+        groups[id] = group;
+        return false;
+    });
+    return groups;
+}
 
 Caller find_caller(int socket) {
     const auto near = endpoint_by(::getsockname, socket);

@@ -42,6 +42,11 @@ struct Caller {
 
 Caller find_caller(int socket);
 
+// Returns its number if the user has no name.
+std::string name_of_user(std::uint32_t user);
+// The paths of all control groups, by their numbers.
+std::map<std::uint64_t, std::string> list_control_groups();
+
 // "user deploy (deploy.service)", "host 10.0.0.5".
 std::string describe(const Caller& caller);
 // Returns whose limit the connection counts against: the user's or the other host's.

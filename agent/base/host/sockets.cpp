@@ -174,9 +174,11 @@ std::uint64_t group_of(const ::nlmsghdr& message) {
     return attribute_of<std::uint64_t>(message, INET_DIAG_CGROUP_ID).value_or(0);
 }
 
-bool has_freebind(const ::nlmsghdr& message) {
+Opener opener_of(const ::nlmsghdr& message) {
+    const auto& socket = content_of<::inet_diag_msg>(message);
     const auto options = attribute_of<::inet_diag_sockopt>(message, INET_DIAG_SOCKOPT);
-    return options && options->freebind != 0;
+    const bool has_freebind = options && options->freebind != 0;
+    return {socket.idiag_inode != 0, socket.idiag_uid, group_of(message), has_freebind};
 }
 
 }  // namespace
@@ -224,12 +226,27 @@ coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far) {
         // Without a connection, the kernel finds a listener at the client's port.
         if (peer_of(socket) != server || ntohs(socket.id.idiag_sport) != client.port())
             return false;
-        opener = Opener{
-            socket.idiag_inode != 0, socket.idiag_uid, group_of(message), has_freebind(message)};
+        opener = opener_of(message);
         return false;
     });
     if (!asked) return asked.error();
     return opener;
+}
+
+coord::Result<std::vector<Opener>> find_openers(const ConnectionCounts& to) {
+    std::vector<Opener> openers;
+    if (to.empty()) return openers;
+    for (const int family : {AF_INET, AF_INET6}) {
+        auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
+        request.what.id.idiag_dport = common_port(to);
+        const auto asked = DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
+            if (to.contains(peer_of(content_of<::inet_diag_msg>(message))))
+                openers.push_back(opener_of(message));
+            return openers.size() < connections_max;
+        });
+        if (!asked) return asked.error();
+    }
+    return openers;
 }
 
 std::uint64_t id_of_group(const std::string& control_group) {

@@ -55,6 +55,8 @@ struct Opener {
 };
 // `near` and `far` as an accepted socket has them. no_such_file_or_directory: not from this host.
 coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far);
+// The opener of each established connection to the endpoints that are in `to`.
+coord::Result<std::vector<Opener>> find_openers(const ConnectionCounts& to);
 
 // The kernel's number of a control group: the inode of its directory. 0: there is none.
 std::uint64_t id_of_group(const std::string& control_group);

@@ -32,6 +32,7 @@ struct ServicesOptions {
     bool held = false;
     bool connections = false;
     bool close = false;
+    bool clients = false;
     std::string at;
 };
 
@@ -177,7 +178,38 @@ int print_past(const Console& console, const ServicesOptions& options) {
     return exit_ok;
 }
 
+Row read_client(const JsonReader& in) {
+    const auto user = in.text("User");
+    return {in.text("Node"),
+            user.empty() ? "(others)" : or_dash(in.text("Unit")),
+            or_dash(user),
+            std::to_string(in.number("Connections"))};
+}
+
+int print_clients(const Console& console, const ServicesOptions& options) {
+    const auto reply = ApiClient(options.http_addr)
+                           .get("/v1/roster/clients/" + coord::percent_encode(options.name));
+    auto read = read_object(reply, [](const JsonReader& in) {
+        require(in, "Clients");
+        return std::pair(read_list(in, "Clients", read_client), in.text("Why"));
+    });
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, "services", *failure);
+    warn_if_partial(console, "services", reply);
+    auto& [rows, why] = std::get<0>(read);
+    if (options.json) {
+        print_json(console, reply);
+    } else if (!rows.empty()) {
+        rows.insert(rows.begin(), {"NODE", "UNIT", "USER", "CONNECTIONS"});
+        console.out << format_table(std::move(rows));
+    } else if (why.empty()) {
+        console.out << "Nobody is connected to " << printable(options.name) << " now.\n";
+    }
+    return why.empty() ? exit_ok : complain(console, "services", {exit_failed, why});
+}
+
 int print_instances(const Console& console, const ServicesOptions& options) {
+    if (options.clients) return print_clients(console, options);
     if (!options.at.empty()) return print_past(console, options);
     const auto path = health_path(options, options.name);
     const auto reply =
@@ -332,6 +364,13 @@ void add_services_command(CLI::App& app, Choice& choice) {
                    options->close,
                    "Close connections to instances that are critical or in maintenance (as root)")
         ->needs(connections);
+    auto* clients = command
+                        ->add_flag("--clients",
+                                   options->clients,
+                                   "Ask all hosts which of their units are connected to it")
+                        ->needs(name)
+                        ->excludes(passing)
+                        ->excludes(connections);
     command
         ->add_option("--at",
                      options->at,
@@ -341,7 +380,8 @@ void add_services_command(CLI::App& app, Choice& choice) {
         ->needs(name)
         ->excludes(passing)
         ->excludes(json)
-        ->excludes(connections);
+        ->excludes(connections)
+        ->excludes(clients);
     add_http_addr(*command, options->http_addr);
     command->callback([options, &choice] {
         choice.command = [options, &console = choice.console] {

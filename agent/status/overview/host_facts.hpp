@@ -8,6 +8,7 @@
 // Fails:   what cannot be read stays 0, and a disk that cannot be read is left out.
 
 #include "agent/base/model/fields.hpp"
+#include "agent/status/overview/clients.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <cstdint>
@@ -41,8 +42,9 @@ struct HostFacts {
     std::uint64_t memory_bytes = 0;  // the lowest limit of the agent's control groups counts
     std::uint64_t free_memory_bytes = 0;
     std::vector<Disk> disks = {};
-    std::int64_t clock_ahead_ms = 0;   // of the core's clock
-    std::int64_t clock_behind_ms = 0;  // one of the two is 0
+    std::int64_t clock_ahead_ms = 0;      // of the core's clock
+    std::int64_t clock_behind_ms = 0;     // one of the two is 0
+    std::optional<Clients> clients = {};  // of the instances that a question has named
 
     bool operator==(const HostFacts&) const = default;
 };
@@ -70,10 +72,11 @@ constexpr auto fields_of(const HostFacts*) {
         Field{&F::disks, {.consul = "Disks", .znode = "disks"}},
         Field{&F::clock_ahead_ms, {.consul = "ClockAheadMs", .znode = "clockAhead"}},
         Field{&F::clock_behind_ms, {.consul = "ClockBehindMs", .znode = "clockBehind"}},
+        Field{&F::clients, {.znode = "clients"}},
     };
 }
 
-inline constexpr std::size_t facts_bytes_max = 8U << 10U;  // as JSON
+inline constexpr std::size_t facts_bytes_max = 64U << 10U;  // as JSON
 
 std::string encode(const HostFacts& facts);
 Parsed<HostFacts> decode_facts(std::string_view json);

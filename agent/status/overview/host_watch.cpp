@@ -51,6 +51,16 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
         co_return facts;
     }
 
+    coord::Task<Clients> read_clients(std::vector<InstanceAddress> instances) {
+        const auto work = [](State* self, std::vector<InstanceAddress> of) -> coord::Task<Clients> {
+            co_return find_clients(of, self->options.node);
+        };
+        auto reading = boost::asio::co_spawn(
+            disk, work(this, std::move(instances)), boost::asio::use_awaitable);
+        auto read = co_await net::within(io, disks_answer_within, "clients", std::move(reading));
+        co_return std::move(read).value_or(Clients{.why = "its agent waits for a file system"});
+    }
+
     static coord::Task<void> look(std::shared_ptr<State> self) {
         const auto facts = co_await self->read();
         if (self->is_stopped) co_return;
@@ -161,9 +171,12 @@ void HostWatch::stop() {
     state_->parts_timer.cancel();
 }
 
-coord::Task<HostFacts> HostWatch::ask() {
+coord::Task<HostFacts> HostWatch::ask(std::vector<InstanceAddress> instances) {
     const auto state = state_;
-    co_return co_await state->read();
+    if (instances.empty()) co_return co_await state->read();
+    HostFacts facts{.node = state->options.node};
+    facts.clients = co_await state->read_clients(std::move(instances));
+    co_return facts;
 }
 
 coord::Task<void> HostWatch::look_now() {

@@ -56,7 +56,8 @@ public:
     void start();
     void stop();
 
-    coord::Task<HostFacts> ask();
+    // Returns only the clients of `instances`, if there are any.
+    coord::Task<HostFacts> ask(std::vector<InstanceAddress> instances = {});
     // For somebody who wants to know whether all is well. Looks once a second at most, and may
     // take `write_patience`.
     coord::Task<void> look_now();

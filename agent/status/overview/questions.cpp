@@ -23,6 +23,7 @@ using std::chrono_literals::operator""ms;
 constexpr std::chrono::milliseconds answered_within{1500};
 constexpr std::chrono::milliseconds passed_on_within{2500};
 constexpr std::size_t questions_bytes_max = 512U << 10U;
+constexpr std::size_t envelope_bytes_max = 256;  // a question's id, and where to answer
 constexpr std::size_t answers_bytes_max = 16U << 20U;
 constexpr int ok = 200;
 
@@ -69,6 +70,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
         explicit Open(boost::asio::io_context& io) : over(io) {}
 
         std::set<std::string, std::less<>> missing;
+        std::vector<InstanceAddress> clients_of;
         std::vector<HostFacts> facts;
         boost::asio::steady_timer over;  // ends with the last answer
     };
@@ -94,16 +96,18 @@ struct Questions::State : std::enable_shared_from_this<State> {
     [[nodiscard]] std::optional<std::string> wanted() const {
         OpenQuestions all{.at = options.at};
         for (const auto& [id, question] : open)
-            all.open.push_back({id, {question->missing.begin(), question->missing.end()}});
+            all.open.push_back(
+                {id, {question->missing.begin(), question->missing.end()}, question->clients_of});
         return all.open.empty() ? std::nullopt : std::optional(encode(all));
     }
 
-    coord::Task<Answers> ask(std::vector<std::string> hosts) {
+    coord::Task<Answers> ask(Question question) {
+        auto& hosts = question.hosts;
         Answers answers;
         const auto own = std::find(hosts.begin(), hosts.end(), options.node);
         if (own != hosts.end()) {
             hosts.erase(own);
-            answers.facts.push_back(co_await options.ask_here());
+            answers.facts.push_back(co_await options.ask_here(question.clients_of));
         }
         if (hosts.empty()) co_return answers;
         Answers others;
@@ -112,19 +116,25 @@ struct Questions::State : std::enable_shared_from_this<State> {
         else if (hosts.size() > hosts_asked_max)
             others.why = "only " + std::to_string(hosts_asked_max) + " hosts can be asked at once";
         else if (!options.at.empty())
-            others = co_await ask_others(std::move(hosts));
+            others = co_await ask_others(std::move(question));
         else
-            others = co_await pass_on(std::move(hosts));
+            others = co_await pass_on(std::move(question));
         std::move(others.facts.begin(), others.facts.end(), std::back_inserter(answers.facts));
         answers.why = std::move(others.why);
         co_return answers;
     }
 
-    coord::Task<Answers> ask_others(std::vector<std::string> hosts) {
-        if (open.size() >= open_questions_max)
+    coord::Task<Answers> ask_others(Question asked_for) {
+        // Hosts would read none of the questions in a znode that is too large.
+        const auto bytes = encode(asked_for).size() + envelope_bytes_max;
+        if (bytes > questions_bytes_max)
+            co_return Answers{{}, "the service has too many instances to ask other hosts"};
+        if (open.size() >= open_questions_max ||
+            bytes + wanted().value_or("").size() > questions_bytes_max)
             co_return Answers{{}, "too many questions are open: try again"};
         const auto question = std::make_shared<Open>(io);
-        question->missing = {hosts.begin(), hosts.end()};
+        question->missing = {asked_for.hosts.begin(), asked_for.hosts.end()};
+        question->clients_of = std::move(asked_for.clients_of);
         // Hosts remember the last number that they have answered, also of an earlier process.
         last = std::max(last + 1, options.clock_ms());
         const auto id = std::to_string(last);
@@ -143,9 +153,8 @@ struct Questions::State : std::enable_shared_from_this<State> {
         co_return answers;
     }
 
-    coord::Task<Answers> pass_on(std::vector<std::string> hosts) {
-        auto request = make_put(
-            "/v1/roster/questions", encode(Question{.hosts = std::move(hosts)}), passed_on_within);
+    coord::Task<Answers> pass_on(Question question) {
+        auto request = make_put("/v1/roster/questions", encode(question), passed_on_within);
         const net::ServerLink::IsUseless is_refusal = [](const auto& reply) {
             return reply.status != ok;
         };
@@ -175,20 +184,23 @@ struct Questions::State : std::enable_shared_from_this<State> {
     void take_questions(const coord::CachedZnode& znode) {
         const auto read = decode_questions(znode.data);
         if (!read.value || !options.certificate || is_stopped || znode.path == path) return;
-        for (const auto& [id, hosts] : read.value->open) {
+        for (const auto& question : read.value->open) {
+            const auto& [id, hosts, clients_of] = question;
             if (std::find(hosts.begin(), hosts.end(), options.node) == hosts.end()) continue;
             auto& last_answered = answered[znode.path];
             if (id.size() < last_answered.size() || id <= last_answered) continue;
             last_answered = id;
-            coord::spawn(io, "answer", answer(shared_from_this(), read.value->at, id));
+            coord::spawn(io, "answer", answer(shared_from_this(), read.value->at, question));
         }
     }
 
-    static coord::Task<void> answer(std::shared_ptr<State> self, std::string at, std::string id) {
-        const auto facts = co_await self->options.ask_here();
+    static coord::Task<void>
+    answer(std::shared_ptr<State> self, std::string at, Question question) {
+        const auto facts = co_await self->options.ask_here(question.clients_of);
         // The question may be over by now: then its sender has reported that there was no answer.
-        auto request = make_put(
-            "/v1/roster/answers/" + coord::percent_encode(id), encode(facts), answered_within);
+        auto request = make_put("/v1/roster/answers/" + coord::percent_encode(question.id),
+                                encode(facts),
+                                answered_within);
         co_await self->link.send_to(at, std::move(request));
         self->told.add();
     }
@@ -230,9 +242,9 @@ void Questions::on_session_state(coord::SessionState state) {
     state_->writer.on_session_state(state);
 }
 
-coord::Task<Answers> Questions::ask(std::vector<std::string> hosts) {
+coord::Task<Answers> Questions::ask(Question question) {
     const auto state = state_;
-    co_return co_await state->ask(std::move(hosts));
+    co_return co_await state->ask(std::move(question));
 }
 
 bool Questions::take(const std::string& id, std::string_view host, HostFacts facts) {

@@ -3,7 +3,8 @@
 // members listen on no port. The answer goes to the server that asked, over HTTP with the host's
 // certificate, and never into the tree.
 //
-// Fed by:  http, for `roster members NODE`; the questions of all servers in /roster/asks/<node>.
+// Fed by:  http, for `roster members NODE` and `roster services NAME --clients`;
+//          the questions of all servers in /roster/asks/<node>.
 // Read by: http.
 // Thread:  agent.
 // Holds:   a question is open for a second and a half at most. Only a host that was asked can answer
@@ -33,6 +34,7 @@ inline constexpr std::size_t hosts_asked_max = 1000;   // with one question
 struct Question {
     std::string id = {};
     std::vector<std::string> hosts = {};
+    std::vector<InstanceAddress> clients_of = {};  // empty: it asks for the other facts
 
     bool operator==(const Question&) const = default;
 };
@@ -54,6 +56,7 @@ constexpr auto fields_of(const Question*) {
     return std::tuple{
         Field{&Question::id, {.znode = "id"}},
         Field{&Question::hosts, {.znode = "hosts"}},
+        Field{&Question::clients_of, {.znode = "clientsOf"}},
     };
 }
 constexpr auto fields_of(const OpenQuestions*) {
@@ -79,7 +82,7 @@ Parsed<Answers> decode_answers(std::string_view json);
 struct QuestionsOptions {
     std::string node;
     std::function<std::int64_t()> clock_ms;  // milliseconds since 1970
-    std::function<coord::Task<HostFacts>()> ask_here;
+    std::function<coord::Task<HostFacts>(std::vector<InstanceAddress> clients_of)> ask_here;
     // This host's certificate in the cluster; empty: it has none, and can only speak for itself.
     std::optional<coord::TlsOptions> certificate = {};
     std::string at = {};                    // where hosts can answer this server; empty: it is none
@@ -97,7 +100,7 @@ public:
     void stop();
     void on_session_state(coord::SessionState state);
 
-    coord::Task<Answers> ask(std::vector<std::string> hosts);
+    coord::Task<Answers> ask(Question question);  // needs no id
     // Takes the answer of `host`. Returns false if it was not asked that.
     bool take(const std::string& id, std::string_view host, HostFacts facts);
 

@@ -10,8 +10,8 @@ import {isSameName, readJournal} from './journal.js';
 import {isCurrent, live} from './live.js';
 import {findLosses, missingOf} from './losses.js';
 import {
-  TONE_OF_LEVEL, copyable, facts, filter, inCommon, joined, link, listOptions, listed, loaded, marked, meter, notWell, quiet, reasonOn, section,
-  share, since, table, tags, title, troubleChoice,
+  PAGE_ROWS, TONE_OF_LEVEL, command, copyable, facts, filter, inCommon, joined, link, listOptions, listed, loaded, marked, meter, none, notWell,
+  note, quiet, reasonOn, section, share, since, table, tags, title, troubleChoice,
 } from './parts.js';
 import {catalogChanges, read} from './reads.js';
 import {clock, count, lookup, number, sentence} from './words.js';
@@ -94,6 +94,19 @@ function about(name, service, list) {
   }));
 }
 
+// Each request makes every host list its connections, so it is seldom repeated.
+function clientsOf(name) {
+  const slot = read('clients', `clients/${encodeURIComponent(name)}`, {everyMs: 30000});
+  const cellsOf = ({Node, Unit, User, Connections}) =>
+    [`${Node} ${Unit} ${User}`, link('hosts', Node), User ? h('bdi', Unit) : quiet('others'), h('bdi', User), number(Connections)];
+  return section('Clients', loaded(slot, ({Clients, Why}) => [
+    Why && note('unknown', sentence(Why), '.'),
+    Clients.length ? table(['Host.name', 'Unit.labelled', 'User.labelled', 'Connections.number'], Clients.slice(0, PAGE_ROWS), cellsOf)
+      : !Why && none('Nobody is connected now.'),
+    Clients.length > PAGE_ROWS && h('p', `${number(Clients.length - PAGE_ROWS)} more: `, command('roster services NAME --clients'), ' lists all.'),
+  ]));
+}
+
 // The overview also knows a service that has no instances, but should.
 function findLines(name) {
   const {Wrong, OnPurpose, Notices = []} = live.overview;
@@ -118,6 +131,7 @@ function oneService(name) {
     isKnown && slot.value?.Checks && about(name, service, slot.value), // A server of an earlier release sends no checks.
     section('Instances', filter('Filter by id, host, address, tag or version', troubleChoice()),
       loaded(slot, list => listed(list, 'This service has no instances.', rows => instanceTable(rows, 'Service')))),
+    service?.Of > 0 && clientsOf(name),
     recentChanges(journal, name),
   ];
 }

@@ -20,6 +20,16 @@ TEST(HostsApi, names_hosts_without_an_agent) {
     EXPECT_NE(answers.at("Why"), "") << "this agent has no certificate";
 }
 
+TEST(HostsApi, says_why_a_list_of_clients_is_not_whole) {
+    Face face;
+    face.publish(web_publication(10));
+
+    EXPECT_EQ(face.get("/v1/roster/clients/db").status, 404);
+    const auto answers = boost::json::parse(face.get("/v1/roster/clients/web").body);
+    EXPECT_TRUE(answers.at("Clients").as_array().empty());
+    EXPECT_NE(answers.at("Why"), "");
+}
+
 TEST(HostsApi, only_hosts_with_a_certificate_ask_and_answer) {
     const Face face;
 

@@ -10,13 +10,15 @@ namespace {
 using coord::run_task;
 
 QuestionsOptions here() {
-    return {.node = "host1",
-            .clock_ms = [] { return 1000; },
-            .ask_here = []() -> coord::Task<HostFacts> { co_return HostFacts{.node = "host1"}; }};
+    return {
+        .node = "host1",
+        .clock_ms = [] { return 1000; },
+        .ask_here = [](auto) -> coord::Task<HostFacts> { co_return HostFacts{.node = "host1"}; }};
 }
 
 TEST(Questions, reads_what_it_writes) {
-    const OpenQuestions questions{"10.0.0.1:2281", {{"5", {"host1", "host 2"}}}};
+    const OpenQuestions questions{"10.0.0.1:2281",
+                                  {{"5", {"host1", "host 2"}, {{"::1", 80, "host1"}}}}};
     EXPECT_EQ(decode_questions(encode(questions)).value, questions);
     const Answers answers{{{.node = "host1", .uptime_s = 5}}, "no answer from host2"};
     EXPECT_EQ(decode_answers(encode(answers)).value, answers);
@@ -30,9 +32,9 @@ TEST(Questions, a_host_without_a_certificate_speaks_for_itself_only) {
     Questions questions(client, here());
     questions.start();
 
-    const auto own = run_task(io, questions.ask({"host1"}));
+    const auto own = run_task(io, questions.ask({.hosts = {"host1"}}));
     EXPECT_EQ(own, (Answers{{{.node = "host1"}}, ""}));
-    const auto both = run_task(io, questions.ask({"host2", "host1"}));
+    const auto both = run_task(io, questions.ask({.hosts = {"host2", "host1"}}));
     EXPECT_EQ(both.facts.size(), 1U);
     EXPECT_NE(both.why, "");
     EXPECT_FALSE(questions.take("1", "host2", {.node = "host2"})) << "nobody has asked";

@@ -1,0 +1,82 @@
+#pragma once
+// Which units of this host are connected to the instances of a service.
+//
+// Fed by:  the kernel's list of connections, and its control groups.
+// Read by: `roster services NAME --clients` and the page, through Questions.
+// Thread:  any. find_clients() takes some milliseconds for 10,000 connections.
+// Holds:   the result is never stored. The agent's own checks are no clients. Containers with a
+//          network of their own are not seen.
+// Fails:   Clients::why says why the connections cannot be listed.
+
+#include "agent/base/host/sockets.hpp"
+#include "agent/base/model/fields.hpp"
+#include "agent/discovery/catalog/views.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::overview {
+
+// Where clients reach an instance.
+struct InstanceAddress {
+    std::string address = {};
+    std::uint16_t port = 0;
+    std::string host = {};  // set for a loopback address: it leads to the instance only there
+
+    auto operator<=>(const InstanceAddress&) const = default;
+};
+
+struct ClientUnit {
+    std::string unit = {};  // "shop.service", "session-3.scope"; empty: its programs are in none
+    std::string user = {};  // empty for the sum of the units that exceed `client_units_max`
+    std::uint32_t connections = 0;
+
+    bool operator==(const ClientUnit&) const = default;
+};
+
+struct Clients {
+    std::vector<ClientUnit> units = {};  // the one with most connections first
+    std::string why = {};
+
+    bool operator==(const Clients&) const = default;
+};
+
+constexpr auto fields_of(const InstanceAddress*) {
+    return std::tuple{
+        Field{&InstanceAddress::address, {.znode = "address"}},
+        Field{&InstanceAddress::port, {.znode = "port"}},
+        Field{&InstanceAddress::host, {.znode = "host"}},
+    };
+}
+constexpr auto fields_of(const ClientUnit*) {
+    return std::tuple{
+        Field{&ClientUnit::unit, {.consul = "Unit", .znode = "unit"}},
+        Field{&ClientUnit::user, {.consul = "User", .znode = "user"}},
+        Field{&ClientUnit::connections, {.consul = "Connections", .znode = "connections"}},
+    };
+}
+constexpr auto fields_of(const Clients*) {
+    return std::tuple{
+        Field{&Clients::units, {.znode = "units"}},
+        Field{&Clients::why, {.znode = "why"}},
+    };
+}
+
+inline constexpr std::size_t client_units_max = 100;  // of one host
+
+// Leaves out instances without a port, and those that have a name for an address.
+std::vector<InstanceAddress> addresses_of(const catalog::ServiceView& service);
+
+// The innermost unit in the path of a control group: "shop.service".
+std::string innermost_unit(std::string_view control_group);
+// Counts the connections of each unit and user. `name` is called once for each group and user.
+std::vector<ClientUnit> sum_clients(const std::vector<host::Opener>& connections,
+                                    const std::function<ClientUnit(const host::Opener&)>& name);
+// `node` is this host's name.
+Clients find_clients(const std::vector<InstanceAddress>& instances, const std::string& node);
+
+}  // namespace agent::overview
