@@ -185,7 +185,7 @@ void OpenAlerts::review(const overview::Overview& overview,
         const bool has_patient =
             line->problem.empty() && (!line->instance.empty() || line->subject == Subject::host);
         Duration least = has_patient && !line->finding ? diagnosed_in : gathered_for;
-        if (at.now < problem.planned_until)
+        if (at.now < problem.planned_until && !line->has_failed_start)
             least = std::max(least, std::min<Duration>(after, checked_in));
         const bool is_urgent =
             line->subject == Subject::service && is_down(*line) && !line->is_under_way;

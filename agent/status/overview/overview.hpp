@@ -43,6 +43,7 @@ struct Line {
     std::string about = {};     // Problem::about. With `host`, these two identify such a line.
     bool is_under_way =
         false;  // planned work goes on, or the instance has not passed since its start
+    bool has_failed_start = false;  // the instance has started, and cannot be reached
 };
 
 struct Core {

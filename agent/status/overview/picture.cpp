@@ -27,7 +27,8 @@ Line line_of(const std::string& name, const ServiceSum& sum) {
             .since_ms = worst.since_ms,
             .until_ms = worst.until_ms,
             .next = "roster services " + shell_argument(name),
-            .is_under_way = sum.is_under_way};
+            .is_under_way = sum.is_under_way,
+            .has_failed_start = sum.has_failed_start};
 }
 
 Line line_of(const std::string& host, const std::string& condition, std::int64_t since_ms) {

@@ -103,6 +103,7 @@ std::size_t judge_instances(const catalog::ServiceView& service,
     }
     to.has_fault = worst_rank.first != off_rank;
     to.is_under_way = to.has_fault ? may_still_start(*worst) : to.until_ms != 0;
+    to.has_failed_start = to.has_fault && worst->is_starting && !to.is_under_way;
     return off;
 }
 

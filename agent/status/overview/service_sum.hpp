@@ -48,11 +48,12 @@ struct ServiceSum {
     Level level = Level::well;
     std::size_t serving = 0;
     std::size_t all = 0;
-    std::size_t expected = 0;   // the number in force
-    Worst worst = {};           // unless the level is `well`
-    bool has_fault = false;     // an instance is neither well, nor out on purpose, nor starting
-    bool is_under_way = false;  // as in Line
-    std::int64_t until_ms = 0;  // when the first excuse ends; 0: there is none
+    std::size_t expected = 0;       // the number in force
+    Worst worst = {};               // unless the level is `well`
+    bool has_fault = false;         // an instance is neither well, nor out on purpose, nor starting
+    bool is_under_way = false;      // as in Line
+    bool has_failed_start = false;  // as in Line
+    std::int64_t until_ms = 0;      // when the first excuse ends; 0: there is none
 
     bool operator==(const ServiceSum&) const = default;
 };

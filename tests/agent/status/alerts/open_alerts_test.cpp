@@ -95,6 +95,15 @@ TEST_F(OpenAlertsTest, notices_and_planned_work_are_silent) {
     EXPECT_EQ(last.kind, "missing");
 }
 
+TEST_F(OpenAlertsTest, a_start_that_has_failed_is_told_at_once) {
+    seen.on_purpose = {ill_service("web", Level::down)};
+    EXPECT_EQ(pass(3), News{});
+
+    seen.wrong = std::exchange(seen.on_purpose, {});
+    seen.wrong[0].has_failed_start = true;
+    EXPECT_EQ(pass(2), News{"+web/1@host1"});
+}
+
 TEST_F(OpenAlertsTest, a_start_that_takes_long_is_not_urgent) {
     seen.wrong = {ill_service("web", Level::down)};
     seen.wrong[0].is_under_way = true;

@@ -50,9 +50,11 @@ TEST_F(ExcuseTest, a_start_that_cannot_be_reached_is_not_under_way) {
     reach.status.health = Health::critical;
     reach.status.output = "why";
     EXPECT_FALSE(sum_up(starting(reach), {}, {}, {}, 1'000'000).is_under_way);
+    EXPECT_TRUE(sum_up(starting(reach), {}, {}, {}, 1'000'000).has_failed_start);
 
     reach.definition.start_period = std::chrono::seconds(30);
     EXPECT_TRUE(sum_up(starting(reach), {}, {}, {}, 1'000'000).is_under_way);
+    EXPECT_FALSE(sum_up(starting(reach), {}, {}, {}, 1'000'000).has_failed_start);
 }
 
 TEST_F(ExcuseTest, planned_work_is_no_problem_until_its_deadline) {
