@@ -89,6 +89,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
                         sink_reports_.put(sink, std::move(report));
                     }} {
     warn_of_open_doors(config_);
+    note_open_access();
     declared_.configure({config_.services, config_.node_checks, config_.repairs}, config_.commands);
     status_.set_refused(std::move(refused));
     jobs_.add(jobs::command_kind, commands_);
@@ -391,7 +392,7 @@ Surroundings Agent::surroundings() {
             [this](overview::OwnState own) {
                 http_.publish(std::make_shared<const overview::OwnState>(std::move(own)));
             },
-            [this] { return parts_.problems(); }};
+            [this] { return parts_.problems(master_.is_elected()); }};
 }
 
 jobs::JobEngineOptions Agent::job_engine_options() {

@@ -83,6 +83,7 @@ public:
 
 private:
     void list_parts();
+    void note_open_access();
 
     [[nodiscard]] coord::ClientOptions client_options();
     [[nodiscard]] catalog::CatalogKeeperOptions keeper_options();
@@ -199,6 +200,7 @@ private:
     sinks::PollingSinks polling_sinks_{io_, sink_options_.report};
     nss::NameLinks name_links_{io_, link_options(), [this] { name_links_.publish(everything()); }};
     host::AgentStatus status_{io_, status_options()};
+    coord::Fault open_access_{"agent", "access_open", coord::Severity::notice};
     repair::Repairer repairer_{client_, gate_, hooks(), config_.repair};
     http::Server http_{http_options(), http_parts()};
     Parts parts_;

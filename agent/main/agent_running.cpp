@@ -1,5 +1,6 @@
 // Runs, reloads and stops the Agent that agent.cpp has built.
 #include "agent/base/config/coord.hpp"
+#include "agent/base/net/interfaces.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
 #include "agent/discovery/sinks/root_sink.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
@@ -85,6 +86,24 @@ void Agent::became_ready() {
                                 core_.address());
 }
 
+// On loopback, it is the operator's choice.
+void Agent::note_open_access() {
+    auto places = config::has_plain_clients(config_.coord) ? config_.coord.listen
+                                                           : std::vector<std::string>();
+    places.insert(places.end(), config_.http.listen.begin(), config_.http.listen.end());
+    places.insert(places.end(), config_.http.tls_listen.begin(), config_.http.tls_listen.end());
+    std::erase_if(places, [](const auto& listen) {
+        const auto place = net::parse_host_port(listen);
+        return listen.starts_with("unix:") || !place || net::is_loopback_host(place->host);
+    });
+    if (places.empty() || config_.access_control == config::AccessControl::on)
+        open_access_.clear();
+    else
+        open_access_.raise(fmt::format(
+            "access_control is not \"on\", so any host that reaches {} can change everything",
+            fmt::join(places, " or ")));
+}
+
 // Returns why it failed, or nothing.
 coord::Task<std::string> Agent::reload() {
     status_.reloading();
@@ -116,6 +135,7 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     config_files_.keep();
     status_.set_refused({});
     config_.access_control = next.access_control;
+    note_open_access();
     config_.grants = next.grants;
     const auto rights = permissions(config_);
     http_.publish(rights);

@@ -45,6 +45,7 @@ public:
         election_.reset();
         end();
     }
+    [[nodiscard]] bool is_elected() const { return is_elected_; }
     // For a master that is ill itself: another agent takes over, if there is one.
     void step_down() {
         if (election_) election_->resign();
@@ -66,16 +67,19 @@ private:
         };
         duties_.push_back({begin, [&part] { part.end(); }});
     }
-    void begin(coord::Zxid fence) const {
+    void begin(coord::Zxid fence) {
+        is_elected_ = true;
         for (const auto& duty : duties_) duty.begin(fence);
     }
-    void end() const {
+    void end() {
+        is_elected_ = false;
         std::for_each(duties_.rbegin(), duties_.rend(), [](const auto& duty) { duty.end(); });
     }
 
     coord::Client& client_;
     std::string node_;
     std::vector<Duty> duties_;
+    bool is_elected_ = false;
     std::optional<coord::Election> election_;
 };
 

@@ -115,11 +115,13 @@ public:
         for (const auto& metrics : metrics_) append(all, metrics());
         return all;
     }
-    [[nodiscard]] Problems problems() const {
+    // Only the master reports faults of the tree, so that they are listed once.
+    [[nodiscard]] Problems problems(bool is_master) const {
         Problems all;
         for (const auto& problems : problems_) add_problems(all, problems());
-        for (const auto& [name, severity, text] : coord::list_faults())
-            all.push_back({.name = name, .text = text, .severity = severity});
+        for (const auto& [name, severity, text, scope] : coord::list_faults())
+            if (is_master || scope == coord::FaultScope::host)
+                all.push_back({.name = name, .text = text, .severity = severity});
         return all;
     }
 

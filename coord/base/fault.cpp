@@ -4,6 +4,7 @@
 
 #include <map>
 #include <mutex>
+#include <string_view>
 #include <utility>
 
 namespace coord {
@@ -32,7 +33,7 @@ void Fault::raise(const std::string& text, std::optional<std::chrono::seconds> l
     const auto now = FaultList::Clock::now();
     const auto until = lasts ? now + *lasts : FaultList::Clock::time_point::max();
     std::unique_lock lock(list.mutex);
-    const auto before = std::exchange(list.raised[this], {{name_, severity_, text}, until});
+    const auto before = std::exchange(list.raised[this], {{name_, severity_, text, scope_}, until});
     lock.unlock();
     if (before.fault.text == text && now < before.until) return;
     const auto level = severity_ == Severity::notice ? spdlog::level::warn : spdlog::level::err;
@@ -50,8 +51,18 @@ std::vector<RaisedFault> list_faults() {
     const auto now = FaultList::Clock::now();
     const std::lock_guard lock(list.mutex);
     std::vector<RaisedFault> all;
-    for (const auto& [owner, entry] : list.raised)
-        if (now < entry.until) all.push_back(entry.fault);
+    std::map<std::string_view, std::pair<const RaisedFault*, std::size_t>> of_tree;
+    for (const auto& [owner, entry] : list.raised) {
+        if (now >= entry.until) continue;
+        if (entry.fault.scope == FaultScope::host) {
+            all.push_back(entry.fault);
+            continue;
+        }
+        auto& [first, count] = of_tree[entry.fault.name];
+        if (count++ == 0 || entry.fault.text < first->text) first = &entry.fault;
+    }
+    for (const auto& [name, kind] : of_tree)
+        all.emplace_back(*kind.first).text += kind.second > 1 ? "; its log has more" : "";
     return all;
 }
 

@@ -20,16 +20,22 @@ enum class Severity : std::uint8_t {
     notice,   // it harms no client
 };
 
+enum class FaultScope : std::uint8_t {
+    host,
+    tree,  // It follows from the znodes, so every agent that reads them has it.
+};
+
 struct RaisedFault {
     std::string name;  // of its kind, the same in all releases: "backup_failing"
     Severity severity{};
     std::string text = {};
+    FaultScope scope = FaultScope::host;
 };
 
 class Fault {
 public:
-    Fault(const char* log, const char* name, Severity severity)
-        : log_(log), name_(name), severity_(severity) {}
+    Fault(const char* log, const char* name, Severity severity, FaultScope scope = FaultScope::host)
+        : log_(log), name_(name), severity_(severity), scope_(scope) {}
     ~Fault() { clear(); }
     Fault(const Fault&) = delete;
     Fault& operator=(const Fault&) = delete;
@@ -43,8 +49,10 @@ private:
     const char* log_;
     const char* name_;
     Severity severity_;
+    FaultScope scope_;
 };
 
+// Faults of the tree may be many, so one of each name stands for all.
 std::vector<RaisedFault> list_faults();
 
 }  // namespace coord

@@ -1,16 +1,16 @@
 #pragma once
-// Counts znodes that cannot be used, and logs each of them once.
+// Counts znodes that cannot be used, and raises a fault for each of them.
 //
 // Fed by:  Mirror, CatalogTree, Drains.
 // Thread:  the owner's; the metric may be read from any thread.
 // Holds:   memory is bounded, however many such znodes anybody writes and however long their paths.
 
-#include "coord/base/log.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <cstddef>
 #include <functional>
-#include <set>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,8 +26,11 @@ public:
     void add(std::string_view path, std::string_view why) {
         count_.add();
         if (path.size() > path_bytes_max || named_.size() >= named_max) return;
-        if (!named_.emplace(path).second) return;
-        logger(log_).warn("znode skipped path={} why=\"{}\"", path, why);
+        const auto [named, is_new] = named_.try_emplace(
+            std::string(path), log_, "znode_skipped", Severity::notice, FaultScope::tree);
+        if (is_new)
+            named->second.raise("znode skipped path=" + named->first + " why=\"" +
+                                std::string(why) + "\"");
     }
     // Call it when the znode has been removed or is valid again.
     void forget(std::string_view path) {
@@ -40,7 +43,7 @@ private:
     static constexpr std::size_t path_bytes_max = 4096;
 
     const char* log_;
-    std::set<std::string, std::less<>> named_;
+    std::map<std::string, Fault, std::less<>> named_;
     Counter count_;
 };
 

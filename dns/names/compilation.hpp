@@ -72,6 +72,7 @@ struct Compilation {
     const Grammar& grammar;
     CompilerOptions options;
     CompilerCounters counters = {};
+    std::uint64_t targets_left_out = 0;  // of the records left out, those that lead to an instance
 };
 
 }  // namespace dns

@@ -99,6 +99,7 @@ void NameRecords::add_address(const std::string& text, std::uint16_t weight) {
         add(Slot::cname, rr::cname, octets(*host), weight);
     } else {
         compilation_.counters.unpublishable.add();
+        ++compilation_.targets_left_out;
     }
 }
 
@@ -175,6 +176,7 @@ bool NameRecords::add(Slot slot, std::uint16_t type, Octets rdata, std::uint16_t
         builder.bytes() + 12 + rdata.size() > answer_bytes_max) {
         seen->second = SIZE_MAX;
         compilation_.counters.records_left_out.add();
+        if (slot != Slot::txt) ++compilation_.targets_left_out;
         return false;
     }
     builder.add(type, ttl_, rdata, weight);

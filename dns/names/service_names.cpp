@@ -127,20 +127,28 @@ void ServiceNames::rebuild(const Labels& key, Service& service) {
     }
     const auto& counters = compilation_.counters;
     const auto before = counters.unpublishable.value() + counters.records_left_out.value();
+    const auto targets_before = compilation_.targets_left_out;
     put_names(key, service, candidates);
-    log_left_out(service,
-                 counters.unpublishable.value() + counters.records_left_out.value() - before);
+    report_left_out(service,
+                    counters.unpublishable.value() + counters.records_left_out.value() - before,
+                    compilation_.targets_left_out > targets_before);
     reverse_.track(ReverseNames::Side::service, key, service.addresses, std::move(addresses));
 }
 
 // A service may be compiled a hundred times a second, so this logs only once until the service is
-// complete again.
-void ServiceNames::log_left_out(Service& service, std::uint64_t left_out) {
-    if (left_out > 0 && !service.is_logged) {
-        coord::logger("dns").warn(
-            "service {} is only partly in DNS: it has names or addresses that DNS cannot "
-            "represent, or too many records",
-            agent::escape_component(service.views.begin()->first));
+// complete again. Tags and metadata that DNS cannot represent are common, and are not a fault.
+void ServiceNames::report_left_out(Service& service, std::uint64_t left_out, bool lacks_instances) {
+    const auto& name = service.views.begin()->first;
+    if (!lacks_instances) service.fault.reset();
+    if (lacks_instances && !service.fault) {
+        service.fault
+            .emplace("dns", "dns_incomplete", coord::Severity::notice, coord::FaultScope::tree)
+            .raise("service " + agent::escape_component(name) +
+                   " is only partly in DNS: it has too many instances, or an invalid address");
+    } else if (left_out > 0 && !service.is_logged) {
+        coord::logger("dns").warn("service {} is only partly in DNS: it has names that DNS cannot "
+                                  "represent, or too much metadata",
+                                  agent::escape_component(name));
     }
     service.is_logged = left_out > 0;
 }

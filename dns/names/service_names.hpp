@@ -10,6 +10,7 @@
 
 #include "agent/consul/query.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "coord/base/fault.hpp"
 #include "dns/names/alias_loops.hpp"
 #include "dns/names/browse_names.hpp"
 #include "dns/names/compilation.hpp"
@@ -63,15 +64,16 @@ private:
         std::set<Labels> bindings;      // keys
         std::set<IpAddress> addresses;  // that have reverse names
         bool browsable = false;
-        bool is_logged = false;  // a limit was logged
-        Labels instances;        // the first labels of the published DNS-SD names
+        bool is_logged = false;             // a limit was logged
+        std::optional<coord::Fault> fault;  // DNS lacks some of its instances
+        Labels instances;                   // the first labels of the published DNS-SD names
     };
 
     // Returns all instances of the service. `copies` owns those whose address was replaced.
     static std::vector<Candidate> candidates_of(const Service& service,
                                                 std::list<agent::catalog::InstanceView>& copies);
     void rebuild(const Labels& key, Service& service);
-    static void log_left_out(Service& service, std::uint64_t left_out);
+    static void report_left_out(Service& service, std::uint64_t left_out, bool lacks_instances);
     void put_names(const Labels& key, Service& service, const std::vector<Candidate>& candidates);
     void
     put_selected(const Labels& key, Service& service, const std::vector<Candidate>& candidates);

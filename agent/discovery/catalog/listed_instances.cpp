@@ -3,6 +3,8 @@
 #include "agent/discovery/catalog/instance_list.hpp"
 #include "coord/base/log.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <set>
@@ -43,15 +45,18 @@ bool ListedInstances::put(const std::string& service, const coord::CachedZnode& 
     auto& list = had ? known->second : lists_[service];
     list.had_registered = znode.stat.cversion > 0;
     faults_.add(read->faults);
-    const bool was_faulty = std::exchange(list.is_faulty, read->faults > 0);
-    if (list.is_faulty && !was_faulty)
-        coord::logger("agent.catalog")
-            .warn(
+    if (read->faults == 0)
+        list.fault.reset();
+    else if (!list.fault)
+        list.fault
+            .emplace(
+                "agent.catalog", "list_faulty", coord::Severity::notice, coord::FaultScope::tree)
+            .raise(fmt::format(
                 "entries left out of a list of instances path={} left_out={} first=\"{}\" stay={}",
                 znode.path,
                 read->faults,
                 escape_component(read->fault),
-                read->places.size());
+                read->places.size()));
     list.instances.clear();
     list.instances.reserve(read->places.size());
     for (const auto& place : read->places) {

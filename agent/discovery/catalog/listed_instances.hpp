@@ -6,13 +6,15 @@
 // Thread:  agent. Pure.
 // Holds:   an instance depends only on the znode, so all agents see the same. Services without a
 //          list take no memory.
-// Fails:   an unreadable entry is skipped and counted, and the log names the first one.
+// Fails:   an unreadable entry is skipped and counted, and a fault names the first one.
 
 #include "agent/discovery/catalog/views.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/recipe/tree_cache.hpp"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,7 +55,7 @@ private:
     struct List {
         std::vector<InstanceView> instances;
         bool had_registered = false;
-        bool is_faulty = false;
+        std::optional<coord::Fault> fault;
     };
 
     std::map<std::string, List, std::less<>> lists_;

@@ -128,6 +128,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
         metrics, "roster_registrar_services", "Services registered with this agent."};
     coord::Gauge check_count{
         metrics, "roster_registrar_checks", "Checks registered with this agent."};
+    coord::Fault unrestored{"agent.registrar", "registration_lost", coord::Severity::notice};
     coord::Counter rejected{metrics,
                             "roster_registrar_rejected_total",
                             "Registrations, deregistrations and check reports rejected."};
@@ -341,7 +342,8 @@ void Registrar::start() {
     const auto lines = state.file.load();
     state.drained_known = !lines.empty();
     for (const auto& fault : state.registrations.restore(lines))
-        coord::logger("agent.registrar").error("registration not restored why=\"{}\"", fault);
+        state.unrestored.raise(fmt::format("registration not restored why=\"{}\"", fault),
+                               std::chrono::hours(1));
     // Before the first comparison: after a restart the znodes of the session may still exist.
     auto changes = state.registrations.take_changes();
     for (const auto& path : changes.paths) {
