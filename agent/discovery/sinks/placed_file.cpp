@@ -60,6 +60,11 @@ bool PlacedFile::is_approved() const {
     return !fs::exists(last_good_, unknown);
 }
 
+bool PlacedFile::is_first() const {
+    std::error_code unknown;
+    return fs::is_empty(last_good_, unknown);
+}
+
 coord::Fallible PlacedFile::stage(const std::string& content) {
     struct ::stat old {};
     const bool is_there = ::stat(path_.c_str(), &old) == 0;

@@ -20,6 +20,7 @@ public:
 
     [[nodiscard]] std::string read() const;  // empty if the file does not exist
     [[nodiscard]] bool is_approved() const;
+    [[nodiscard]] bool is_first() const;  // not approved, and the last good one is empty
     [[nodiscard]] const std::filesystem::path& candidate() const { return candidate_; }
 
     coord::Fallible stage(const std::string& content);  // writes the candidate

@@ -102,11 +102,16 @@ coord::Task<coord::Fallible> Placing::replace(std::string content) {
 
 coord::Task<coord::Fallible> Placing::reload() {
     const auto reloaded = co_await host::reload(io_, disk_, placement_.reload, *before_);
-    auto settled = co_await on_disk(disk_, [this, &reloaded] {
+    bool stays = false;
+    auto settled = co_await on_disk(disk_, [this, &reloaded, &stays] {
+        // A stopped program has not refused the file, and may be unable to start without it.
+        stays = reading_->is_stopped && file_.is_first();
         reading_ = find_reading();
-        return reloaded.failed() ? file_.restore() : file_.approve();
+        if (!reloaded.failed()) return file_.approve();
+        return stays ? coord::Fallible() : file_.restore();
     });
     if (!reloaded.failed()) co_return settled;
+    if (stays) co_return reloaded;
     if (settled.failed()) co_return coord::failure(reloaded.why() + "; " + settled.why());
     const auto again = co_await run(placement_.reload.command);
     co_return coord::failure("restored the last good file, because " + reloaded.why() +

@@ -8,7 +8,8 @@
 //          that are used here. So the root helper needs only the name of the sink.
 //          The program's old workers serve the old file until they have ended. They are tracked
 //          only with a pid file.
-// Fails:   the last good file is in place again, and the program has been reloaded.
+// Fails:   the last good file is in place again, and the program has been reloaded. If there is
+//          none and the program is stopped, the new file stays.
 
 #include "agent/base/host/former_processes.hpp"
 #include "agent/base/host/reload.hpp"

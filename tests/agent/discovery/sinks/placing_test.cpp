@@ -68,6 +68,22 @@ TEST_F(PlacingTest, after_a_failed_reload_the_last_good_file_is_back_and_read) {
     EXPECT_EQ(text_of("seen"), "good\nbad\ngood\n") << "there is nothing new to read";
 }
 
+TEST_F(PlacingTest, a_stopped_program_gets_a_first_file_and_keeps_a_good_one) {
+    const Lines reload{"test", "-e", folder_ / "runs"};
+    agent::sinks::Placing placing(
+        io_, disk_, {folder_ / "a.conf", {}, {.command = reload, .pid_file = folder_ / "pid"}});
+    for (const auto* text : {"a", "b"}) {
+        EXPECT_TRUE(place(placing, text).result.failed());
+        EXPECT_EQ(text_of("a.conf"), text);
+    }
+
+    std::ofstream(folder_ / "runs") << "";
+    EXPECT_FALSE(place(placing, "b").result.failed());
+    std::filesystem::remove(folder_ / "runs");
+    EXPECT_TRUE(place(placing, "c").result.failed());
+    EXPECT_EQ(text_of("a.conf"), "b");
+}
+
 TEST_F(PlacingTest, tells_whether_processes_from_before_the_reload_still_run) {
     const auto script = "cd " + folder_.path().string() +
                         "; sleep 600 & echo $! >old; echo $$ >pid; wait; exec sleep 600";
