@@ -185,7 +185,7 @@ void Agent::list_parts() {
     parts_.add(sinks_);
     if (stands_for_master()) observation_.stand_for_master();
     parts_.add(observation_);
-    if (core_.is_embedded())
+    if (stands_for_master())
         parts_.make<alerts::MajorityWatch>(
             io_, disk_, observation_.alert_command(), majority_options());
     parts_.add(gate_);
@@ -296,12 +296,23 @@ overview::StuckMasterOptions Agent::stuck_master_options() {
 }
 
 alerts::MajorityWatchOptions Agent::majority_options() {
+    const auto has_session = [this] { return client_.state() == coord::SessionState::connected; };
+    const auto is_chosen = [this] {
+        if (core_.is_embedded()) return true;
+        catalog::SavedCatalog known;
+        catalog_.save(known);
+        return alerts::is_chosen_to_tell(node_.name, known.nodes);
+    };
     return {.node = node_.name,
-            .member = core_.member(),
+            .member = core_.is_embedded() ? core_.member() : 0,
             .file = config_.data_dir / "majority-lost",
-            .has_leader = [this] { return core_.has_leader(); },
-            .has_session = [this] { return client_.state() == coord::SessionState::connected; },
+            .has_leader =
+                [this, has_session] {
+                    return core_.is_embedded() ? core_.has_leader() : has_session();
+                },
+            .has_session = has_session,
             .list_servers = host_keeper_options().list_servers,
+            .is_chosen = is_chosen,
             .record = [this](auto entry) { journal_.add({std::move(entry)}); },
             .note = [this](auto entry) { notes_.write(std::move(entry)); },
             .clock_ms = [this] { return clock_.now_ms(); }};

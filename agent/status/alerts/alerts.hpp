@@ -1,7 +1,7 @@
 #pragma once
 // Tells a person about problems and their ends, with the command of [alerts].
 //
-// Fed by:  Alerter, on the master; MajorityWatch, on each server.
+// Fed by:  Alerter, on the master; MajorityWatch, on each agent that may become the master.
 // Thread:  agent; the commands are processes of their own.
 // Holds:   the command gets one alert as JSON on its standard input. No shell runs it. It is
 //          killed at its timeout, and at most four run at a time.

@@ -49,6 +49,7 @@ bool has_majority(const Voters& voters, bool has_leader) {
 }
 
 std::string describe_loss(const std::string& node, const Voters& voters, bool has_leader) {
+    if (voters.all == 0) return node + " cannot write: no server of the ensemble serves it";
     auto text = fmt::format("{} cannot write: {}{} of {} voters work",
                             node,
                             has_leader ? "" : "it finds no leader, and ",
@@ -88,6 +89,16 @@ void save_told(const std::filesystem::path& path, const std::optional<bulletins:
 
 }  // namespace
 
+bool is_chosen_to_tell(const std::string& node,
+                       const std::vector<std::shared_ptr<const catalog::NodeView>>& hosts) {
+    constexpr int chosen_max = 3;
+    return std::count_if(hosts.begin(), hosts.end(), [&](const auto& host) {
+               const auto& other = host->record;
+               return !other.raft_id.empty() ||
+                      (!other.external && !other.follows_asked && other.name < node);
+           }) < chosen_max;
+}
+
 struct MajorityWatch::State : std::enable_shared_from_this<State> {
     using Time = std::chrono::steady_clock::time_point;
 
@@ -111,13 +122,15 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         auto told = co_await coord::on_disk(self->disk, load);
         self->resume(std::move(told));
         while (!self->is_stopped) {
-            const auto answer = co_await self->options.list_servers();
+            coord::MembershipAnswer answer;
+            const bool has_server = self->options.list_servers != nullptr;
+            if (has_server) answer = co_await self->options.list_servers();
             if (self->is_stopped) co_return;
             const auto voters = count_voters(answer, self->options.member);
             const bool has_leader = self->options.has_leader();
             if (has_majority(voters, has_leader))
                 self->see_majority();
-            else if (has_leader || voters.all > 1)  // Otherwise it has no cluster yet, or starts.
+            else if (has_leader || voters.all > 1 || !has_server)  // Otherwise its server starts.
                 self->miss_majority(voters, has_leader);
             self->tell();
             self->pause.expires_after(self->options.pause);
@@ -137,6 +150,8 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         loss->seen = now;
         if (now - loss->since < election_max || loss->is_decided) return;
         const bool is_new = loss->cause.empty();
+        loss->is_decided = is_new && !options.is_chosen();
+        if (loss->is_decided) return;
         loss->cause = describe_loss(options.node, voters, has_leader);
         loss->is_first = voters.is_first;
         if (is_new) options.record(entry("majority lost", loss->since_ms, loss->cause));

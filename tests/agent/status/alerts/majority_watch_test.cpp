@@ -67,6 +67,24 @@ protected:
     std::optional<MajorityWatch> watch;
 };
 
+TEST(MajorityWatch, servers_and_then_the_first_agents_that_follow_all_are_chosen) {
+    std::vector<std::shared_ptr<const catalog::NodeView>> hosts;
+    const auto add = [&](const char* name) -> NodeRecord& {
+        const auto host = std::make_shared<catalog::NodeView>();
+        hosts.push_back(host);
+        host->record.name = name;
+        return host->record;
+    };
+    add("a").external = true;
+    add("b").follows_asked = true;
+    for (const auto* name : {"c", "d", "e", "f"}) add(name);
+    EXPECT_TRUE(is_chosen_to_tell("e", hosts));
+    EXPECT_FALSE(is_chosen_to_tell("f", hosts));
+
+    add("z").raft_id = "1";
+    EXPECT_FALSE(is_chosen_to_tell("e", hosts));
+}
+
 TEST_F(MajorityWatchTest, an_election_leaves_no_trace_and_a_short_loss_only_in_the_journal) {
     pass(3, false);
     pass(5, true);
