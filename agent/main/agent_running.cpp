@@ -1,5 +1,6 @@
 // Runs, reloads and stops the Agent that agent.cpp has built.
 #include "agent/base/config/coord.hpp"
+#include "agent/base/host/program_rights.hpp"
 #include "agent/base/net/interfaces.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
 #include "agent/discovery/sinks/root_sink.hpp"
@@ -24,16 +25,20 @@ namespace asio = boost::asio;
 // EX_TEMPFAIL: the unit restarts the agent.
 constexpr int start_again_code = 75;
 
-// Returns a line for each sink whose template cannot work.
-std::string list_template_faults(const std::vector<config::SinkConfig>& configs) {
+// Returns a line for each template and command that cannot work.
+std::string list_file_faults(const config::Config& config) {
+    const std::string but = "reloaded, but this cannot work: ";
     std::string lines;
-    for (const auto& sink : configs) {
+    if (const auto fault = host::find_command_fault("[alerts]", config.alerts.command);
+        !fault.empty())
+        lines = but + fault + "\n";
+    for (const auto& sink : config.sinks) {
         const auto fault = sinks::find_template_fault(sink);
         if (!fault) continue;
         if (sink.as_root && fault->kind == sinks::TemplateFault::Kind::forbidden)
             coord::logger("agent").warn("{}", fault->text);
         else
-            lines += "reloaded, but this cannot work: " + fault->text + "\n";
+            lines += but + fault->text + "\n";
     }
     return lines;
 }
@@ -124,7 +129,7 @@ coord::Task<std::string> Agent::reload() {
         config::complete(next);
         failure = co_await take(next);
         const auto faults =
-            co_await coord::on_disk(disk_, [&next] { return list_template_faults(next.sinks); });
+            co_await coord::on_disk(disk_, [&next] { return list_file_faults(next); });
         failure += faults;
     }
     status_.reloaded();

@@ -202,9 +202,10 @@ std::string Observation::failed_repair() const {
 }
 
 Problems Observation::problems() const {
-    auto failure = failed_repair();
-    if (failure.empty()) return {};
-    return {{.name = repair_has_failed, .text = std::move(failure)}};
+    auto all = alerts_.problems();
+    if (auto failure = failed_repair(); !failure.empty())
+        all.push_back({.name = repair_has_failed, .text = std::move(failure)});
+    return all;
 }
 
 }  // namespace agent::main

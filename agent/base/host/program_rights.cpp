@@ -37,6 +37,11 @@ bool may_kill_all_users() {
     return (sets[CAP_TO_INDEX(CAP_KILL)].effective & CAP_TO_MASK(CAP_KILL)) != 0;
 }
 
+bool is_executable_file(const std::string& file) {
+    std::error_code missing;
+    return std::filesystem::is_regular_file(file, missing) && ::access(file.c_str(), X_OK) == 0;
+}
+
 // As execvp(3) does. Returns the name itself if $PATH does not have it.
 std::string find_program(const std::string& name) {
     const char* path = std::getenv("PATH");  // NOLINT(concurrency-mt-unsafe): it never changes
@@ -44,9 +49,7 @@ std::string find_program(const std::string& name) {
     std::istringstream folders(path);
     for (std::string folder; std::getline(folders, folder, ':');) {
         const auto file = (folder.empty() ? "." : folder) + "/" + name;
-        std::error_code missing;
-        if (std::filesystem::is_regular_file(file, missing) && ::access(file.c_str(), X_OK) == 0)
-            return file;
+        if (is_executable_file(file)) return file;
     }
     return name;
 }
@@ -116,6 +119,13 @@ int keep_killable() {
     set.inheritable &= ~dropped;
     ::__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
     return ::syscall(SYS_capset, &header, sets.data()) == 0 ? 0 : errno;
+}
+
+std::string find_command_fault(const std::string& table, const std::vector<std::string>& command) {
+    if (command.empty()) return {};
+    const auto file = find_program(command.front());
+    if (file.find('/') != std::string::npos && is_executable_file(file)) return {};
+    return "the command of " + table + " is missing or not executable: " + file;
 }
 
 bool runs_as_other_user(const std::string& program) {

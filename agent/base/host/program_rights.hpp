@@ -6,7 +6,7 @@
 // and CAP_SETUID is dropped. That cannot be undone below.
 //
 // Fed by:  the guard, for the program; `roster lock` and `roster elect`, to warn of commands that
-//          will fail.
+//          will fail; the users of [alerts].
 // Thread:  any.
 
 #include <string>
@@ -19,6 +19,9 @@ bool is_program_limited();
 
 // Limits the calling process if it must be. Allocates no memory. Returns 0 or an errno.
 int keep_killable();
+
+// Returns why the command of this table cannot run; empty if it can, or is empty. Searches $PATH.
+std::string find_command_fault(const std::string& table, const std::vector<std::string>& command);
 
 // Whether the program's file is set-user-ID. Searches $PATH.
 bool runs_as_other_user(const std::string& program);

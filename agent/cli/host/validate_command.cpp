@@ -1,5 +1,6 @@
 #include "agent/base/config/config.hpp"
 #include "agent/base/config/repairs.hpp"
+#include "agent/base/host/program_rights.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
 
@@ -61,6 +62,9 @@ void print_warnings(const Console& console,
                     const config::Configured<config::Config>& configured) {
     const auto* config = std::get_if<config::Config>(&configured);
     if (config == nullptr) return;
+    if (const auto fault = host::find_command_fault("[alerts]", config->alerts.command);
+        !fault.empty())
+        console.err << printable(file) << ": warning: " << printable(fault) << "\n";
     const auto& coord = config->coord;
     const auto* const peers = coord.peer_tls ? &*coord.peer_tls : nullptr;
     for (const auto* files : {&coord.tls.files, &coord.connect_tls.files, peers}) {

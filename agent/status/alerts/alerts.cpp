@@ -1,6 +1,7 @@
 #include "agent/status/alerts/alerts.hpp"
 
 #include "agent/base/host/command.hpp"
+#include "agent/base/host/program_rights.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fault.hpp"
@@ -71,6 +72,7 @@ struct Alerts::State : std::enable_shared_from_this<State> {
 
     boost::asio::io_context& io;
     config::AlertsConfig config;
+    bool has_found_command = false;  // so that it does not look at the disk every second
     std::map<std::string, Clock::time_point> not_before;  // by alert and state
     std::size_t running = 0;
     bool is_stopped = false;
@@ -86,7 +88,10 @@ Alerts::Alerts(boost::asio::io_context& io, config::AlertsConfig config)
     : state_(std::make_shared<State>(io, std::move(config))) {}
 Alerts::~Alerts() { stop(); }
 
-void Alerts::configure(config::AlertsConfig config) { state_->config = std::move(config); }
+void Alerts::configure(config::AlertsConfig config) {
+    state_->config = std::move(config);
+    state_->has_found_command = false;
+}
 
 bool Alerts::is_on() const { return !state_->config.command.empty(); }
 
@@ -97,6 +102,15 @@ void Alerts::tell(const bulletins::Alert& alert, std::function<void()> told) {
 }
 
 void Alerts::stop() { state_->is_stopped = true; }
+
+Problems Alerts::problems() const {
+    if (state_->has_found_command) return {};
+    auto fault = host::find_command_fault("[alerts]", state_->config.command);
+    state_->has_found_command = fault.empty();
+    if (fault.empty()) return {};
+    return {
+        {.name = "alerts_command_missing", .text = std::move(fault), .severity = Severity::soon}};
+}
 
 std::vector<coord::Metric> Alerts::metrics() const { return state_->metrics.read(); }
 

@@ -8,6 +8,7 @@
 // Fails:   a failure is counted and logged, and the command is tried again after a minute.
 
 #include "agent/base/config/settings/alerts.hpp"
+#include "agent/base/model/problem.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "coord/base/metrics.hpp"
 
@@ -37,6 +38,7 @@ public:
     // runs or waits for this alert.
     void tell(const bulletins::Alert& alert, std::function<void()> told);
     void stop();
+    [[nodiscard]] Problems problems() const;
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
