@@ -32,7 +32,7 @@ class ChosenPart;
 
 class Catalog {
 public:
-    static constexpr bool has_no_problems = true;
+    static constexpr bool raises_faults = true;
 
     explicit Catalog(coord::Client& client, CatalogOptions options = {});
     ~Catalog();

@@ -4,6 +4,7 @@
 #include "agent/discovery/registry/earlier_release.hpp"
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/reconciler.hpp"
