@@ -42,7 +42,9 @@ std::variant<std::optional<agent::Drain>, Response> parse_maintenance(const Requ
                      "Invalid value for enable: \"" + std::string(request.query("enable")) + "\"");
     }
     if (!*enable) return std::optional<agent::Drain>();
-    return std::optional(agent::Drain{.reason = std::string(request.query("reason")), .now = true});
+    return std::optional(agent::Drain{.reason = std::string(request.query("reason")),
+                                      .now = true,
+                                      .by = request.principal->describe()});
 }
 
 // ---- access checks; on the agent thread

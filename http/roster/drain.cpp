@@ -136,7 +136,8 @@ std::optional<Response> refuse_first_release(const Api& api, const DrainTarget& 
 }
 
 std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& request) {
-    agent::Drain drain{.reason = std::string(request.query("reason"))};
+    agent::Drain drain{.reason = std::string(request.query("reason")),
+                       .by = request.principal->describe()};
     if (drain.reason.size() > agent::registry::reason_bytes_max)
         return plain(400,
                      "The reason exceeds " + std::to_string(agent::registry::reason_bytes_max) +

@@ -116,6 +116,13 @@ public:
         put_number(map.size());
         for (const auto& each : map) put(each);
     }
+    // The author is younger than the format: a bit beside `now` says that one follows.
+    void put(const Drain& drain) {
+        put(drain.reason);
+        put(drain.until_ms);
+        put_number((drain.now ? 1U : 0U) | (drain.by.empty() ? 0U : 2U));
+        if (!drain.by.empty()) put(drain.by);
+    }
     void put(const Structure auto& value) {
         boost::pfr::for_each_field(value, [this](const auto& field) { put(field); });
     }
@@ -173,6 +180,13 @@ public:
             get(each);
             map.insert(map.end(), std::move(each));
         }
+    }
+    void get(Drain& drain) {
+        get(drain.reason);
+        get(drain.until_ms);
+        const auto bits = number();
+        drain.now = (bits & 1U) != 0;
+        if ((bits & 2U) != 0) get(drain.by);
     }
     void get(Structure auto& value) {
         boost::pfr::for_each_field(value, [this](auto& field) { get(field); });
@@ -246,6 +260,10 @@ public:
     template <class T>
     bool check(const std::map<std::string, T>* /*type*/) {
         return check_each<std::pair<std::string, T>>();
+    }
+    bool check(const Drain* /*type*/) {
+        const auto bits = text() && number() ? number() : std::nullopt;
+        return bits && *bits <= 3 && ((*bits & 2U) == 0 || !text().value_or("").empty());
     }
     template <Structure T>
     bool check(const T* /*type*/) {

@@ -59,6 +59,7 @@ struct Drain {
     std::string reason;
     std::int64_t until_ms = 0;  // since 1970: when it ends by itself; 0: until someone ends it
     bool now = false;           // maintenance: current clients should leave, too
+    std::string by = {};        // "user deploy on host1"; empty: not known
 
     bool operator==(const Drain&) const = default;
 };
@@ -188,6 +189,7 @@ constexpr auto fields_of(const Drain*) {
         Field{&Drain::reason, {.znode = "reason"}},
         Field{&Drain::until_ms, {.znode = "until"}, {.optional = true}},
         Field{&Drain::now, {.znode = "now"}, {.optional = true}},
+        Field{&Drain::by, {.znode = "by"}, {.optional = true}},
     };
 }
 

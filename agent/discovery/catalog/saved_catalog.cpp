@@ -122,11 +122,12 @@ std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceVi
     return copy;
 }
 
-// Release 0.3.0 would refuse the whole file for this field, and no answer needs it.
+// Release 0.3.0 would refuse the whole file for these fields, and no answer needs them.
 PackedRecord for_earlier_release(const PackedRecord& packed) {
-    if (!packed.expect()) return packed;
+    if (!packed.expect() && packed.drain().value_or(Drain()).by.empty()) return packed;
     auto record = packed.unpack();
     record.service.expect.reset();
+    if (record.drain) record.drain->by.clear();
     return {record, packed.znode()};
 }
 

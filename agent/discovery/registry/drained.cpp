@@ -29,9 +29,10 @@ std::size_t encoded_bytes_max(const Drained& drained) {
     constexpr std::size_t fields = 100;  // names, numbers and punctuation
     constexpr std::size_t escaped = 6;   // "\u001f"
     std::size_t bytes = fields;
-    if (drained.host) bytes += escaped * drained.host->reason.size() + fields;
+    if (drained.host)
+        bytes += escaped * (drained.host->reason.size() + drained.host->by.size()) + fields;
     for (const auto& [id, drain] : drained.services)
-        bytes += escaped * (id.size() + drain.reason.size()) + fields;
+        bytes += escaped * (id.size() + drain.reason.size() + drain.by.size()) + fields;
     return bytes;
 }
 
@@ -105,6 +106,7 @@ void DrainChange::apply(Drained& to) const {
 std::optional<Drain> read_limited_drain(const JsonReader& in, std::string_view key) {
     auto drain = read_drain(in, key);
     if (drain && drain->reason.size() > reason_bytes_max) in.wrong(key, "shorter: its reason");
+    if (drain && drain->by.size() > reason_bytes_max) in.wrong(key, "shorter: its author");
     return drain;
 }
 

@@ -103,6 +103,10 @@ coord::Task<Verdict> change_drains(coord::Client& client,
         edit(drained);
         std::optional<std::string> list;
         if (!drained.empty()) list = encode(drained);
+        if (list && list->size() > drained_bytes_max) {  // Authors must cost no drain its place.
+            for (auto& [id, drain] : drained.services) drain.by.clear();
+            list = encode(drained);
+        }
         if (list && list->size() > drained_bytes_max)
             co_return Rejection{
                 Rejection::Kind::limit,

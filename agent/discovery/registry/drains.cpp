@@ -358,6 +358,7 @@ coord::Task<Verdict> Drains::set(DrainTarget target, std::optional<Drain> drain)
     if (state->client.state() != coord::SessionState::connected)
         co_return refuse_drain("it is not reachable");
     if (drain) drain->reason = valid_utf8(drain->reason, reason_bytes_max);
+    if (drain) drain->by = valid_utf8(drain->by, reason_bytes_max);
     if (target.node != state->node) co_return co_await state->set_elsewhere(target, drain);
     const bool is_added = co_await state->add_recent(target.service_id, drain);
     if (!is_added) {

@@ -241,7 +241,7 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
         Line line{.subject = Subject::host, .name = name, .host = name};
         if (record.drain) {
             line.level = Level::off;
-            line.why = record.drain->reason;
+            line.why = explain_with_author(*record.drain);
             line.until_ms = record.drain->until_ms;
             line.since_ms = host->modified_ms;
             line.next = "roster undrain --node " + shell_word(name);
@@ -423,6 +423,21 @@ void Picture::move_planned(const Reader& reader, Overview& to) const {
     }
 }
 
+// A fault of another instance must not hide a drain.
+void Picture::add_drains(const Reader& reader, Overview& to) const {
+    for (const auto& wrong : to.wrong) {
+        if (wrong.subject != Subject::service || !wrong.problem.empty()) continue;
+        const auto service = services_.find(wrong.name);
+        if (service == services_.end() || !service->second.sum.drained) continue;
+        auto sum = service->second.sum;
+        sum.worst = *sum.drained;
+        sum.level = Level::off;
+        sum.is_under_way = false;
+        if (!sees(reader.sees_host, sum.worst.host)) sum.worst.host.clear();
+        to.on_purpose.push_back(line_of(wrong.name, sum));
+    }
+}
+
 // Adds the planned work that has no line yet: it takes nothing out, or a service is gone for it.
 void Picture::add_permits(const Reader& reader, Overview& to) const {
     if (planned_.hosts.empty()) return;
@@ -511,6 +526,7 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     add_nameless(reader, overview);
     add_core(reader, overview);
     move_planned(reader, overview);
+    add_drains(reader, overview);
     add_permits(reader, overview);
     for (const auto& line : overview.on_purpose) await_deadline(line.until_ms);
     for (const auto& line : overview.wrong)

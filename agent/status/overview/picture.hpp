@@ -93,6 +93,7 @@ private:
     [[nodiscard]] GoneServices find_gone() const;
     bool excuse_service(Line& line, const GoneServices& all_gone) const;
     void move_planned(const Reader& reader, Overview& to) const;
+    void add_drains(const Reader& reader, Overview& to) const;
     void add_permits(const Reader& reader, Overview& to) const;
     [[nodiscard]] std::vector<Line> lines_of(const std::string& host,
                                              const gate::Permit& permit) const;

@@ -40,9 +40,11 @@ Rule rule_of(const InstanceView& instance) {
 
 Worst describe(const InstanceView& instance) {
     const Choice choice{.instance = &instance, .rule = rule_of(instance)};
+    const auto drain = instance.record.drain().value_or(Drain());
+    const bool has_author = !drain.by.empty() && drain.now == instance.maintenance;
     return {.instance = std::string(instance.record.id()),
             .host = std::string(instance.record.node()),
-            .why = explain(choice),
+            .why = has_author ? explain_with_author(drain) : explain(choice),
             .since_ms = instance.since_ms,
             .until_ms = end_of(choice),
             .is_of_host = is_off(instance) && !instance.record.drain()};
@@ -85,6 +87,8 @@ std::size_t judge_instances(const catalog::ServiceView& service,
     std::size_t off = 0;
     for (const auto& instance : service.instances) {
         if (is_well(instance)) continue;
+        if (!to.drained && is_off(instance) && instance.record.drain())
+            to.drained = describe(instance);
         auto excuse = find_excuse(instance, planned, now_ms);
         if (excuse && (to.until_ms == 0 || excuse->until_ms < to.until_ms))
             to.until_ms = excuse->until_ms;
@@ -116,6 +120,11 @@ Worst describe_lack(const ServiceSum& sum, std::int64_t since_ms) {
 }
 
 }  // namespace
+
+std::string explain_with_author(const Drain& drain) {
+    if (drain.by.empty()) return drain.reason;
+    return "drained by " + drain.by + (drain.reason.empty() ? "" : ": " + drain.reason);
+}
 
 ServiceSum sum_up(const catalog::ServiceView& service,
                   const catalog::Question& question,

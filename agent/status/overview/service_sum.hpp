@@ -15,6 +15,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -54,9 +55,13 @@ struct ServiceSum {
     bool is_under_way = false;      // as in Line
     bool has_failed_start = false;  // as in Line
     std::int64_t until_ms = 0;      // when the first excuse ends; 0: there is none
+    std::optional<Worst> drained = {};  // the first instance with a drain of its own
 
     bool operator==(const ServiceSum&) const = default;
 };
+
+// "drained by user ann on host1: new kernel"; without an author, only the reason.
+std::string explain_with_author(const Drain& drain);
 
 // For a service with instances: MissedServices judges the others. An instance that is off on purpose
 // counts towards the expected number.

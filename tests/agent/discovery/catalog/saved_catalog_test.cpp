@@ -52,6 +52,19 @@ TEST(SavedCatalog, has_no_field_that_the_last_release_cannot_read) {
     EXPECT_EQ(encode(catalog), encode(small_catalog()));
 }
 
+TEST(SavedCatalog, has_no_author_of_a_drain) {
+    const auto encode_with = [](const std::string& by) {
+        auto catalog = small_catalog();
+        auto web = *catalog.services.back();
+        support::change_record(web.instances.front(),
+                               [&](auto& record) { record.drain = Drain{.reason = "", .by = by}; });
+        catalog.services.back() = std::make_shared<const ServiceView>(web);
+        return encode(catalog);
+    };
+
+    EXPECT_EQ(encode_with("ann"), encode_with(""));
+}
+
 TEST(SavedCatalog, that_is_damaged_is_refused) {
     const auto octets = encode(small_catalog());
 

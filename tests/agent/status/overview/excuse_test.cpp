@@ -85,6 +85,19 @@ TEST_F(ExcuseTest, the_lease_of_a_restart_is_not_shown_as_its_end) {
     EXPECT_FALSE(picture.look().is_well());
 }
 
+TEST_F(ExcuseTest, a_drain_is_listed_with_its_author_beside_a_fault) {
+    auto web = *support::make_service("web", {failing, {.node = host, .draining = true}, good});
+    support::change_record(web.instances[1],
+                           [](auto& record) { record.drain = Drain{.reason = "", .by = "ann"}; });
+    show(web);
+
+    const auto overview = picture.look();
+    EXPECT_EQ(overview.wrong.at(0).instance, "web-1");
+    ASSERT_EQ(overview.on_purpose.size(), 1U);
+    EXPECT_EQ(overview.on_purpose[0].instance, "web-2");
+    EXPECT_TRUE(overview.on_purpose[0].why.ends_with("ann"));
+}
+
 TEST_F(ExcuseTest, a_permit_hides_no_other_fault_and_repair_hides_none) {
     show({failing, failing, good});
     permit({.instances = {{"web", "web-1"}}});
