@@ -1,5 +1,6 @@
 #include "http/roster/restarts.hpp"
 
+#include "agent/base/model/field_json.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/gate/restart_order.hpp"
@@ -51,6 +52,13 @@ bool has_other_serving(const Api& api, const std::string& name, const std::strin
            });
 }
 
+agent::gate::Verdict
+note_failed_restart(Api& api, const agent::gate::Permit& permit, std::string_view said) {
+    auto why = agent::valid_utf8(said, agent::problem_bytes_max);
+    api.stores.gate.note_failure(permit, why);
+    return {agent::gate::Answer::wait, std::move(why)};
+}
+
 coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
     const auto& id = request.parameter;
     const auto& registrar = api.stores.registrar;
@@ -83,6 +91,8 @@ coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
     const bool is_down = registrar.service_health(id) == agent::Health::critical;
     if (is_down)
         api.stores.gate.seize(wanted);
+    else if (request.has("failed"))
+        verdict = note_failed_restart(api, wanted.permit, request.query("failed"));
     else
         verdict = co_await api.stores.gate.take(std::move(wanted));
     const bool should_drain = !is_down && has_other_serving(api, restart->service, id);
@@ -130,8 +140,13 @@ coord::Task<Response> put_restart(Api& api, const Request& request) {
 
 coord::Task<Response> delete_restart(Api& api, const Request& request) {
     std::function<coord::Task<Response>()> work = [&api, request]() -> coord::Task<Response> {
-        if (const auto* permit = find_restart_permit(api, request)) {
-            const auto refused = refuse_restart(api, request, permit->instances.front().service);
+        const auto* permit = find_restart_permit(api, request);
+        const auto& services = api.stores.registrar.services();
+        const auto local = services.find(request.parameter);
+        if (permit != nullptr || local != services.end()) {
+            const auto& service = permit != nullptr ? permit->instances.front().service
+                                                    : local->second.definition.name;
+            const auto refused = refuse_restart(api, request, service);
             if (refused) co_return reject(*refused);
             api.stores.gate.release(restart_holder(request));
         }

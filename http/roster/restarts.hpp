@@ -13,6 +13,7 @@
 namespace http {
 
 // Takes `reason`, `after` and `force`, tries once, and returns {"Granted", "Why", "After"}.
+// With `failed`, the restart has given up: that is a problem, unless the instance does not serve.
 // With `renew`, it extends the permit, and returns {"Granted", "Serves"}.
 coord::Task<Response> put_restart(Api& api, const Request& request);
 coord::Task<Response> delete_restart(Api& api, const Request& request);

@@ -259,6 +259,7 @@ class OneAgent(unittest.TestCase, Covering):
         api.expect(404, "GET", "expected/nothing")
         api.expect(200, "PUT", "restarts/web?reason=test&after=a@b&force")
         api.expect(200, "PUT", "restarts/web?renew")
+        api.expect(200, "PUT", "restarts/web?failed=test")
         api.expect(200, "DELETE", "restarts/web")
         api.expect(404, "PUT", "restarts/nothing")
         for target in ("drain/web?node=_agent", "drain?node=test-host"):

@@ -1,6 +1,7 @@
 // Tested by: tests/system/run_env_test.py
 #include "agent/cli/programs/restart_permit.hpp"
 
+#include "agent/base/net/short_duration.hpp"
 #include "agent/cli/reply.hpp"
 #include "coord/base/encoding.hpp"
 
@@ -44,16 +45,20 @@ RestartPermit::RestartPermit(boost::asio::io_context& io, const Console& console
       api_(std::move(options.http_addr)),
       path_("/v1/roster/restarts/" + coord::percent_encode(options.service_id)),
       drain_path_("/v1/roster/drain/" + coord::percent_encode(options.service_id) + "?node=_agent"),
-      is_forced_(options.is_forced) {}
+      is_forced_(options.is_forced),
+      patience_(options.patience) {}
 
 coord::Task<bool> RestartPermit::take(std::uint64_t change) {
     if (std::exchange(change_, change) != change) {
         after_.clear();
         said_.clear();
+        failure_.clear();
+        deadline_ = std::chrono::steady_clock::now() + patience_;
     }
     auto path = path_ + "?reason=" + coord::percent_encode("key change " + std::to_string(change));
     for (const auto& instance : after_) path += "&after=" + coord::percent_encode(instance);
     if (is_forced_) path += "&force";
+    if (!failure_.empty()) path += "&failed=" + coord::percent_encode(failure_);
     const auto reply = co_await api_.put(io_, std::move(path), std::string(), permit_patience);
     auto read = read_object(reply, read_permit_answer);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
@@ -64,9 +69,15 @@ coord::Task<bool> RestartPermit::take(std::uint64_t change) {
     auto& answer = std::get<PermitAnswer>(read);
     after_ = std::move(answer.after);
     should_drain_ = answer.should_drain && !is_forced_;
-    if (!answer.why.empty())
+    if (!answer.is_granted && !failure_.empty()) co_return false;
+    if (!answer.is_granted && std::chrono::steady_clock::now() >= deadline_) {
+        failure_ = "not begun after " + net::short_duration(patience_) + ", because " + answer.why +
+                   "; the program keeps its old values until a key changes again";
+        say_once("the restart has failed: " + failure_ + "; --force overrides this");
+    } else if (!answer.why.empty()) {
         say_once((answer.is_granted ? "warning: " : "a key has changed, but the restart waits: ") +
                  answer.why);
+    }
     co_return answer.is_granted;
 }
 

@@ -1,5 +1,6 @@
 #include "agent/base/host/runner.hpp"
 #include "agent/base/model/process_label.hpp"
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/programs/kept_registration.hpp"
@@ -29,6 +30,7 @@ struct RunOptions {
     std::vector<std::string> variables;  // "NAME=KEY"
     std::string signal;                  // when they change; empty: restart the program
     bool force = false;                  // restart it whatever the gate says
+    std::string restart_wait = "10m";    // at the gate
     std::vector<std::string> program;
 };
 
@@ -50,7 +52,10 @@ public:
         if (service)
             permit_.emplace(io_,
                             console_,
-                            RestartPermit::Options{options.http_addr, service->id, options.force});
+                            RestartPermit::Options{options.http_addr,
+                                                   service->id,
+                                                   options.force,
+                                                   *net::parse_duration(options.restart_wait)});
         if (service)
             entries_.push_back(std::make_unique<KeptRegistration>(
                 io_, console_, "run", options.http_addr, std::move(*service)));
@@ -135,14 +140,12 @@ private:
             const bool is_granted = co_await permit_->take(environment_.last_change());
             if (!is_granted) {
                 co_await pause();
-                continue;
-            }
-            if (is_outdated()) {
+            } else if (is_outdated()) {
                 co_await permit_->drain();
                 if (may_restart()) restart();  // even if the old value is back: that ends the drain
                 co_await hold_permit();
             }
-            co_await permit_->release();
+            if (is_granted || !is_outdated()) co_await permit_->release();
         }
         is_at_gate_ = false;
     }
@@ -232,6 +235,12 @@ void add_variable_flags(CLI::App& command, RunOptions& options) {
         });
     command.add_flag("--force", options.force, "Restart at once, not one instance at a time")
         ->needs(variables);
+    add_duration(command,
+                 "--restart-wait",
+                 options.restart_wait,
+                 "How long a restart may wait for its turn (default: 10m)",
+                 "2m");
+    command.get_option("--restart-wait")->needs(variables);
 }
 
 }  // namespace

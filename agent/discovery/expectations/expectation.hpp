@@ -10,6 +10,7 @@
 #include "agent/base/model/fields.hpp"
 #include "coord/base/change.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -19,6 +20,7 @@
 namespace agent::expectations {
 
 inline constexpr std::string_view expectations_root = "/roster/expected";
+inline constexpr std::chrono::hours lost_instances_count_for{1};
 
 // The content of /roster/expected/<service>.
 struct Expectation {
@@ -32,10 +34,17 @@ struct Expectation {
     std::string loss = {};      // how the last one went; empty: it was deregistered
     std::string sink = {};      // while it has no instance: a sink that has its very name
     std::int64_t short_ms = 0;  // since when it has fewer instances than its number; 0: it has not
+    std::int64_t lost_ms = 0;   // while it has one instance: when another was lost; 0: none was
+    std::string lost_on = {};   // the host of that one
 
     // The number in force: so many instances should serve. 0: the service may be gone.
     [[nodiscard]] std::optional<std::uint16_t> number() const {
         return commanded ? commanded : declared;
+    }
+    // Without a number, a service has several instances for a while after it has lost all but one.
+    [[nodiscard]] std::uint16_t number_for_gate(std::int64_t now_ms) const {
+        const std::chrono::milliseconds age(now_ms - lost_ms);
+        return number().value_or(lost_ms != 0 && age < lost_instances_count_for ? 2 : 0);
     }
     // Whether a service without instances is missed.
     [[nodiscard]] bool is_missed() const {
@@ -59,6 +68,8 @@ constexpr auto fields_of(const Expectation*) {
         Field{&Expectation::loss, {.znode = "loss"}},
         Field{&Expectation::sink, {.znode = "sink"}},
         Field{&Expectation::short_ms, {.znode = "short"}},
+        Field{&Expectation::lost_ms, {.znode = "lost"}},
+        Field{&Expectation::lost_on, {.znode = "lostOn"}},
     };
 }
 

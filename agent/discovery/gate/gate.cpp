@@ -136,7 +136,12 @@ struct Gate::State {
         for (auto& [service, number] : numbers) {
             const auto record =
                 *znode ? expectations::decode_expectation((*znode)->data).value : std::nullopt;
-            if (record) number = record->number().value_or(0);
+            // Work on the host that has lost the other instance may bring it back.
+            const bool may_mend =
+                record && permit.is_whole_host && record->lost_on == permit.host(options.node);
+            if (record)
+                number = may_mend ? record->number().value_or(0)
+                                  : record->number_for_gate(options.clock_ms());
             ++znode;
         }
         co_return numbers;
@@ -358,11 +363,18 @@ Gate::wait(Request request, std::chrono::milliseconds patience, Waiting waiting)
 
 void Gate::seize(const Request& request) { state_->seize(request); }
 
+void Gate::note_failure(const Permit& wanted, const std::string& why) {
+    state_->waiters.note_failure(wanted, why, std::chrono::steady_clock::now());
+}
+
 bool Gate::renew(const std::string& holder, std::chrono::milliseconds lasts) {
     return state_->own->renew(holder, state_->deadline_after(lasts));
 }
 
-void Gate::release(const std::string& holder) { state_->own->remove(holder); }
+void Gate::release(const std::string& holder) {
+    state_->waiters.forget(holder);
+    state_->own->remove(holder);
+}
 
 void Gate::release_when_out(std::string holder) {
     coord::spawn(state_->client.io(), "gate", State::release_when_out(state_, std::move(holder)));
@@ -371,6 +383,8 @@ void Gate::release_when_out(std::string holder) {
 void Gate::set_unmended(std::vector<std::string> services) {
     state_->own->set_unmended(std::move(services));
 }
+
+std::int64_t Gate::now_ms() const { return state_->options.clock_ms(); }
 
 const HostPermits& Gate::own() const { return state_->own->held(); }
 

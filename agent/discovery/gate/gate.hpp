@@ -71,6 +71,8 @@ public:
     coord::Task<Verdict> wait(Request request, std::chrono::milliseconds patience, Waiting waiting);
     // Holds a permit without asking or waiting. Others see it as soon as the core takes it.
     void seize(const Request& request);
+    // Makes it a problem that this restart of an instance has given up: see Waiters.
+    void note_failure(const Permit& wanted, const std::string& why);
     // Moves the deadline. Returns false if the holder has no permit. After a restart of the agent,
     // holders have `inherited_lasts` to do so.
     bool renew(const std::string& holder, std::chrono::milliseconds lasts);
@@ -80,6 +82,7 @@ public:
     void release_when_out(std::string holder);
     void set_unmended(std::vector<std::string> services);  // see HostPermits
 
+    [[nodiscard]] std::int64_t now_ms() const;
     [[nodiscard]] const HostPermits& own() const;
     [[nodiscard]] Problems problems() const;                   // see Waiters
     [[nodiscard]] std::vector<coord::Metric> metrics() const;  // from any thread

@@ -5,8 +5,8 @@
 // Read by: Gate::problems().
 // Thread:  any; pure code.
 // Holds:   who stops asking is forgotten. Each change of a notice is a write, so a short wait has
-//          none, and a reason is named only once it has lasted. A restart never gives up, so it
-//          becomes a problem at its deadline.
+//          none, and a reason is named only once it has lasted. A restart that has failed is a
+//          problem for as long as its holder says so.
 
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/gate/rule.hpp"
@@ -26,12 +26,13 @@ public:
     static constexpr std::chrono::seconds shown_after{2};
     static constexpr std::chrono::seconds named_after{5};
     static constexpr std::chrono::seconds forgotten_after{3};
-    static constexpr std::chrono::minutes restart_deadline{10};
-    // A slow answer of the core must not end the problem.
-    static constexpr std::chrono::seconds overdue_forgotten_after{15};
+    // A busy holder must not end the problem.
+    static constexpr std::chrono::seconds failure_forgotten_after{15};
     static constexpr std::size_t waiters_max = 8;
 
     void note(const Permit& wanted, const Verdict& verdict, Time now);
+    void note_failure(const Permit& wanted, const std::string& why, Time now);
+    void forget(const std::string& holder) { waiters_.erase(holder); }
     [[nodiscard]] Problems problems(Time now) const;
 
 private:
@@ -41,10 +42,11 @@ private:
         std::string work = {};
         std::string why = {};
         Time why_since = {};
-        bool is_overdue = false;
+        std::string failed_service = {};  // of a restart that has given up
 
         [[nodiscard]] bool has_left(Time now) const {
-            return now - last > (is_overdue ? overdue_forgotten_after : forgotten_after);
+            return now - last >
+                   (failed_service.empty() ? forgotten_after : failure_forgotten_after);
         }
     };
     std::map<std::string, Waiter> waiters_;  // by holder

@@ -148,7 +148,9 @@ struct JobEngine::State {
         fleet.reboots = [&](const auto& host) { return reboots(host, request.job); };
         fleet.find_expected = [this](const auto& service) {
             const auto found = expected.find(fold_case(service));
-            return found == expected.end() ? 0 : found->second;
+            return found == expected.end()
+                       ? 0U
+                       : found->second->expectation.number_for_gate(options.clock_ms());
         };
         auto addressed = address(request.job, request.targets, fleet);
         if (!addressed.value) return refuse(Refusal::invalid, std::move(addressed.error));
@@ -230,8 +232,9 @@ struct JobEngine::State {
     coord::Client& client;
     const catalog::Catalog& catalog;
     const JobEngineOptions options;
-    std::map<std::string, std::size_t> expected;  // on servers: by service, in lower case
-    bool knows_hosts = false;                     // the catalog is up to date
+    // On servers: by service, in lower case.
+    std::map<std::string, std::shared_ptr<const expectations::StoredExpectation>> expected;
+    bool knows_hosts = false;  // the catalog is up to date
     std::map<std::string, std::shared_ptr<const catalog::NodeView>> servers;
     bulletins::HostsBulletin hosts;
     TaskReceiver receiver;
@@ -285,8 +288,8 @@ void JobEngine::publish(const expectations::Expectations& expectations) {
     if (!state_->cache) return;
     for (const auto& [before, after] : expectations.changes) {
         if (before) state_->expected.erase(fold_case(before->service));
-        if (after && after->expectation.number())
-            state_->expected[fold_case(after->service)] = *after->expectation.number();
+        if (after && (after->expectation.number() || after->expectation.lost_ms != 0))
+            state_->expected[fold_case(after->service)] = after;
     }
 }
 

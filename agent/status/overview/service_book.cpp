@@ -62,6 +62,10 @@ void note_instances(Expectation& record, Registered instances, std::int64_t now_
         const auto& first = instances.front().record;
         record.host = first.external() ? std::string_view() : first.node();
     }
+    if (instances.size() > 1) {
+        record.lost_ms = 0;
+        record.lost_on.clear();
+    }
     if (instances.size() >= record.number().value_or(0))
         record.short_ms = 0;
     else if (record.short_ms == 0)
@@ -80,6 +84,10 @@ bool is_living(const catalog::ServiceView* service) {
 std::optional<Expectation> review(Expectation known, const SeenService& seen, std::int64_t now_ms) {
     if (seen.living != nullptr) {
         note_instances(known, registered_of(*seen.living), now_ms);
+        if (seen.shrinking != nullptr && !seen.shrinking->loss.empty()) {
+            known.lost_ms = seen.shrinking->at_ms;
+            known.lost_on = seen.shrinking->host;
+        }
         return known;
     }
     if (const auto& end = seen.end) {

@@ -35,6 +35,7 @@ struct SeenService {
     const catalog::ServiceView* living = nullptr;  // null: it has no registered instance
     std::optional<ServiceEnd> end = {};            // that the record does not know yet
     std::string sink = {};                         // that has its very name
+    const ServiceEnd* shrinking = nullptr;         // how the others went, if one instance is left
 };
 
 // Whether an instance is registered. Those that the guard holds are not.

@@ -152,7 +152,8 @@ std::optional<SeenService> ServiceKeeper::State::look(const Term& now,
                                                       const std::string& service) const {
     const auto& living = sightings.living();
     if (const auto found = living.find(service); found != living.end())
-        return SeenService{.living = found->second.get()};
+        return SeenService{.living = found->second.get(),
+                           .shrinking = sightings.find_shrinking(service)};
     const auto stored = store.find(service);
     SeenService seen{.end = sightings.find_end(service, stored.get())};
     const auto sink = now.sinks_of.find(service);
@@ -255,7 +256,12 @@ ServiceKeeper::ServiceKeeper(coord::Client& client,
                              ServiceKeeperOptions options)
     : state_(std::make_shared<State>(client, store, std::move(options))) {
     state_->failures.subscribe([&state = *state_](const auto& step) {
-        for (const auto& change : step->changes) state.sightings.apply(change);
+        for (const auto& change : step->changes) {
+            state.sightings.apply(change);
+            if (!state.term) continue;
+            for (const auto& [service, failure] : change.either().services)
+                if (state.sightings.find_shrinking(service) != nullptr) state.term->touch(service);
+        }
     });
 }
 

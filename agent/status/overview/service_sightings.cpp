@@ -17,6 +17,11 @@ bool is_failure_of(const expectations::Failure& failure,
            (failure.registered_ms > record.registered_ms() && age < std::chrono::minutes(1));
 }
 
+// Registered instances stand before those that the guard holds.
+bool has_several(const catalog::ServiceView& service) {
+    return service.instances.size() > 1 && service.instances[1].hold == catalog::Hold::none;
+}
+
 }  // namespace
 
 void ServiceSightings::apply(const catalog::Publication& publication, std::int64_t now_ms) {
@@ -28,15 +33,18 @@ void ServiceSightings::apply(const catalog::Publication& publication, std::int64
     }
     if (std::chrono::milliseconds(now_ms - pruned_ms_) >= std::chrono::minutes(1)) {
         pruned_ms_ = now_ms;
-        std::erase_if(ends_, [now_ms](const auto& one) {
+        const auto is_old = [now_ms](const auto& one) {
             return std::chrono::milliseconds(now_ms - one.second.at_ms) > ends_kept;
-        });
+        };
+        std::erase_if(ends_, is_old);
+        std::erase_if(shrinkings_, is_old);
     }
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
         if (is_living(change.after.get())) {
-            living_[name] = change.after;
+            const auto before = std::exchange(living_[name], change.after);
+            if (before && has_read_) note_shrinking(*before, *change.after, now_ms);
             ends_.erase(name);
         } else if (auto last = living_.extract(name);
                    last && has_read_ && ends_.size() < ends_max) {
@@ -57,8 +65,9 @@ void ServiceSightings::apply(const coord::Change<expectations::HostFailures>& ch
     const auto& host = change.after->host;
     failures_[host] = change.after;
     for (const auto& [service, failure] : change.after->services) {
-        const auto found = ends_.find(service);
-        if (found == ends_.end() || !found->second.loss.empty()) continue;
+        auto& all = living_.contains(service) ? shrinkings_ : ends_;
+        const auto found = all.find(service);
+        if (found == all.end() || !found->second.loss.empty()) continue;
         auto& end = found->second;
         for (const auto& instance : end.last->instances) {
             const auto& record = instance.record;
@@ -67,6 +76,24 @@ void ServiceSightings::apply(const coord::Change<expectations::HostFailures>& ch
             end.loss = failure.why;
         }
     }
+}
+
+void ServiceSightings::note_shrinking(const catalog::ServiceView& before,
+                                      const catalog::ServiceView& after,
+                                      std::int64_t now_ms) {
+    if (has_several(after)) shrinkings_.erase(after.name);
+    if (has_several(after) || !has_several(before) || shrinkings_.size() >= ends_max) return;
+    const auto gone = std::make_shared<catalog::ServiceView>(before);
+    const auto& left = after.instances.front().record;
+    std::erase_if(gone->instances, [&](const auto& one) {
+        return one.record.node() == left.node() && one.record.id() == left.id();
+    });
+    explain(shrinkings_[after.name] = {gone, now_ms});
+}
+
+const ServiceEnd* ServiceSightings::find_shrinking(const std::string& service) const {
+    const auto found = shrinkings_.find(service);
+    return found == shrinkings_.end() ? nullptr : &found->second;
 }
 
 // Of instances that went together, one that was lost decides.

@@ -1,5 +1,5 @@
 #pragma once
-// The services that have instances, and how the last instance of the others went.
+// The services that have instances, and how the last instance of the others went, or the last but one.
 //
 // Fed by:  ServiceKeeper, with the catalog's publications and the failures that hosts report.
 // Read by: ServiceKeeper, for service_book's review().
@@ -44,6 +44,9 @@ public:
     [[nodiscard]] ServiceEnd infer_end(const expectations::StoredExpectation& stored,
                                        std::int64_t now_ms) const;
 
+    // How the other instances went, if one is left. Null if this agent has not just seen that.
+    [[nodiscard]] const ServiceEnd* find_shrinking(const std::string& service) const;
+
     [[nodiscard]] const Living& living() const { return living_; }
     [[nodiscard]] const std::map<std::string, ServiceEnd>& ends() const { return ends_; }
     // Whether the catalog is that of the core, as it is now.
@@ -55,11 +58,15 @@ private:
     [[nodiscard]] const expectations::Failure* find_failure(std::string_view host,
                                                             const std::string& service) const;
     void explain(ServiceEnd& end) const;
+    void note_shrinking(const catalog::ServiceView& before,
+                        const catalog::ServiceView& after,
+                        std::int64_t now_ms);
 
     Living living_;
     std::map<std::string, std::shared_ptr<const catalog::NodeView>, std::less<>> nodes_;
     std::map<std::string, std::shared_ptr<const expectations::HostFailures>, std::less<>> failures_;
     std::map<std::string, ServiceEnd> ends_;
+    std::map<std::string, ServiceEnd> shrinkings_;  // `last` has only the instances that went
     std::int64_t pruned_ms_ = 0;
     bool has_read_ = false;  // the catalog from the core
     bool is_current_ = false;

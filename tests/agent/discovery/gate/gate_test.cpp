@@ -90,6 +90,22 @@ TEST_F(Gates, minds_the_expected_number) {
     EXPECT_EQ(take(first), Answer::wait);
 }
 
+TEST_F(Gates, the_last_instance_stays_for_a_while_after_the_others_were_lost) {
+    const auto path = expectations::expectation_path("web");
+    run_task(io, first.client.remove(second.path)).value();
+    run_task(io, first.client.ensure_path(path)).value();
+    const auto answer_with = [&](const expectations::Expectation& record) {
+        run_task(io, first.client.set_data(path, expectations::encode(record))).value();
+        return take(first);
+    };
+    const auto now_ms = steady_ms();
+
+    EXPECT_EQ(answer_with({.lost_ms = now_ms, .lost_on = "host2"}), Answer::wait);
+    EXPECT_EQ(answer_with({.lost_ms = now_ms - 3'600'000, .lost_on = "host2"}), Answer::go);
+    EXPECT_EQ(answer_with({.commanded = 1, .lost_ms = now_ms, .lost_on = "host2"}), Answer::go);
+    EXPECT_EQ(answer_with({.lost_ms = now_ms, .lost_on = "host/1"}), Answer::go);
+}
+
 TEST_F(Gates, a_drain_of_another_host_holds_a_permit_until_its_instances_are_out) {
     request.permit = {.holder = "drain", .work = Work::drain, .is_whole_host = true};
     request.permit.drained_host = "host2";

@@ -7,10 +7,10 @@ namespace {
 
 struct GateWaiters : testing::Test {
     // Asks once a second.
-    void wait(int seconds, Work work = Work::job) {
+    void wait(int seconds) {
         for (int i = 0; i < seconds; ++i) {
             now += std::chrono::seconds(1);
-            waiters.note({.holder = "job 7", .work = work}, {Answer::wait, "web is needed"}, now);
+            waiters.note({.holder = "job 7"}, {Answer::wait, "web is needed"}, now);
         }
     }
 
@@ -31,17 +31,19 @@ TEST_F(GateWaiters, shows_a_wait_and_then_its_reason_once_they_have_lasted) {
     EXPECT_EQ(waiters.problems(now).front().severity, Severity::notice);
 }
 
-TEST_F(GateWaiters, only_a_restart_becomes_a_problem_at_its_deadline) {
-    wait(600, Work::restart);
-    EXPECT_EQ(waiters.problems(now).at(0).severity, Severity::notice);
-
-    wait(1, Work::restart);
-    EXPECT_EQ(waiters.problems(now).at(0).name, "restart_overdue");
+TEST_F(GateWaiters, a_failure_is_a_problem_of_its_service_while_its_holder_says_so) {
+    const Permit permit{.holder = "job 7", .instances = {{"web", "web-1"}}};
+    waiters.note_failure(permit, "too late", now);
+    EXPECT_EQ(waiters.problems(now).at(0).service, "web");
     EXPECT_EQ(waiters.problems(now + std::chrono::seconds(10)).at(0).severity, Severity::problem);
     EXPECT_TRUE(waiters.problems(now + std::chrono::seconds(16)).empty());
 
-    wait(1, Work::job);
+    wait(3);
     EXPECT_EQ(waiters.problems(now).at(0).severity, Severity::notice);
+
+    waiters.note_failure(permit, "too late", now);
+    waiters.forget("job 7");
+    EXPECT_TRUE(waiters.problems(now).empty());
 }
 
 TEST_F(GateWaiters, forgets_who_goes_or_stops_asking) {

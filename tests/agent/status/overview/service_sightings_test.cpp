@@ -72,6 +72,27 @@ TEST_F(ServiceSightingsTest, a_held_instance_is_lost_too) {
     EXPECT_TRUE(is_lost());
 }
 
+TEST_F(ServiceSightingsTest, the_record_says_that_the_last_but_one_was_lost_until_another_comes) {
+    const auto other = support::make_node("b", "10.0.0.2");
+    expectations::Expectation record;
+    const auto lost_on = [&](const std::vector<support::Instance>& instances, bool loses_b) {
+        auto step = support::publication(7);
+        step.nodes = {{.after = other}};
+        if (loses_b) step.nodes = {support::gone_node("b")};
+        const auto view = support::make_service("web", instances);
+        step.services = {{.after = view}};
+        sightings.apply(step, 2000);
+        const SeenService seen{.living = view.get(), .shrinking = sightings.find_shrinking("web")};
+        record = review(record, seen, 2000).value();
+        return record.lost_on;
+    };
+
+    EXPECT_EQ(lost_on({{.node = host}, {.node = other}}, false), "");
+    EXPECT_EQ(lost_on({{.node = host}}, true), "b");
+    EXPECT_EQ(lost_on({{.node = host}, {.node = other}}, false), "");
+    EXPECT_EQ(lost_on({{.node = host}}, false), "") << "it was deregistered";
+}
+
 TEST_F(ServiceSightingsTest, a_failure_may_be_reported_before) {
     report(500);
     remove();
