@@ -28,7 +28,8 @@ json::object encode_summary(jobs::Number number, const jobs::JobEntry& entry) {
     for (const auto& host : stored.value.hosts) {
         const bool waits = is_at_gate(entry, host);
         ++counts[waits ? jobs::TaskState::waiting : entry.state_of(host)];
-        if (waits && !std::exchange(has_said_why, true))
+        if (waits && !entry.find_task(host)->value.why.empty() &&
+            !std::exchange(has_said_why, true))
             out["Why"] = text(host + " waits: " + entry.find_task(host)->value.why);
     }
     auto& by_state = out["Counts"].emplace_object();

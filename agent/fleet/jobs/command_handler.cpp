@@ -16,10 +16,13 @@ namespace {
 // Keys of the memo.
 constexpr const char* boot_key = "boot";
 constexpr const char* soft_reboots_key = "softReboots";  // 0.3.0 does not write it
-constexpr const char* ended_key = "ended";               // with the command's error
-constexpr std::string_view service_key = "+";            // and its name: how many instances served
+constexpr const char* asked_key = "asked";     // when it came to the gate, by the core's clock
+constexpr const char* ended_key = "ended";     // with the command's error
+constexpr std::string_view service_key = "+";  // and its name: how many instances served
 
 constexpr std::size_t memo_bytes_max = 8U << 10U;  // further services are not waited for
+// A script may stop a service, work on its hosts, and start it again.
+constexpr std::chrono::hours stopped_on_purpose_for{1};
 
 RunRequest request_for(const ClaimedTask& claimed) {
     const auto& task = claimed.task;
@@ -34,8 +37,10 @@ RunRequest request_for(const ClaimedTask& claimed) {
 // One task, in one process of the agent.
 class CommandHandler::Run {
 public:
-    Run(const CommandHandler& handler, std::shared_ptr<ClaimedTask> claimed)
+    Run(CommandHandler& handler, std::shared_ptr<ClaimedTask> claimed)
         : options_(handler.options_),
+          gate_(handler.gate_),
+          stopped_(handler.stopped_),
           claimed_(std::move(claimed)),
           task_(claimed_->task),
           run_(handler.io_,
@@ -53,6 +58,7 @@ public:
     coord::Task<void> perform() {
         const auto checked = co_await run_.call(RunVerb::check);
         if (checked.state != RunState::missing) co_return end(TaskState::refused, checked.error);
+        task_.memo.try_emplace(asked_key, std::to_string(gate_.now_ms()));
         const bool may_go = co_await permit_.take(gate_request(), command_.recovery);
         if (!may_go) co_return;
         remember(checked);
@@ -65,6 +71,7 @@ public:
     }
 
     coord::Task<void> resume() {
+        if (still_waits()) co_return co_await perform();
         if (!task_.memo.contains(boot_key))
             co_return end(TaskState::failed, "its agent restarted before it began the command");
         permit_.resume(gate_request());
@@ -89,6 +96,15 @@ private:
     void end(TaskState state, std::string why) {
         task_.state = state;
         task_.why = std::move(why);
+    }
+
+    // Not if the master has given the host up, or the task may be from a restored backup.
+    [[nodiscard]] bool still_waits() const {
+        const auto asked = task_.memo.find(asked_key);
+        if (!task_.waits || task_.state != TaskState::running || asked == task_.memo.end())
+            return false;
+        return net::parse_decimal(asked->second).value_or(0) >
+               gate_.now_ms() - command_.recovery.count();
     }
 
     // Whether none of the services that the job is for serves here, so that it can only mend them.
@@ -124,14 +140,21 @@ private:
         if (status.soft_reboots)
             task_.memo[soft_reboots_key] = std::to_string(*status.soft_reboots);
         if (command_.reboots) task_.patience_ms = (command_.timeout + command_.recovery).count();
-        if (command_.recovery.count() == 0) return;
         before_ = options_.find_serving(std::nullopt);
+        if (command_.recovery.count() == 0) return note_stops();
         std::size_t bytes = 0;
         for (const auto& [name, instances] : before_.instances) {
             bytes += name.size() + 1;
             if (bytes < memo_bytes_max)
                 task_.memo[std::string(service_key) + name] = std::to_string(instances);
         }
+    }
+
+    void note_stops() {
+        const auto now = Clock::now();
+        std::erase_if(stopped_, [now](const auto& one) { return one.second < now; });
+        for (const auto& [name, instances] : before_.instances)
+            stopped_[fold_case(name)] = now + stopped_on_purpose_for;
     }
 
     coord::Task<void> pause(Clock::duration time) {
@@ -216,6 +239,37 @@ private:
                         " serves here yet; none did before, so the job does not wait for one";
     }
 
+    // Whether the job would end without an instance of its services on any host.
+    [[nodiscard]] bool leaves_none() const {
+        if (!task_.is_last || task_.is_forced || command_.recovery.count() == 0 || !is_recovery())
+            return false;
+        const auto elsewhere = options_.find_serving(std::nullopt).elsewhere;
+        return std::none_of(task_.services.begin(), task_.services.end(), [&](const auto& name) {
+            const auto stopped = stopped_.find(name);
+            return elsewhere.contains(name) ||
+                   (stopped != stopped_.end() && Clock::now() < stopped->second);
+        });
+    }
+
+    // All hosts have had their turn, so this delays no recovery. Returns why it has failed.
+    coord::Task<std::string> await_any_instance() {
+        const auto begun = Clock::now();
+        while (leaves_none() && !claimed_->is_abandoned()) {
+            const auto what = "an instance of " + task_.services.front() + " on any host";
+            if (task_.is_cancelled) co_return "did not wait for " + what;
+            if (Clock::now() - begun >= command_.recovery)
+                co_return "waited " + net::short_duration(command_.recovery) + " in vain for " +
+                    what;
+            permit_.release();
+            task_.state = TaskState::recovering;
+            task_.why = "waits for " + what;
+            task_.patience_ms = command_.recovery.count();
+            claimed_->report();
+            co_await pause(next_look(Clock::now() - begun));
+        }
+        co_return std::string();
+    }
+
     coord::Task<void> recover() {
         const auto error = task_.memo[ended_key];
         const auto patience = error.empty()
@@ -230,6 +284,8 @@ private:
         else if (task_.is_down)
             why += (why.empty() ? "" : "; ") + std::string("waited ") +
                    net::short_duration(patience) + " in vain for " + missing;
+        if (why.empty()) why = co_await await_any_instance();
+        if (claimed_->is_abandoned()) co_return;
         if (why.empty()) warn_if_still_out();
         const auto failure = task_.is_cancelled ? TaskState::cancelled : TaskState::failed;
         end(why.empty() ? TaskState::done : failure, why);
@@ -238,6 +294,8 @@ private:
     }
 
     const CommandHandlerOptions& options_;
+    const gate::Gate& gate_;
+    std::map<std::string, Clock::time_point>& stopped_;
     std::shared_ptr<ClaimedTask> claimed_;
     HostTask& task_;
     LaunchedRun run_;

@@ -7,7 +7,8 @@
 // Holds:   a task is done when the command has succeeded, the host has booted again if it should, and
 //          every service that served before serves again. All that is needed to go on after a restart
 //          or a reboot is committed in the task before the command starts. It holds a permit for
-//          the whole host until then, because the command may touch any service.
+//          the whole host until then, because the command may touch any service. The last host of
+//          a rolling job is done only if the job's service serves somewhere.
 
 #include "agent/base/config/settings/commands.hpp"
 #include "agent/discovery/gate/gate.hpp"
@@ -17,7 +18,9 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace agent::jobs {
@@ -50,6 +53,8 @@ private:
     Launcher& launcher_;
     gate::Gate& gate_;
     CommandHandlerOptions options_;
+    // The services that a command without recovery may have stopped, in lower case: until when.
+    std::map<std::string, std::chrono::steady_clock::time_point> stopped_;
 };
 
 }  // namespace agent::jobs

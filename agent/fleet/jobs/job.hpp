@@ -137,8 +137,9 @@ struct HostTask {
     std::uint32_t batch = 0;
     bool is_forced = false;
     std::vector<std::string> services = {};
+    bool is_last = false;  // of a job with a batch: no host gets its task later
     // From the host:
-    bool waits = false;        // it is `running`, but has no permit yet: see `why`
+    bool waits = false;        // it has no permit yet: see `why`. The master sets it first
     std::string warning = {};  // why the gate would have stopped it, or what is still out
 
     bool operator==(const HostTask&) const = default;
@@ -212,6 +213,7 @@ constexpr auto fields_of(const HostTask*) {
         Field{&HostTask::batch, {.znode = "batch"}},
         Field{&HostTask::is_forced, {.znode = "force"}},
         Field{&HostTask::services, {.znode = "services"}},
+        Field{&HostTask::is_last, {.znode = "last"}},
         Field{&HostTask::waits, {.znode = "waits"}},
         Field{&HostTask::warning, {.consul = "Warning", .znode = "warning"}},
     };

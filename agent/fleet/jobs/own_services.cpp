@@ -17,7 +17,11 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
         const auto service = catalog.find_service(name);
         if (!service) continue;
         for (const auto& instance : service->instances) {
-            if (instance.record.node() != node) continue;
+            if (instance.record.node() != node) {
+                if (instance.health != Health::critical && instance.hold == catalog::Hold::none)
+                    serving.elsewhere.insert(fold_case(name));
+                continue;
+            }
             const std::string id(instance.record.id());
             // The catalog may lag behind this host, in both directions.
             const bool serves = instance.health != Health::critical &&

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace agent::jobs {
@@ -22,6 +23,8 @@ struct Serving {
     // By service. Ids may change with a restart, so only the number counts.
     std::map<std::string, std::size_t> instances = {};
     std::int64_t since_ms = 0;  // when the last of them began to serve
+    std::set<std::string> elsewhere =
+        {};  // this host's services that serve on another, in lower case
 
     bool operator==(const Serving&) const = default;
 };

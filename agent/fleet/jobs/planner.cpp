@@ -168,16 +168,15 @@ private:
 
     // Returns whether a host gets its task, now or in the next plan.
     bool give_tasks(std::vector<Transaction>& to) {
-        bool has_given = false;
+        std::size_t given = 0;
         for (const auto place : waiting_) {
             if (occupied_ >= batch_) break;
             if (is_last_ && completes_group(place)) continue;
             if (to.size() >= transactions_max) return true;
-            to.push_back(checked(give(job_.hosts[place])));
+            to.push_back(checked(give(job_.hosts[place], ++given == waiting_.size())));
             occupy(place);
-            has_given = true;
         }
-        return has_given;
+        return given > 0;
     }
 
     [[nodiscard]] bool completes_group(std::size_t place) const {
@@ -188,7 +187,7 @@ private:
         });
     }
 
-    [[nodiscard]] HostTask first_task(const std::string& host) const {
+    [[nodiscard]] HostTask first_task(const std::string& host, bool is_last_host) const {
         HostTask task{job_.id,
                       job_.kind,
                       job_.name,
@@ -199,6 +198,8 @@ private:
         task.batch = job_.batch;
         task.is_forced = job_.is_forced;
         task.services = job_.services;
+        task.waits = is_last_ && job_.batch != 0;
+        task.is_last = task.waits && is_last_host;
         const auto presence = situation_.find_host(host);
         if (presence == Presence::away) {
             task.state = TaskState::lost;
@@ -213,8 +214,8 @@ private:
         return task;
     }
 
-    [[nodiscard]] Transaction give(const std::string& host) const {
-        auto data = encode(first_task(host));
+    [[nodiscard]] Transaction give(const std::string& host, bool is_last_host) const {
+        auto data = encode(first_task(host, is_last_host));
         const auto path = task_path(host, number_);
         const auto earlier = entry_.tasks.find(host);
         if (earlier != entry_.tasks.end())

@@ -49,11 +49,12 @@ protected:
     boost::asio::io_context io;
     ScriptedLauncher launcher;
     std::vector<config::CommandConfig> commands{{.name = "restart"}};
-    const Serving before{{{"web", 2}}, 1};
+    Serving before{{{"web", 2}}, 1};
     Serving after = before;
     coord::Client client{io, {.connect = "127.0.0.1:1", .resume = {}}};  // never started
     catalog::Catalog catalog{client};
-    gate::Gate gate{client, catalog, {"host1", [] { return 0; }}};
+    std::int64_t now_ms = 0;
+    gate::Gate gate{client, catalog, {"host1", [this] { return now_ms; }}};
     CommandHandler handler{io,
                            launcher,
                            gate,
@@ -108,6 +109,49 @@ TEST_F(CommandHandlerTest, a_recovery_is_only_warned_and_releases_its_permit) {
 
     EXPECT_NE(claimed->task.warning, "");
     EXPECT_TRUE(gate.own().permits.empty());
+}
+
+TEST_F(CommandHandlerTest, the_last_host_is_done_only_if_the_service_serves_somewhere) {
+    commands[0].recovery = milliseconds(20);
+    auto last = claimed->task;
+    last.batch = 1;
+    last.services = {"web"};
+    last.is_last = true;
+    const auto perform_last = [&] {
+        claimed->task = last;
+        return perform();
+    };
+    before = after = {};
+    EXPECT_EQ(perform_last(), TaskState::failed);
+    EXPECT_FALSE(claimed->task.is_down);
+
+    claimed->on_report = [this] { before.elsewhere = {"web"}; };
+    EXPECT_EQ(perform_last(), TaskState::done);
+
+    before = {{{"web", 1}}};
+    commands[0].recovery = milliseconds(0);
+    perform_last();
+    before = {};
+    commands[0].recovery = milliseconds(20);
+    claimed->on_report = [] {};
+    EXPECT_EQ(perform_last(), TaskState::done) << "a command has stopped it on purpose";
+}
+
+TEST_F(CommandHandlerTest,
+       a_task_at_the_gate_goes_on_after_a_restart_unless_it_is_old_or_given_up) {
+    claimed->task.batch = 1;
+    claimed->on_report = [this] { claimed->is_stopped = true; };
+    perform();
+    auto waiting = claimed->task;
+    waiting.is_forced = true;
+    auto given_up = waiting;
+    given_up.state = TaskState::unknown;
+
+    EXPECT_EQ(resume(given_up), TaskState::failed);
+    EXPECT_EQ(resume(waiting), TaskState::done);
+    now_ms += commands[0].recovery.count();
+    EXPECT_EQ(resume(waiting), TaskState::failed);
+    EXPECT_EQ(count(RunVerb::start), 1);
 }
 
 TEST_F(CommandHandlerTest, without_recovery_it_may_stop_a_service) {

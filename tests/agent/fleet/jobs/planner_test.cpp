@@ -60,6 +60,17 @@ protected:
     std::chrono::steady_clock::time_point now;
 };
 
+TEST_F(JobPlanner, a_host_of_a_batch_starts_at_the_gate_and_knows_if_it_is_the_last) {
+    submit(job_for({"a", "b"}, 1));
+    settle();
+    EXPECT_TRUE(tree.task("a", 1)->waits);
+    EXPECT_FALSE(tree.task("a", 1)->is_last);
+
+    report("a", TaskState::done);
+    settle();
+    EXPECT_TRUE(tree.task("b", 1)->is_last);
+}
+
 TEST_F(JobPlanner, a_host_begins_when_another_has_ended) {
     submit(job_for({"a", "b", "c"}, 2));
     EXPECT_EQ(settle(), "ordered ordered waiting");
