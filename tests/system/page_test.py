@@ -6,6 +6,7 @@ import pathlib
 import re
 import shlex
 import signal
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -312,6 +313,17 @@ class OneAgent(PageTest):
         browser.open(f"{self.url}#/services/web")
         browser.click(".about .copyable button")
         self.assertIn("8080", self.type_in_shell(browser.run("return getSelection().toString()")))
+
+    def test_a_service_lists_its_clients(self):
+        self.start()
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        for _ in range(3):
+            self.enterContext(socket.create_connection(listener.getsockname()))
+        self.type_in_shell(f"roster register web --address 127.0.0.1 --port {listener.getsockname()[1]}")
+
+        browser.open(f"{self.url}#/services/web")
+
+        browser.wait_for("they are counted", lambda: any(re.search(r"\w\s*3$", row) for row in browser.texts("section:has(.number) tbody tr")))
 
     def test_a_missed_service_has_a_row_and_a_view_that_says_how_to_forget_it(self):
         self.start()
