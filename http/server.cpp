@@ -13,6 +13,7 @@
 #include "http/server/cross_origin.hpp"
 #include "http/server/event_feed.hpp"
 #include "http/server/kv_view.hpp"
+#include "http/server/list_cache.hpp"
 #include "http/server/proxy.hpp"
 #include "http/server/router.hpp"
 #include "http/server/tls_relay.hpp"
@@ -178,6 +179,7 @@ struct Server::Parts {
                .consul = consul,
                .queries = queries,
                .events = events,
+               .lists = lists,
                .agent = door,
                .gate = gate,
                .own_metrics = [this] { return metrics(); },
@@ -218,6 +220,7 @@ struct Server::Parts {
     ConsulView consul;
     BlockingQueries queries;
     EventFeed events;
+    ListCache lists;
     AgentDoor door;
     Gate gate;
     std::unique_ptr<Proxy> proxy;
@@ -360,6 +363,7 @@ coord::Task<void> Server::Parts::sweep() {
         co_await timer.async_wait(coord::use_tuple);
         const auto now = Connection::Clock::now();
         for (const auto& client : connections) client->close_if_late(now);
+        lists.forget_idle(now);
         if (picture.take_deadline()) overview_changed();
     }
 }

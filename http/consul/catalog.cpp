@@ -270,16 +270,9 @@ coord::Task<Response> get_catalog_service(Api& api, const Request& request) {
     auto selection = parse_selection(api, request, Filtered::catalog_service);
     if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
     const auto& wanted = std::get<Selection>(selection);
-    Query query{
-        service_key(request.parameter), [&api, &request, &wanted] {
-            json::array out;
-            const auto view = api.catalog.find_service(request.parameter);
-            for (const auto* instance : view ? wanted.of(*view) : decltype(wanted.of(*view)){}) {
-                auto object = encode_catalog_service(*instance);
-                if (wanted.filter.matches(object)) out.emplace_back(std::move(object));
-            }
-            return Answer{api.catalog.service_index(request.parameter), reply(request, out)};
-        }};
+    Query query{service_key(request.parameter), [&api, &request, &wanted] {
+                    return list_instances(api, request, wanted, ListForm::catalog);
+                }};
     co_return co_await read(api, request, wanted, std::move(query));
 }
 

@@ -34,19 +34,16 @@ json::object encode_choice(const agent::catalog::Choice& choice) {
             {"UntilMs", agent::catalog::end_of(choice)}};
 }
 
-json::array service_entries(const Api& api, const Request& request, const Selection& wanted) {
+json::array explained_entries(const Api& api, const Request& request, const Selection& wanted) {
     json::array out;
     const auto view = api.catalog.find_service(request.parameter);
     if (!view) return out;
-    std::vector<agent::catalog::Choice> choices;
-    if (request.has("explain")) choices = agent::catalog::select(*view, api.options.dns_question);
+    const auto choices = agent::catalog::select(*view, api.options.dns_question);
     for (const auto* instance : wanted.of(*view)) {
         auto object = encode_service_entry(*instance);
         if (!wanted.filter.matches(object)) continue;
-        if (!choices.empty()) {
-            const auto at = instance - view->instances.data();
-            object["Selection"] = encode_choice(choices[static_cast<std::size_t>(at)]);
-        }
+        const auto at = instance - view->instances.data();
+        object["Selection"] = encode_choice(choices[static_cast<std::size_t>(at)]);
         out.emplace_back(std::move(object));
     }
     return out;
@@ -140,9 +137,10 @@ coord::Task<Response> get_health_service(Api& api, const Request& request) {
     if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
     const auto& wanted = std::get<Selection>(selection);
     Query query{service_key(request.parameter), [&api, &request, &wanted] {
-                    const auto& name = request.parameter;
-                    return Answer{api.catalog.service_index(name),
-                                  reply(request, service_entries(api, request, wanted))};
+                    if (!request.has("explain"))
+                        return list_instances(api, request, wanted, ListForm::health);
+                    return Answer{api.catalog.service_index(request.parameter),
+                                  reply(request, explained_entries(api, request, wanted))};
                 }};
     co_return co_await read(api, request, wanted, std::move(query));
 }

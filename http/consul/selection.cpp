@@ -1,6 +1,10 @@
 #include "http/consul/selection.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/json.hpp"
+
+#include <boost/json.hpp>
 
 namespace http {
 
@@ -40,6 +44,32 @@ Selection::all_of(const agent::catalog::ServiceView& view) const {
     return selected;
 }
 
+Answer list_instances(Api& api, const Request& request, const Selection& wanted, ListForm form) {
+    using agent::rights::Resource;
+    const auto index = api.catalog.service_index(request.parameter);
+    const auto view = api.catalog.find_service(request.parameter);
+    if (!view || wanted.hides(Resource::service, view->name))
+        return {index, reply(request, json::array())};
+    // Callers share a list only if nothing in it is hidden from any of them.
+    const bool sees_all = !wanted.principal || wanted.principal->sees_all(Resource::node);
+    auto name = sees_all ? name_of_query(request, {}) : std::string();
+    auto list = api.lists.find(view, name);
+    if (!list) {
+        auto instances = wanted.of(*view);
+        if (!wanted.filter.empty())
+            std::erase_if(instances, [&](const auto* instance) {
+                return !wanted.filter.matches(encode_instance(*instance, form));
+            });
+        if (wanted.filter.is_over()) name.clear();
+        list = api.lists.make(view, form, instances, name);
+    }
+    if (request.has("pretty")) return {index, reply(request, json::parse(list->body))};
+    Answer answer{index, {}, list->hash};
+    answer.response.content_type = "application/json";
+    answer.response.shared = {list, &list->body};
+    return answer;
+}
+
 Response refuse_filter() {
     return plain(400, "The filter takes too long on this much data: simplify it, or ask for less");
 }
@@ -48,7 +78,7 @@ coord::Task<Response> read(Api& api, const Request& request, const Selection& wa
     query.evaluate = [&wanted, evaluate = std::move(query.evaluate)] {
         wanted.filter.start();
         auto answer = evaluate();
-        if (wanted.filter.is_over()) answer.response = refuse_filter();
+        if (wanted.filter.is_over()) answer = {answer.index, refuse_filter()};
         return answer;
     };
     return read(api, request, wanted.read, std::move(query));

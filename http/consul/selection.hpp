@@ -11,6 +11,7 @@
 #include "http/consul/filter.hpp"
 #include "http/server/api.hpp"
 #include "http/server/gate.hpp"
+#include "http/server/list_cache.hpp"
 #include "http/server/read.hpp"
 
 #include <string>
@@ -41,6 +42,9 @@ struct Selection {
 
 // Answers a read of the selection; refuses it if its filter takes too long.
 coord::Task<Response> read(Api& api, const Request& request, const Selection& wanted, Query query);
+
+// The selected instances of the service that the request names.
+Answer list_instances(Api& api, const Request& request, const Selection& wanted, ListForm form);
 
 // The reply if the filter is_over().
 Response refuse_filter();

@@ -27,6 +27,7 @@ class ConsulView;
 class EventFeed;
 class Gate;
 class KvView;
+class ListCache;
 class Proxy;
 
 struct Api {
@@ -38,6 +39,7 @@ struct Api {
     ConsulView& consul;
     BlockingQueries& queries;
     EventFeed& events;
+    ListCache& lists;
     AgentDoor& agent;
     Gate& gate;
     std::function<std::vector<coord::Metric>()> own_metrics;

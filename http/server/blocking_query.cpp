@@ -9,12 +9,12 @@ namespace {
 constexpr std::size_t history_max = 20'000;  // per generation
 constexpr std::string_view kv_prefix_word = "kvs ";
 
-}  // namespace
-
-std::uint64_t fingerprint(const Response& response) {
-    const auto hash = std::hash<std::string_view>{}(response.body);
-    return hash ^ (static_cast<std::uint64_t>(response.status) * 0x9e3779b97f4a7c15U);
+std::uint64_t fingerprint(const Answer& settled) {
+    const auto status = static_cast<std::uint64_t>(settled.response.status);
+    return settled.hash.value_or(0) ^ (status * 0x9e3779b97f4a7c15U);
 }
+
+}  // namespace
 
 struct BlockingQueries::Parked {
     Parked(boost::asio::io_context& io, Parking what)
@@ -73,7 +73,8 @@ BlockingQueries::Seen* BlockingQueries::find_seen(const std::string& name) {
 
 std::uint64_t
 BlockingQueries::settle(const std::string& name, Answer& answer, std::uint64_t newest) {
-    const auto print = fingerprint(answer.response);
+    if (!answer.hash) answer.hash = std::hash<std::string_view>{}(answer.response.text());
+    const auto print = fingerprint(answer);
     auto* seen = find_seen(name);
     if (seen == nullptr) {
         recent_[name] = {print, answer.index};
@@ -141,7 +142,7 @@ void BlockingQueries::look_again(Parked& parked, std::uint64_t newest, Memo& mem
             settle(name, *fresh, newest);
             answer = std::move(fresh);
         }
-        if (fingerprint(answer->response) == print) {
+        if (fingerprint(*answer) == print) {
             spared_.add();
             return;
         }

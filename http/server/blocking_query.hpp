@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <unordered_map>
@@ -32,6 +33,7 @@ namespace http {
 struct Answer {
     std::uint64_t index = 1;  // newest zxid that touched the scope of the query
     Response response;
+    std::optional<std::uint64_t> hash = {};  // of its text; settle() adds it if it is missing
 };
 
 struct Query {
@@ -120,7 +122,5 @@ private:
                             "roster_http_waiting_refused_total",
                             "Blocking queries refused because too many were waiting."};
 };
-
-std::uint64_t fingerprint(const Response& response);
 
 }  // namespace http

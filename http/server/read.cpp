@@ -46,27 +46,6 @@ bool is_cache_control(std::string_view text) {
     return true;
 }
 
-// Identifies a query by the parameters that affect its result, not by those about waiting. The name
-// is unique, and short because thousands are remembered.
-std::string name_of(const Request& request) {
-    std::string name;
-    const auto add = [&name](std::string_view part) {
-        name.append(std::to_string(part.size())).append(" ").append(part);
-    };
-    add(request.target.path);
-    add(request.principal ? request.principal->view() : "");
-    for (const auto& [key, value] : request.target.query) {
-        if (key == "index" || key == "wait" || key == "token" || key == "stale" ||
-            key == "consistent" || key == "cached" || key == "hash" || key == "dc") {
-            continue;
-        }
-        add(key);
-        add(value);
-    }
-    constexpr std::size_t shortened_above = 200;  // A hash has neither spaces nor slashes.
-    return name.size() > shortened_above ? agent::authority::hash_of(name) : name;
-}
-
 std::uint64_t newest_of(const Api& api, const Query& query) {
     if (query.key.starts_with("consul ")) return api.consul.index();
     return query.key.starts_with("kv") ? api.kv.index() : api.catalog.index();
@@ -84,11 +63,30 @@ Response share(const std::shared_ptr<const Answer>& answer) {
     response.status = from.status;
     response.content_type = from.content_type;
     response.header = from.header;
-    response.shared = {answer, &from.body};
+    response.shared = {answer, &from.text()};
     return response;
 }
 
 }  // namespace
+
+std::string name_of_query(const Request& request, std::string_view view) {
+    std::string name;
+    const auto add = [&name](std::string_view part) {
+        name.append(std::to_string(part.size())).append(" ").append(part);
+    };
+    add(request.target.path);
+    add(view);
+    for (const auto& [key, value] : request.target.query) {
+        if (key == "index" || key == "wait" || key == "token" || key == "stale" ||
+            key == "consistent" || key == "cached" || key == "hash" || key == "dc") {
+            continue;
+        }
+        add(key);
+        add(value);
+    }
+    constexpr std::size_t shortened_above = 200;  // A hash has neither spaces nor slashes.
+    return name.size() > shortened_above ? agent::authority::hash_of(name) : name;
+}
 
 std::optional<Response> refuse_scope(const Request& request, std::string_view datacenter) {
     const auto dc = request.query("dc");
@@ -166,7 +164,7 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
     if (!synced_for(api, query)) {
         co_return plain(500, "No cluster leader: this agent has not read the catalog yet");
     }
-    const auto name = name_of(request);
+    const auto name = name_of_query(request, request.principal ? request.principal->view() : "");
     auto answer = query.evaluate();
     const auto seen = api.queries.settle(name, answer, newest_of(api, query));
     // An index above all of ours comes from another agent, or from before a restore.

@@ -31,6 +31,10 @@ struct ReadOptions {
     std::vector<std::pair<std::string, std::string>> node_meta;
 };
 
+// Identifies a query by the parameters that affect its result, not by those about waiting, and by
+// what its caller may see. The name is unique, and short because thousands are remembered.
+std::string name_of_query(const Request& request, std::string_view view);
+
 // Refuses a request for another datacenter, namespace, partition or peer.
 std::optional<Response> refuse_scope(const Request& request, std::string_view datacenter);
 

@@ -15,6 +15,7 @@
 #include "http/server/event_feed.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"
+#include "http/server/list_cache.hpp"
 #include "http/server/proxy.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/http_parts.hpp"
@@ -158,6 +159,7 @@ private:
     http::ConsulView consul_view_;
     http::BlockingQueries queries_{*http_io_, 10};
     http::EventFeed events_;
+    http::ListCache lists_;
     http::AgentDoor door_{*http_io_, io_};
     http::Gate gate_{
         std::make_shared<agent::rights::Permissions>(
@@ -172,6 +174,7 @@ private:
                          consul_view_,
                          queries_,
                          events_,
+                         lists_,
                          door_,
                          gate_,
                          {},

@@ -111,6 +111,21 @@ TEST_F(Acl, lists_leave_out_what_a_token_may_not_read) {
     EXPECT_EQ(get_with(secret, "/v1/catalog/nodes").body, "[]");
 }
 
+TEST_F(Acl, callers_who_see_different_hosts_share_no_list) {
+    created("/v1/acl/bootstrap", "");
+    created("/v1/acl/policy",
+            R"({"Name": "web", "Rules": "service \"web\" { policy = \"read\" }"})");
+    const auto secret =
+        text(created("/v1/acl/token", R"({"Policies": [{"Name": "web"}]})"), "SecretID");
+    face_.put("/v1/agent/service/register", R"({"Port": 1, "Name": "web"})");
+
+    for (const std::string path : {"/v1/health/service/web", "/v1/catalog/service/web"}) {
+        EXPECT_EQ(get_with(secret, path).body, "[]");
+        EXPECT_EQ(face_.json(path).as_array().size(), 1U);
+        EXPECT_EQ(get_with(secret, path).body, "[]");
+    }
+}
+
 TEST_F(Acl, what_has_a_name_is_read_with_a_right_to_that_name) {
     created("/v1/acl/bootstrap", "");
     created("/v1/acl/policy",
