@@ -178,7 +178,11 @@ private:
         io_, client_, registrar_options(config_, know_core(), address_.moved_from())};
     checks::Quarantine quarantine_{config_.data_dir / "crashes"};
     checks::CheckRunner runner_{io_, runner_options(), check_reports()};
-    checks::ReachWatch reach_{io_, registrar_, runner_, {[this] { return address_.lost(); }}};
+    checks::ReachWatch reach_{
+        io_,
+        registrar_,
+        runner_,
+        {[this] { return address_.lost(); }, wall_clock_ms, config_.checks.watch_listeners}};
     sources::DeclaredServices declared_;
     journal::Journal journal_{
         io_, disk_, {config_.data_dir / "journal", [this] { return clock_.now_ms(); }}};

@@ -211,6 +211,11 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
         if (!flag) co_return plain(400, "Invalid value for ?replace-existing-checks");
         replace = *flag;
     }
+    if (request.has("ephemeral")) {
+        const auto flag = parse_flag(request.query("ephemeral"));
+        if (!flag) co_return plain(400, "Invalid value for ?ephemeral");
+        service.ephemeral = *flag;
+    }
     Response done;
     if (!service.name.empty() && !agent::is_dns_label(service.name)) {
         const auto name = shown(service.name);

@@ -175,6 +175,7 @@ void read_checks(TableReader& in, ChecksConfig& checks) {
     in.take("enable_script_checks", checks.enable_script_checks, boolean());
     in.take("enable_local_script_checks", checks.enable_local_script_checks, boolean());
     in.take("share_outputs", checks.share_outputs, boolean());
+    in.take("watch_listeners", checks.watch_listeners, boolean());
     in.finish();
 }
 

@@ -68,6 +68,14 @@ std::string take(const Written& written, const FieldRule& rule, std::optional<st
     return text_of(written).empty() ? std::string() : take(written, rule, to.emplace());
 }
 
+// The words of systemd.syntax(7).
+std::string take(const Written& written, const FieldRule&, bool& to) {
+    const auto word = fold_case(text_of(written));
+    to = word == "yes" || word == "true" || word == "on" || word == "1";
+    const bool is_no = word == "no" || word == "false" || word == "off" || word == "0";
+    return to || is_no || word.empty() ? "" : "yes or no";
+}
+
 std::string take(const Written& written, const FieldRule&, std::vector<std::string>& to) {
     auto words = words_of(written);
     if (!words) return closed_quotes;
@@ -123,7 +131,8 @@ void each_entry(Visit visit) {
         ServiceDefinition service;
         if constexpr (requires { take({}, field.rule, service.*field.member); }) {
             const auto name = field.keys.toml == "name" ? "Name" : field.keys.consul;
-            if (!name.empty() && field.keys.toml != "unit") visit(name, field);
+            const auto key = field.keys.toml;
+            if (!name.empty() && key != "unit" && key != "enable_tag_override") visit(name, field);
         }
     });
 }
@@ -161,6 +170,8 @@ std::string to_value(const std::string& value) {
                           !value.ends_with(' ') && !value.ends_with('\\');
     return is_plain ? text : quote_word(text);
 }
+
+std::string to_value(bool value) { return value ? "yes" : ""; }
 
 std::string to_value(std::uint16_t value) { return value == 0 ? "" : std::to_string(value); }
 

@@ -1,9 +1,13 @@
 #include "agent/base/host/sockets.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
+#include <fstream>
 #include <functional>
+#include <iterator>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
@@ -11,6 +15,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <optional>
+#include <sstream>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/time.h>
@@ -95,9 +100,9 @@ public:
             const auto* message = reinterpret_cast<const ::nlmsghdr*>(buffer_.data());
             for (; NLMSG_OK(message, left); message = NLMSG_NEXT(message, left)) {
                 if (message->nlmsg_seq != request.header.nlmsg_seq) continue;  // A late answer.
-                if (message->nlmsg_type == NLMSG_DONE) return {};
-                if (message->nlmsg_type == NLMSG_ERROR) {
-                    const auto code = -content_of<::nlmsgerr>(*message).error;
+                // Both begin with an error code: a dump that fails ends with NLMSG_DONE too.
+                if (message->nlmsg_type == NLMSG_DONE || message->nlmsg_type == NLMSG_ERROR) {
+                    const auto code = -content_of<int>(*message);
                     if (code == 0) return {};
                     return coord::Error(code, boost::system::system_category());
                 }
@@ -259,29 +264,65 @@ std::uint64_t id_of_group(const std::string& control_group) {
     return 0;
 }
 
-Listeners list_listeners() {
-    Listeners listeners;
-    for (const int family : {AF_INET, AF_INET6}) {
-        for (const bool is_tcp : {true, false}) {
-            auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
-            request.what.sdiag_protocol = is_tcp ? IPPROTO_TCP : IPPROTO_UDP;
-            // A UDP socket without a peer has the state of a closed connection.
-            request.what.idiag_states = 1U << (is_tcp ? TCP_LISTEN : TCP_CLOSE);
-            static_cast<void>(DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
-                const auto& id = content_of<::inet_diag_msg>(message).id;
-                const auto own = read_endpoint(family, id.idiag_src, id.idiag_sport);
-                const auto v6_only = attribute_of<std::uint8_t>(message, INET_DIAG_SKV6ONLY);
-                listeners[own.port()].push_back({own.address(), v6_only.value_or(0) != 0});
-                return true;
-            }));
-        }
+std::vector<Listener> parse_udp_table(std::istream& table) {
+    constexpr std::size_t word_digits = 8;
+    std::vector<Listener> listeners;
+    for (std::string line; std::getline(table, line);) {
+        std::string number;
+        std::string own;  // "0100007F:0035": words in the host's byte order, and the port
+        std::string peer;
+        unsigned state = 0;
+        std::istringstream(line) >> number >> own >> peer >> std::hex >> state;
+        const auto digits = own.find(':');
+        if (state != TCP_CLOSE || (digits != word_digits && digits != 4 * word_digits)) continue;
+        std::array<::__be32, 4> words{};
+        for (std::size_t at = 0; at < digits; at += word_digits)
+            std::from_chars(&own[at], &own[at + word_digits], words.at(at / word_digits), 16);
+        std::uint16_t port = 0;
+        std::from_chars(own.data() + digits + 1, own.data() + own.size(), port, 16);
+        const auto at = read_endpoint(digits == word_digits ? AF_INET : AF_INET6, words.data(), 0);
+        listeners.push_back({at.address(), false, port, false});
     }
     return listeners;
 }
 
-std::set<std::uint16_t> open_ports() {
+coord::Result<std::vector<Listener>> list_listeners(Transport transport) {
+    const bool is_tcp = transport == Transport::tcp;
+    std::vector<Listener> listeners;
+    DiagSocket kernel;
+    for (const int family : {AF_INET, AF_INET6}) {
+        auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
+        request.what.sdiag_protocol = is_tcp ? IPPROTO_TCP : IPPROTO_UDP;
+        // A UDP socket without a peer has the state of a closed connection.
+        request.what.idiag_states = 1U << (is_tcp ? TCP_LISTEN : TCP_CLOSE);
+        const auto asked = kernel.ask(request, [&](const ::nlmsghdr& message) {
+            const auto& id = content_of<::inet_diag_msg>(message).id;
+            const auto own = read_endpoint(family, id.idiag_src, id.idiag_sport);
+            const bool is_v6_only =
+                family == AF_INET6 &&
+                attribute_of<std::uint8_t>(message, INET_DIAG_SKV6ONLY).value_or(0) != 0;
+            listeners.push_back({own.address(), is_v6_only, own.port(), is_tcp});
+            return true;
+        });
+        if (asked) continue;
+        if (is_tcp) return asked.error();
+        std::ifstream v4("/proc/net/udp");
+        std::ifstream v6("/proc/net/udp6");  // missing without IPv6
+        listeners = parse_udp_table(v4);
+        std::ranges::copy(parse_udp_table(v6), std::back_inserter(listeners));
+        if (!v4.eof() || v6.bad()) return asked.error();
+        break;
+    }
+    return listeners;
+}
+
+coord::Result<std::set<std::uint16_t>> open_ports() {
     std::set<std::uint16_t> ports;
-    for (const auto& [port, listeners] : list_listeners()) ports.insert(port);
+    for (const auto transport : {Transport::tcp, Transport::udp}) {
+        const auto listeners = list_listeners(transport);
+        if (!listeners) return listeners.error();
+        for (const auto& listener : *listeners) ports.insert(listener.port);
+    }
     return ports;
 }
 

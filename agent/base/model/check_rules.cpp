@@ -154,6 +154,8 @@ std::string validate(const ServiceDefinition& service) {
     if (auto wrong = find_address_fault(service); !wrong.empty()) return wrong;
     if (const auto wrong = validate_meta(service.meta); !wrong.empty())
         return "Invalid Service Meta: " + wrong;
+    if (service.ephemeral && service.port == 0 && service.unit.empty())
+        return "Validation failed: an ephemeral service needs a port";
     if (service.weights.passing < 1) return "Invalid Weights: Passing must be greater than 0";
     if (service.checks.size() + (gets_unit_check(service) ? 1 : 0) > checks_per_service_max)
         return "Validation failed: a service may have at most 64 checks";

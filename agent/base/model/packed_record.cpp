@@ -469,6 +469,8 @@ std::optional<std::uint16_t> PackedRecord::expect() const {
     return get<&ServiceDefinition::expect, std::optional<std::uint16_t>>();
 }
 
+bool PackedRecord::ephemeral() const { return get<&ServiceDefinition::ephemeral, bool>(); }
+
 std::vector<std::string_view> PackedRecord::tags() const {
     return get<&ServiceDefinition::tags, std::vector<std::string_view>>();
 }

@@ -30,6 +30,13 @@ Health aggregate(const InstanceRecord& instance, const NodeRecord* node) {
 
 Health aggregate(const NodeRecord& node) { return worst_of(node); }
 
+Health lasting_health(const std::vector<Check>& checks) {
+    auto worst = Health::passing;
+    for (const auto& check : checks)
+        if (!is_port_just_closed(check)) worst = std::max(worst, check.status.health);
+    return worst;
+}
+
 std::string fold_case(std::string_view name) {
     std::string folded(name);
     for (char& c : folded)

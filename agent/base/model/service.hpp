@@ -81,6 +81,7 @@ struct ServiceDefinition {
     std::string zone;                     // locality; empty: the node's
     std::string region;                   // locality; kept for clients
     std::optional<std::uint16_t> expect;  // instances that should serve, on all hosts together
+    bool ephemeral = false;               // it is deregistered when nothing listens on its port
     std::vector<CheckDefinition> checks;
 
     bool operator==(const ServiceDefinition&) const = default;
@@ -181,6 +182,7 @@ constexpr auto fields_of(const ServiceDefinition*) {
         Field{&S::zone, {"zone", "", "zone"}},
         Field{&S::region, {"region", "", "region"}},
         Field{&S::expect, {"expect", "Expect", "expect"}, {.max = 65535, .optional = true}},
+        Field{&S::ephemeral, {"ephemeral", "Ephemeral", "ephemeral"}, {.optional = true}},
     };
 }
 
@@ -264,6 +266,18 @@ inline constexpr std::string_view reach_check_prefix = "_service_reachable:";
 inline bool awaits_start(const CheckDefinition& check) {
     return check.id.starts_with(reach_check_prefix) && check.start_period.count() > 0;
 }
+// Its names if the instance has stopped listening. The first lasts while that may be a reload.
+inline constexpr std::string_view just_closed_name = "Port just closed";
+inline constexpr std::string_view closed_name = "Port closed";
+inline bool is_of_closed_port(const CheckDefinition& check) {
+    return check.id.starts_with(reach_check_prefix) &&
+           (check.name == closed_name || check.name == just_closed_name);
+}
+inline bool is_port_just_closed(const Check& check) {
+    return check.definition.name == just_closed_name && is_of_closed_port(check.definition);
+}
+// The worst health of these checks, without that of a port that has just closed.
+Health lasting_health(const std::vector<Check>& checks);
 
 // "<id>@<node>": the znode's name, and Curator's `id`.
 std::string instance_name(std::string_view id, std::string_view node);

@@ -15,6 +15,8 @@ struct OwnAddress {
     std::string address;
     unsigned prefix_bits = 0;  // of its subnet
     std::string interface = {};
+
+    bool operator==(const OwnAddress&) const = default;
 };
 using OwnAddresses = std::vector<OwnAddress>;
 

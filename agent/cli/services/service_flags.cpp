@@ -89,6 +89,8 @@ CLI::Option* add_service_flags(CLI::App& command, ServiceFlags& flags) {
     command.add_option("--expect", service.expect, "How many instances should serve, on all hosts")
         ->type_name("COUNT")
         ->transform(whole_number(0, 65535));
+    command.add_flag(
+        "--ephemeral", service.ephemeral, "Deregister it after 10s without a listener on its port");
     command.add_option("--tag", service.tags, "A tag; repeatable")
         ->type_name("TAG")
         ->expected(1)

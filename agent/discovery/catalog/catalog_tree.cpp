@@ -52,8 +52,8 @@ void note_start(InstanceView& now, const InstanceView& before) {
     if (!now.is_starting) return;
     now.is_starting = !has_unit_that(has_unit_failed, now);
     if (!now.is_starting || before.is_starting) return;
-    const bool has_failed =
-        before.record.health() == Health::critical && !has_unit_that(is_unit_in_transition, before);
+    const bool has_failed = lasting_health(before.record.checks()) == Health::critical &&
+                            !has_unit_that(is_unit_in_transition, before);
     const auto checks = now.record.checks();
     now.is_starting = std::any_of(checks.begin(), checks.end(), [&](const Check& check) {
         return (awaits_start(check.definition) && !has_failed) ||

@@ -124,9 +124,11 @@ std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceVi
 
 // Release 0.3.0 would refuse the whole file for these fields, and no answer needs them.
 PackedRecord for_earlier_release(const PackedRecord& packed) {
-    if (!packed.expect() && packed.drain().value_or(Drain()).by.empty()) return packed;
+    const bool has_author = !packed.drain().value_or(Drain()).by.empty();
+    if (!packed.expect() && !packed.ephemeral() && !has_author) return packed;
     auto record = packed.unpack();
     record.service.expect.reset();
+    record.service.ephemeral = false;
     if (record.drain) record.drain->by.clear();
     return {record, packed.znode()};
 }

@@ -23,7 +23,7 @@ bool accepts_at(const host::Listener& listener, const boost::asio::ip::address& 
     const auto& own = listener.address;
     if (own.is_v6() && address.is_v4()) return own.is_unspecified() && !listener.is_v6_only;
     if (own.is_v4() != address.is_v4()) return false;
-    return own.is_unspecified() || own == address || (own.is_loopback() && address.is_loopback());
+    return own.is_unspecified() || own == address;
 }
 
 std::string name_listener(const host::Listener& listener) {
@@ -78,7 +78,9 @@ Reach judge_reach(const ServiceDefinition& service,
         const bool is_local = listener.address.is_loopback();
         const bool may_be_behind_nat =
             is_local ? reaches_loopback && listener.address.is_v4() : !is_here;
-        if (may_be_behind_nat || accepts_at(listener, address)) return {};
+        const bool are_both_local =
+            is_local && address.is_loopback() && listener.address.is_v4() == address.is_v4();
+        if (may_be_behind_nat || are_both_local || accepts_at(listener, address)) return {};
         if (others.size() < named_listeners_max) others.insert(name_listener(listener));
     }
     return {Listening::not_there,
@@ -86,6 +88,33 @@ Reach judge_reach(const ServiceDefinition& service,
                         at.port,
                         fmt::join(others, " and "),
                         at.host)};
+}
+
+Socket find_socket(const ServiceDefinition& service,
+                   const std::string& node_address,
+                   const HostNetwork& network) {
+    if (service.port == 0 || is_exempt_from_reach(service)) return Socket::not_judged;
+    const auto listeners = network.listeners.find(service.port);
+    if (listeners == network.listeners.end()) return Socket::none;
+    const auto name = published_at(service, node_address).host;
+    boost::system::error_code is_no_address;
+    const auto address = boost::asio::ip::make_address(name, is_no_address);
+    const bool is_here =
+        address.is_loopback() || net::find_address(network.addresses, name) != nullptr;
+    const auto serves = [&](const host::Listener& listener) {
+        const auto& own = listener.address;
+        if (name == "localhost") return own.is_loopback() || own.is_unspecified();
+        if (is_here) return accepts_at(listener, address);
+        // A host behind NAT does not have its own address.
+        return name == node_address ? !own.is_loopback() : !is_no_address && own == address;
+    };
+    auto found = Socket::none;
+    for (const auto& listener : listeners->second) {
+        if (!serves(listener)) continue;
+        if (listener.is_tcp) return Socket::tcp;
+        found = Socket::udp_only;
+    }
+    return found;
 }
 
 }  // namespace agent::checks

@@ -11,6 +11,8 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/interfaces.hpp"
 
+#include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,7 +20,7 @@
 namespace agent::checks {
 
 struct HostNetwork {
-    host::Listeners listeners = {};
+    std::map<std::uint16_t, std::vector<host::Listener>> listeners = {};  // by port
     net::OwnAddresses addresses = {};
     std::vector<std::string> lost = {};  // addresses that this host has had
     // The interfaces with route_localnet, or "all": NAT may lead from there to loopback.
@@ -42,5 +44,11 @@ net::HostPort published_at(const ServiceDefinition& service, const std::string& 
 Reach judge_reach(const ServiceDefinition& service,
                   const std::string& node_address,
                   const HostNetwork& network);
+
+enum class Socket { tcp, udp_only, none, not_judged };
+// What listens on this host at the service's very address and port.
+Socket find_socket(const ServiceDefinition& service,
+                   const std::string& node_address,
+                   const HostNetwork& network);
 
 }  // namespace agent::checks

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ctime>
 #include <fstream>
 #include <utility>
 
@@ -17,11 +18,34 @@ namespace {
 
 constexpr std::chrono::milliseconds reach_every{2'000};
 constexpr std::chrono::milliseconds reach_soon{25};  // also the age of a list of sockets at most
+constexpr std::chrono::milliseconds listeners_every{125};
 constexpr std::chrono::seconds refused_for{3};
+constexpr std::size_t reach_probes_max = 64;   // at the same time
 constexpr std::size_t reach_problems_max = 4;  // of each kind
 
 bool routes_to_loopback(const std::string& interface) {
     return std::ifstream("/proc/sys/net/ipv4/conf/" + interface + "/route_localnet").get() == '1';
+}
+
+std::chrono::nanoseconds used_thread_time() {
+    ::timespec time{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+// A reload leaves no line.
+void log_port(const std::string& id,
+              const registry::SeenPort& before,
+              const registry::SeenPort& now) {
+    const auto is_closed = [](const auto& seen) {
+        return seen.closed_ms != 0 && !seen.has_just_closed;
+    };
+    if (now.has_expired && !before.has_expired)
+        coord::logger("agent.checks")
+            .info("deregistered: ephemeral, and nothing listens service={}", id);
+    else if (is_closed(now) != is_closed(before))
+        coord::logger("agent.checks")
+            .info("port {} service={}", is_closed(now) ? "closed" : "open again", id);
 }
 
 }  // namespace
@@ -30,19 +54,32 @@ ReachWatch::ReachWatch(boost::asio::io_context& io,
                        registry::Registrar& registrar,
                        CheckRunner& runner,
                        ReachWatchOptions options)
-    : io_(io), registrar_(registrar), runner_(runner), options_(std::move(options)), timer_(io) {}
+    : io_(io),
+      registrar_(registrar),
+      runner_(runner),
+      options_(std::move(options)),
+      timer_(io),
+      listeners_timer_(io) {}
 
 void ReachWatch::start() {
     registrar_.on_registered([this] {
         const auto soon = std::chrono::steady_clock::now() + 4 * reach_soon;
-        if (!is_looking_ && timer_.expiry() > soon) look_after(4 * reach_soon);
+        if (probers_ == 0 && timer_.expiry() > soon) look_after(4 * reach_soon);
+        is_review_due_ = true;
+        if (listeners_timer_.expiry() > rests_until_) watch_listeners_at(rests_until_);
     });
+    // Before the registrar writes: a program may have died while no agent ran.
+    network();
+    watch_listeners();
+    if (!options_.watches_listeners)
+        for (const auto& [id, service] : registrar_.services()) registrar_.set_seen_port(id, {});
     look_after({});
 }
 
 void ReachWatch::stop() {
     is_stopped_ = true;
     timer_.cancel();
+    listeners_timer_.cancel();
 }
 
 void ReachWatch::tell(const std::string& id) {
@@ -55,16 +92,47 @@ void ReachWatch::tell(const std::string& id) {
     registrar_.set_unreachable(id, fault == faults_.end() ? std::string() : fault->second);
 }
 
-const HostNetwork& ReachWatch::network() {
-    if (std::chrono::steady_clock::now() - network_read_ < reach_soon) return network_;
-    network_ = {host::list_listeners(), net::list_own_addresses(), options_.lost_addresses()};
-    if (routes_to_loopback("all")) network_.routed_to_loopback.insert("all");
-    const auto* own = net::find_address(network_.addresses, registrar_.node().address);
-    if (own != nullptr && routes_to_loopback(own->interface))
-        network_.routed_to_loopback.insert(own->interface);
-    // Only now: with many sockets, the reading takes longer than `reach_soon`.
-    network_read_ = std::chrono::steady_clock::now();
-    return network_;
+void ReachWatch::read_tcp_listeners() {
+    auto listed = host::list_listeners(host::Transport::tcp);
+    tcp_error_ = listed ? coord::Error() : listed.error();
+    if (!listed) return;
+    tcp_read_ = {std::chrono::steady_clock::now(), options_.clock_ms()};
+    if (*listed == tcp_) return;
+    tcp_ = std::move(*listed);
+    index_listeners();
+}
+
+void ReachWatch::index_listeners() {
+    network_.listeners.clear();
+    for (const auto* list : {&tcp_, &udp_})
+        for (const auto& listener : *list) network_.listeners[listener.port].push_back(listener);
+    is_review_due_ = true;
+}
+
+const HostNetwork* ReachWatch::network() {
+    if (std::chrono::steady_clock::now() - network_read_ >= reach_soon) {
+        read_tcp_listeners();
+        auto udp = host::list_listeners(host::Transport::udp);
+        udp_error_ = udp ? coord::Error() : udp.error();
+        if (udp && *udp != udp_) {
+            udp_ = std::move(*udp);
+            index_listeners();
+        }
+        auto addresses = net::list_own_addresses();
+        if (!addresses.empty() && addresses != network_.addresses) {
+            network_.addresses = std::move(addresses);
+            is_review_due_ = true;
+        }
+        network_.lost = options_.lost_addresses();
+        auto& routed = network_.routed_to_loopback;
+        routed.clear();
+        if (routes_to_loopback("all")) routed.insert("all");
+        const auto* own = net::find_address(network_.addresses, registrar_.node().address);
+        if (own != nullptr && routes_to_loopback(own->interface)) routed.insert(own->interface);
+        // Only now: with many sockets, the reading takes longer than `reach_soon`.
+        network_read_ = std::chrono::steady_clock::now();
+    }
+    return tcp_error_ || udp_error_ ? nullptr : &network_;
 }
 
 coord::Task<bool> ReachWatch::accepts(net::HostPort at) {
@@ -77,13 +145,51 @@ coord::Task<bool> ReachWatch::accepts(net::HostPort at) {
     co_return result.status.health == Health::passing;
 }
 
+// ---- ports that close
+
+void ReachWatch::watch_listeners_at(Time time) {
+    if (is_stopped_ || !options_.watches_listeners) return;
+    listeners_timer_.expires_at(time);
+    listeners_timer_.async_wait([this](const auto& cancelled) {
+        if (!cancelled && !is_stopped_) watch_listeners();
+    });
+}
+
+// However many sockets there are, this takes 5 % of the thread's time at most, and a quarter while
+// they change.
+void ReachWatch::watch_listeners() {
+    using std::chrono::nanoseconds;
+    const auto before = used_thread_time();
+    if (!registrar_.services().empty()) read_tcp_listeners();
+    const auto cost = used_thread_time() - before;
+    const bool is_idle = !is_review_due_;
+    review_ports();
+    const auto now = std::chrono::steady_clock::now();
+    rests_until_ = now + std::max<nanoseconds>(reach_soon, 3 * (used_thread_time() - before));
+    if (registrar_.services().empty()) return watch_listeners_at(Time::max());
+    const auto regular = now + std::max<nanoseconds>(listeners_every, (is_idle ? 20 : 0) * cost);
+    const auto next = tcp_error_ ? regular : std::min(regular, closed_ports_.due());
+    watch_listeners_at(std::max(next, rests_until_));
+}
+
+void ReachWatch::review_ports() {
+    if (!options_.watches_listeners || tcp_error_) return;
+    if (!std::exchange(is_review_due_, false) && tcp_read_.now < closed_ports_.due()) return;
+    const auto& services = registrar_.services();
+    for (const auto& [id, seen] :
+         closed_ports_.review(services, registrar_.node().address, network_, tcp_read_)) {
+        log_port(id, services.at(id).seen_port, seen);
+        registrar_.set_seen_port(id, seen);
+    }
+}
+
 // ---- all instances
 
 void ReachWatch::look_after(std::chrono::milliseconds pause) {
     if (is_stopped_) return;
     timer_.expires_after(pause);
     timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled && !std::exchange(is_looking_, true)) coord::spawn(io_, "reach", look());
+        if (!cancelled && !is_stopped_ && probers_ == 0) look();
     });
 }
 
@@ -99,7 +205,7 @@ std::map<std::string, Reach> ReachWatch::find_suspects() {
     if (registrar_.services().empty()) return suspects;
     const auto& node = registrar_.node().address;
     const bool has_other_hosts = !distant_hosts_.empty() || !net::is_loopback_host(node);
-    const auto& now = network();
+    const auto& now = network_;
     for (const auto& [id, local] : registrar_.services()) {
         const auto& service = local.definition;
         const auto at = published_at(service, node);
@@ -121,49 +227,62 @@ std::map<std::string, Reach> ReachWatch::find_suspects() {
         auto reach = judge_reach(service, node, now);
         if (reach.listening == Listening::there) seen_open_.insert(at.port);
         // A unit that starts may not listen yet. If it listens elsewhere, waiting does not help.
-        const bool is_closed =
-            reach.listening == Listening::nowhere && must_listen && !starts_.contains(id);
+        const bool is_closed = reach.listening == Listening::nowhere && must_listen &&
+                               !starts_.contains(id) && !local.seen_port.was_open;
         if (is_closed || reach.listening == Listening::not_there) suspects[id] = std::move(reach);
     }
     return suspects;
 }
 
-coord::Task<void> ReachWatch::look() {
-    const auto suspects = find_suspects();
-    auto earlier = std::exchange(attempts_, {});
+void ReachWatch::look() {
+    if (!registrar_.services().empty() && network() == nullptr) return look_after(reach_every);
+    suspects_ = find_suspects();
+    earlier_attempts_ = std::exchange(attempts_, {});
     std::vector<std::string> well;
     for (const auto& [id, why] : faults_)
-        if (!suspects.contains(id)) well.push_back(id);
+        if (!suspects_.contains(id)) well.push_back(id);
     for (const auto& id : well) {
         faults_.erase(id);
         tell(id);
     }
-    std::erase_if(silent_, [&](const auto& id) { return !suspects.contains(id); });
-    for (const auto& [id, reach] : suspects) {
-        const auto& why = reach.why;
-        const auto service = registrar_.services().find(id);
-        if (is_stopped_ || service == registrar_.services().end()) continue;
+    std::erase_if(silent_, [&](const auto& id) { return !suspects_.contains(id); });
+    probers_ = std::min(suspects_.size(), reach_probes_max);
+    if (probers_ == 0) return look_after(reach_every);
+    for (auto left = probers_; left > 0; --left) coord::spawn(io_, "reach", try_suspects());
+}
+
+coord::Task<void> ReachWatch::try_suspects() {
+    while (!suspects_.empty() && !is_stopped_) {
+        const auto suspect = suspects_.extract(suspects_.begin());
+        const auto service = registrar_.services().find(suspect.key());
+        if (service == registrar_.services().end()) continue;
         const auto at = published_at(service->second.definition, registrar_.node().address);
-        const auto key = net::format(at) + why;
-        auto& attempt = earlier[key];
+        const auto key = net::format(at) + suspect.mapped().why;
+        auto attempt = earlier_attempts_[key];
         const auto now = std::chrono::steady_clock::now();
         if (!attempt.is_accepted && (attempt.at == Time() || now - attempt.at >= refused_for)) {
             attempt.at = now;
             attempt.is_accepted = co_await accepts(at);
         }
-        attempts_[key] = attempt;
-        const bool is_in_doubt =
-            reach.listening == Listening::nowhere && !seen_open_.contains(at.port);
-        silent_.erase(id);
-        if (is_in_doubt && !attempt.is_accepted) silent_.insert(id);
-        if (attempt.is_accepted || is_in_doubt)
-            faults_.erase(id);
-        else if (faults_.insert_or_assign(id, why).second)
-            coord::logger("agent.checks").warn("cannot be reached service={} why=\"{}\"", id, why);
-        tell(id);
+        attempts_[key] = earlier_attempts_[key] = attempt;
+        judge_suspect(suspect.key(), suspect.mapped(), at.port, attempt.is_accepted);
     }
-    is_looking_ = false;
-    look_after(reach_every);
+    if (--probers_ == 0) look_after(reach_every);
+}
+
+void ReachWatch::judge_suspect(const std::string& id,
+                               const Reach& reach,
+                               std::uint16_t port,
+                               bool is_accepted) {
+    const bool is_in_doubt = reach.listening == Listening::nowhere && !seen_open_.contains(port);
+    silent_.erase(id);
+    if (is_in_doubt && !is_accepted) silent_.insert(id);
+    if (is_accepted || is_in_doubt)
+        faults_.erase(id);
+    else if (faults_.insert_or_assign(id, reach.why).second)
+        coord::logger("agent.checks")
+            .warn("cannot be reached service={} why=\"{}\"", id, reach.why);
+    tell(id);
 }
 
 // ---- the start of a unit
@@ -198,6 +317,7 @@ coord::Task<void> ReachWatch::follow_start(std::string id, Time since) {
         starts_[id].why = std::move(why);
         tell(id);
     }
+    review_ports();  // Otherwise its port would count as closed for another moment.
     starts_.erase(id);
     faults_.erase(id);
     tell(id);
@@ -207,7 +327,10 @@ coord::Task<std::string> ReachWatch::find_listener_fault(std::string id, bool is
     const auto found = registrar_.services().find(id);
     if (found == registrar_.services().end()) co_return std::string();
     const auto at = published_at(found->second.definition, registrar_.node().address);
-    const auto reach = judge_reach(found->second.definition, registrar_.node().address, network());
+    // Without a list, only a connection tells.
+    auto reach = Reach{Listening::unknown};
+    if (const auto* now = network())
+        reach = judge_reach(found->second.definition, registrar_.node().address, *now);
     bool is_open = reach.listening == Listening::there;
     if (!is_open) is_open = co_await accepts(at);
     const bool is_here = reach.listening != Listening::unknown;
@@ -258,6 +381,14 @@ void ReachWatch::publish(const catalog::Publication& publication) {
 
 Problems ReachWatch::problems() const {
     auto problems = on_loopback_;
+    if (const auto error = tcp_error_ ? tcp_error_ : udp_error_;
+        error && !registrar_.services().empty())
+        problems.push_back({.name = "listeners_unknown",
+                            .text = "it cannot see which programs listen: the kernel does not "
+                                    "list its sockets: " +
+                                    error.message(),
+                            .severity = Severity::notice,
+                            .next_here = "ss -tuln"});
     for (const auto& id : silent_) {
         const auto found = registrar_.services().find(id);
         if (found == registrar_.services().end()) continue;

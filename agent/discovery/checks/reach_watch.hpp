@@ -1,17 +1,21 @@
 #pragma once
 // Keeps an instance out of the answers while its clients could not reach it.
 //
-// Fed by:  the kernel's list of sockets, every two seconds; DeclaredServices, when a unit starts.
+// Fed by:  the kernel's list of TCP listeners, eight times a second; its UDP sockets and addresses,
+//          every two seconds; DeclaredServices, when a unit starts.
 // Read by: Registrar, which gives the instance a critical check with the reason.
 // Thread:  agent.
-// Holds:   an instance that accepts a connection at its published address is not out, whatever the
-//          list says: NAT leads there. After its unit has started, an instance is out until it
-//          listens and each of its checks has a new result. If its port has never been seen open,
-//          it is out for `patience` only, and is a problem then: NAT may work for other hosts alone.
+// Holds:   an instance that was seen listening here is out while it does not: see ClosedPorts. Any
+//          other is not out if it accepts a connection at its published address, whatever the list
+//          says: NAT leads there. After its unit has started, an instance is out until it listens
+//          and each of its checks has a new result. If its port has never been seen open, it is out
+//          for `patience` only, and is a problem then: NAT may work for other hosts alone.
+// Fails:   while the kernel gives no list, all verdicts stay, and that is a problem.
 
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/checks/closed_ports.hpp"
 #include "agent/discovery/checks/reach.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/async.hpp"
@@ -31,6 +35,8 @@ namespace agent::checks {
 
 struct ReachWatchOptions {
     std::function<std::vector<std::string>()> lost_addresses;
+    std::function<std::int64_t()> clock_ms;  // since 1970
+    bool watches_listeners = true;
     std::chrono::milliseconds patience{60'000};
 };
 
@@ -60,11 +66,20 @@ private:
         bool is_accepted = false;
     };
 
+    void read_tcp_listeners();
+    void index_listeners();
+    void watch_listeners_at(Time time);
+    void watch_listeners();
+    void review_ports();
     void look_after(std::chrono::milliseconds pause);
-    coord::Task<void> look();
+    void look();
+    coord::Task<void> try_suspects();
+    void
+    judge_suspect(const std::string& id, const Reach& reach, std::uint16_t port, bool is_accepted);
     [[nodiscard]] bool is_unit_active(const std::string& id) const;
     std::map<std::string, Reach> find_suspects();
-    const HostNetwork& network();
+    // Returns null if the kernel gives no list.
+    const HostNetwork* network();
     coord::Task<bool> accepts(net::HostPort at);
     coord::Task<void> follow_start(std::string id, Time since);
     coord::Task<std::string> find_listener_fault(std::string id, bool is_patient);
@@ -76,17 +91,29 @@ private:
     CheckRunner& runner_;
     const ReachWatchOptions options_;
     boost::asio::steady_timer timer_;
+    boost::asio::steady_timer listeners_timer_;
+    std::vector<host::Listener> tcp_;
+    std::vector<host::Listener> udp_;
+    ClosedPorts::Moment tcp_read_;
+    coord::Error tcp_error_;  // of the last reading
+    coord::Error udp_error_;
     HostNetwork network_;
     Time network_read_;
+    ClosedPorts closed_ports_;
+    bool is_review_due_ = true;          // the network or the services have changed
+    Time rests_until_;                   // no list is read for a registration or a deadline before
     std::set<std::uint16_t> seen_open_;  // ports of services
     // By service id.
     std::map<std::string, Start> starts_;
     std::map<std::string, std::string> faults_;
-    std::set<std::string> silent_;             // they are answered, but nothing listens
-    std::map<std::string, Attempt> attempts_;  // by fault
+    std::set<std::string> silent_;           // they are answered, but nothing listens
+    std::map<std::string, Reach> suspects_;  // those that this look has not tried yet
+    // By fault: of this look, and of the last one.
+    std::map<std::string, Attempt> attempts_;
+    std::map<std::string, Attempt> earlier_attempts_;
     Problems on_loopback_;
     std::set<std::string> distant_hosts_;  // a few; only while this host publishes loopback
-    bool is_looking_ = false;
+    std::size_t probers_ = 0;              // running try_suspects()
     bool is_stopped_ = false;
 };
 

@@ -50,6 +50,11 @@ std::string encode(const LocalService& service, const std::optional<Drain>& drai
     out["registeredMs"] = service.registered_ms;
     if (!service.owner.user.empty()) out["ownerUser"] = service.owner.user;
     if (!service.owner.unit.empty()) out["ownerUnit"] = service.owner.unit;
+    const auto& seen = service.seen_port;
+    if (seen.was_open) out["portWasOpen"] = true;
+    if (seen.closed_ms != 0 && !seen.has_just_closed) out["portClosedMs"] = seen.closed_ms;
+    if (seen.renewed_ms != 0) out["renewedMs"] = seen.renewed_ms;
+    if (seen.has_expired) out["expired"] = true;
     if (drain) out["maintenance"] = maintenance_json(*drain);  // For the first release.
     return json::serialize(out);
 }
@@ -70,6 +75,10 @@ Parsed<SavedService> decode_service(std::string_view json) {
     service.source = read_source(in);
     service.registered_ms = in.number("registeredMs");
     service.owner = {in.text("ownerUser"), in.text("ownerUnit")};
+    service.seen_port = {.was_open = in.flag("portWasOpen", false),
+                         .closed_ms = in.number("portClosedMs"),
+                         .renewed_ms = in.number("renewedMs"),
+                         .has_expired = in.flag("expired", false)};
     mend_addresses(service.definition);
     // Earlier releases accepted any address.
     const bool is_address_valid = find_address_fault(service.definition).empty();

@@ -23,11 +23,24 @@ struct Owner {
     bool operator==(const Owner&) const = default;
 };
 
+// What the agent has seen of a service's address and TCP port: see checks/closed_ports.
+struct SeenPort {
+    bool was_open = false;
+    std::int64_t closed_ms = 0;    // since when nothing listens; 0: something does, or never did
+    bool has_just_closed = false;  // it may be a reload; the file does not keep such a closing
+    // These are for ephemeral services.
+    std::int64_t renewed_ms = 0;  // when it was last registered; 0: it has listened since
+    bool has_expired = false;     // a file or a unit still declares it, but it has no znode
+
+    bool operator==(const SeenPort&) const = default;
+};
+
 struct LocalService {
     ServiceDefinition definition;  // without its checks
     Source source = Source::api;
     std::int64_t registered_ms = 0;
     Owner owner = {};  // who registered it last
+    SeenPort seen_port = {};
 
     // Always false for services that files or units declare: their authors own them.
     [[nodiscard]] bool belongs_to(const Owner& caller) const;

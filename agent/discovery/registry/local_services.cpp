@@ -8,6 +8,9 @@
 #include "agent/discovery/registry/local_services_file.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
 
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cassert>
 #include <stdexcept>
@@ -46,7 +49,7 @@ std::string find_reason(const std::map<std::string, std::string>& reasons,
 }
 
 Check failed_check(std::string_view prefix,
-                   const char* name,
+                   std::string_view name,
                    const std::string& service_id,
                    std::string reason) {
     Check check;
@@ -55,6 +58,16 @@ Check failed_check(std::string_view prefix,
     check.definition.service_id = service_id;
     check.status = {Health::critical, std::move(reason)};
     return check;
+}
+
+Check closed_port_check(const LocalService& service) {
+    const auto& seen = service.seen_port;
+    return failed_check(reach_check_prefix,
+                        seen.has_just_closed ? just_closed_name : closed_name,
+                        service.definition.id,
+                        fmt::format("nothing listens on port {} since {:%F %T} UTC",
+                                    service.definition.port,
+                                    fmt::gmtime(seen.closed_ms / 1000)));
 }
 
 // Collects why entries of the configuration were rejected, one line each.
@@ -154,7 +167,9 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     auto& [id, local] = *found;
     if (is_new) local.registered_ms = now_ms;
     if (is_new) count(id, 1, 0);
-    if (!is_new && local.definition == service && local.source == source) return;
+    const bool is_same = !is_new && local.definition == service && local.source == source;
+    if (!is_same || source == Source::api) renew(local, service, now_ms);
+    if (is_same) return;
     if (!is_new && local.definition.name != service.name) leave(path_of(local));
     local.definition = std::move(service);
     local.source = source;
@@ -163,6 +178,17 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     confirm_gone(path);  // It should exist after all.
     changes_.keys.insert(to_key(service_key, id));
     touch_owner(id);
+}
+
+// A program may register before it listens, also when it restarts.
+void Registrations::renew(LocalService& local,
+                          const ServiceDefinition& service,
+                          std::int64_t now_ms) {
+    const auto& before = local.definition;
+    if (before.address != service.address || before.port != service.port) local.seen_port = {};
+    local.seen_port.has_expired = false;
+    local.seen_port.renewed_ms = service.ephemeral ? now_ms : 0;
+    if (service.ephemeral) changes_.keys.insert(to_key(service_key, service.id));
 }
 
 Verdict Registrations::refuse_user(const ServiceDefinition& service, const Owner& owner) const {
@@ -431,6 +457,16 @@ void Registrations::set_unreachable(const std::string& id,
     touch_owner(id);
 }
 
+void Registrations::set_seen_port(const std::string& id, SeenPort seen) {
+    auto& service = services_.at(id);
+    const auto saved = encode(service, std::nullopt);
+    const auto before = std::exchange(service.seen_port, seen);
+    if (encode(service, std::nullopt) != saved) changes_.keys.insert(to_key(service_key, id));
+    if (before.closed_ms != seen.closed_ms || before.has_just_closed != seen.has_just_closed ||
+        before.has_expired != seen.has_expired)
+        touch_owner(id);
+}
+
 void Registrations::move_from(const std::string& former) {
     for (const auto& [id, local] : services_) {
         if (local.source != Source::api) continue;
@@ -547,6 +583,8 @@ InstanceRecord Registrations::instance(const LocalService& service) const {
             failed_check("_service_files:", "Files", record.service.id, std::move(reason)));
     if (const auto found = unreachable_.find(record.service.id); found != unreachable_.end())
         record.checks.push_back(found->second);
+    else if (service.seen_port.closed_ms != 0)
+        record.checks.push_back(closed_port_check(service));
     return record;
 }
 
@@ -581,7 +619,9 @@ std::optional<std::string> Registrations::znode(const std::string& path) {
     const auto found = service_at_.find(path);
     if (found == service_at_.end()) return std::nullopt;
     mark_published(found->second);
-    return encode(for_others(instance(services_.at(found->second))), &node_);
+    const auto& service = services_.at(found->second);
+    if (service.seen_port.has_expired) return std::nullopt;
+    return encode(for_others(instance(service)), &node_);
 }
 
 void Registrations::mark_published(const std::string& service_id) {

@@ -102,6 +102,9 @@ public:
     void set_unreachable(const std::string& id,
                          std::string reason,
                          std::chrono::milliseconds start_period = {});
+    // While its port is closed, the service has a critical check, unless set_unreachable() has given
+    // it one. A new address or port starts with nothing seen.
+    void set_seen_port(const std::string& id, SeenPort seen);
     // Replaces the host's former address in the services and checks that the API has registered.
     void move_from(const std::string& former);
     // Replaces everything that files declared before. A rejected entry stays as it was; the others
@@ -159,6 +162,7 @@ private:
     [[nodiscard]] bool has_room_for(const ServiceDefinition& service) const;
     [[nodiscard]] Verdict refuse_check(const CheckDefinition& check) const;
     void store_service(ServiceDefinition service, Source source, std::int64_t now_ms);
+    void renew(LocalService& local, const ServiceDefinition& service, std::int64_t now_ms);
     void store_check(CheckDefinition check, std::int64_t now_ms);
     void erase_service(const std::string& id);
     void erase_check(const std::string& id);

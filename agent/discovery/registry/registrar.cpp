@@ -625,6 +625,20 @@ void Registrar::set_unreachable(const std::string& id,
     state_->apply();
 }
 
+void Registrar::set_seen_port(const std::string& id, SeenPort seen) {
+    auto& registrations = state_->registrations;
+    const auto& service = services().at(id);
+    const bool expires = seen.has_expired && !service.seen_port.has_expired;
+    if (expires && !drained().host && !drained().find(id))
+        report_failure(id,
+                       "nothing listened on its port " + std::to_string(service.definition.port));
+    if (expires && service.source == Source::api)
+        registrations.remove_service(id);
+    else
+        registrations.set_seen_port(id, seen);
+    state_->apply();
+}
+
 void Registrar::on_registered(std::function<void()> told) { state_->registered = std::move(told); }
 
 std::set<std::string> Registrar::checks_of(const std::string& service_id) const {

@@ -125,6 +125,9 @@ public:
     void set_unreachable(const std::string& id,
                          std::string reason,
                          std::chrono::milliseconds start_period = {});
+    // The service must be registered. One that has expired is deregistered, but keeps its drain. If
+    // a file or a unit declares it, only its znode is removed.
+    void set_seen_port(const std::string& id, SeenPort seen);
 
     // Called when services have been registered.
     void on_registered(std::function<void()> told);

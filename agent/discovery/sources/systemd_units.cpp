@@ -106,7 +106,7 @@ void SystemdUnits::look_for_ports() {
         });
         if (!without_container_.empty()) {
             std::erase_if(without_container_, [this, ports = host::open_ports()](const auto& unit) {
-                return followed_.take_open_ports(unit, ports);
+                return ports && followed_.take_open_ports(unit, *ports);
             });
         }
         if (!without_port_.empty() || !without_container_.empty()) look_for_ports();

@@ -48,8 +48,12 @@ Cause diagnose_reach(const Sighting& own, const Outside& outside, const std::str
     const auto saw = [&](const std::string& more) { return join_texts(check, "; ", more); };
     // The instance's own agent has seen where it listens.
     const auto of_reach = "check " + std::string(reach_check_prefix) + own.instance + ": ";
-    if (check.starts_with(of_reach)) return {port_blocked, check.substr(of_reach.size())};
     const bool runs = own.process == Process::runs;
+    if (check.starts_with(of_reach)) {
+        auto why = check.substr(of_reach.size());
+        const bool may_have_ended = !runs && why.starts_with("nothing listens");
+        return {may_have_ended ? check_failed : port_blocked, std::move(why)};
+    }
     if (own.port == Port::refused && runs)
         return {port_blocked, saw("its process runs, but " + describe_port(own))};
     if (own.port == Port::refused) return {check_failed, check};

@@ -28,7 +28,8 @@ std::string complaint_of(const std::vector<Check>& checks) {
 bool is_ill(const InstanceView& instance) {
     return instance.health == Health::critical && instance.record.health() == Health::critical &&
            !instance.draining && !instance.maintenance && instance.hold == catalog::Hold::none &&
-           instance.node != nullptr && !instance.record.external();
+           instance.node != nullptr && !instance.record.external() &&
+           lasting_health(instance.record.checks()) == Health::critical;
 }
 
 // FNV-1a, so that agents of all builds agree. The last step spreads names that differ at their end.

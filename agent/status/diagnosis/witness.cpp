@@ -200,10 +200,10 @@ struct Witness::State : std::enable_shared_from_this<State> {
             asio::steady_timer moment(io, accepted_within);
             co_await moment.async_wait(coord::use_tuple);
         }
-        if (tried.port == Port::refused)
-            saw.is_port_unused = !host::open_ports().contains(at.port);
-        else
+        if (tried.port != Port::refused)
             saw.has_queue = host::waiting_connections(at.port) > 0;
+        else if (const auto ports = host::open_ports())
+            saw.is_port_unused = !ports->contains(at.port);
         // The service may use UDP. So a closed TCP port counts only if a failed check uses it.
         if (tried.port != Port::open && !saw.has_queue && !saw.is_port_checked) co_return;
         saw.port = tried.port;

@@ -48,21 +48,37 @@ const std::vector<Check>& node_checks(const InstanceView& instance) {
     return instance.node ? instance.node->record.checks : none;
 }
 
+// A port that closes for a moment, as at a reload, leaves no entry.
+std::vector<Check> lasting_checks(const InstanceView& instance) {
+    auto checks = instance.record.checks();
+    std::erase_if(checks, is_port_just_closed);
+    return checks;
+}
+
+Health journal_health(const InstanceView& instance) {
+    if (instance.record.health() != Health::critical) return instance.health;
+    const auto checks = instance.record.checks();
+    if (std::none_of(checks.begin(), checks.end(), is_port_just_closed)) return instance.health;
+    return std::max(lasting_health(checks), lasting_health(node_checks(instance)));
+}
+
 std::string why_health(const InstanceView& before, const InstanceView& after) {
-    const auto had = before.record.checks();
-    const auto has = after.record.checks();
+    const auto had = lasting_checks(before);
+    const auto has = lasting_checks(after);
     const auto* own = culprit(had, has, after.health);
     const auto* of_node = culprit(node_checks(before), node_checks(after), after.health);
     if (own == nullptr || (of_node != nullptr && own->status.health != after.health)) own = of_node;
     if (own != nullptr) return catalog::describe(*own);
-    if (had.size() > has.size()) return "a check was removed";
+    if (had.size() > has.size())
+        return is_of_closed_port(had.back().definition) ? "it listens again"
+                                                        : "a check was removed";
     return after.node ? "" : "its node is not known";
 }
 
 // "passing", "draining", …
 std::string_view state_of(const InstanceView& instance) {
     if (instance.maintenance) return "maintenance";
-    return instance.draining ? "draining" : format(instance.health);
+    return instance.draining ? "draining" : format(journal_health(instance));
 }
 
 std::string why_state(const InstanceView& before, const InstanceView& after) {
@@ -99,7 +115,10 @@ std::string why_registered(const InstanceView& instance) {
                                                               : "through the catalog";
 }
 
-bool are_defined_alike(const std::vector<Check>& before, const std::vector<Check>& after) {
+// The check of a closed port is a state, not a definition.
+bool are_defined_alike(std::vector<Check> before, std::vector<Check> after) {
+    for (auto* checks : {&before, &after})
+        std::erase_if(*checks, [](const Check& one) { return is_of_closed_port(one.definition); });
     const auto is_alike = [](const Check& x, const Check& y) {
         return x.definition == y.definition;
     };

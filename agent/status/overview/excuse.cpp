@@ -19,7 +19,8 @@ std::int64_t end_of_start(const catalog::InstanceView& instance) {
     for (const auto& [check, status] : instance.record.checks()) {
         if (status.health != Health::critical) continue;
         // A program or a unit that reports a failure does not start.
-        if (!is_polled(check.kind) && !status.output.empty() && !awaits_start(check)) return 0;
+        const bool may_listen_soon = awaits_start(check) || is_of_closed_port(check);
+        if (!is_polled(check.kind) && !status.output.empty() && !may_listen_soon) return 0;
         const auto next_result = std::min(check.interval + check.ttl, first_result_within);
         lasts = std::max({lasts, milliseconds(start_lasts_min), check.start_period + next_result});
     }

@@ -39,8 +39,11 @@ void note_definitions(Expectation& record, Registered instances) {
 }
 
 // A service lives from its first registration for as long as an instance is not critical.
+// Ephemeral instances come and go, so they do not establish it.
 void note_age(Expectation& record, Registered instances, std::int64_t now_ms) {
-    if (record.is_established) return;
+    const bool is_ephemeral = std::all_of(
+        instances.begin(), instances.end(), [](const auto& one) { return one.record.ephemeral(); });
+    if (record.is_established && !is_ephemeral) return;
     if (record.since_ms == 0 || record.ended_ms != 0) {
         record.since_ms = now_ms;
         for (const auto& instance : instances) {
@@ -48,10 +51,11 @@ void note_age(Expectation& record, Registered instances, std::int64_t now_ms) {
             if (registered_ms > 0) record.since_ms = std::min(record.since_ms, registered_ms);
         }
     }
-    record.is_established = std::any_of(instances.begin(), instances.end(), [&](const auto& one) {
-        const auto until_ms = one.health == Health::critical ? one.since_ms : now_ms;
-        return std::chrono::milliseconds(until_ms - record.since_ms) >= established_after;
-    });
+    record.is_established =
+        !is_ephemeral && std::any_of(instances.begin(), instances.end(), [&](const auto& one) {
+            const auto until_ms = one.health == Health::critical ? one.since_ms : now_ms;
+            return std::chrono::milliseconds(until_ms - record.since_ms) >= established_after;
+        });
 }
 
 void note_instances(Expectation& record, Registered instances, std::int64_t now_ms) {

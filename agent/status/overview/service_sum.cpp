@@ -69,6 +69,8 @@ std::size_t count_serving(const catalog::ServiceView& service, catalog::Question
 // A start that listens at the wrong address is not slow: it has failed.
 bool may_still_start(const InstanceView& instance) {
     const auto checks = instance.record.checks();
+    const bool may_reload = std::any_of(checks.begin(), checks.end(), is_port_just_closed);
+    if (may_reload && lasting_health(checks) != Health::critical) return true;
     return instance.is_starting &&
            std::none_of(checks.begin(), checks.end(), [](const Check& check) {
                return check.definition.id.starts_with(reach_check_prefix) &&

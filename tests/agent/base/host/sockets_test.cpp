@@ -6,8 +6,10 @@
 #include <boost/asio/ip/v6_only.hpp>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <string>
 #include <unistd.h>
 
@@ -140,11 +142,35 @@ TEST(OpenPorts, of_both_protocols_are_found_and_connections_are_none) {
     tcp::socket client(io);
     client.connect(server.local_endpoint());
 
-    const auto ports = open_ports();
+    const auto ports = open_ports().value();
 
     EXPECT_TRUE(ports.contains(server.local_endpoint().port()));
     EXPECT_TRUE(ports.contains(resolver.local_endpoint().port()));
     EXPECT_FALSE(ports.contains(client.local_endpoint().port()));
+}
+
+TEST(UdpTable, has_the_sockets_that_the_dump_has) {
+    using boost::asio::ip::udp;
+    boost::asio::io_context io;
+    const udp::socket v4(io, {boost::asio::ip::address_v4::loopback(), 0});
+    const udp::socket v6(io, {boost::asio::ip::address_v6::loopback(), 0});
+    udp::socket client(io);
+    client.connect(v4.local_endpoint());
+    const auto count = [](const std::vector<Listener>& all, const udp::socket& socket) {
+        const auto at = socket.local_endpoint();
+        return std::ranges::count(all, Listener{at.address(), false, at.port(), false});
+    };
+    std::ifstream v4_table("/proc/net/udp");
+    std::ifstream v6_table("/proc/net/udp6");
+    std::istringstream damaged("1: 0100007F 0 07\n2: 01:35 0 07\n\n3:");
+
+    const auto of_v4 = parse_udp_table(v4_table);
+
+    EXPECT_EQ(count(list_listeners(Transport::udp).value(), v4), 1);
+    EXPECT_EQ(count(of_v4, v4), 1);
+    EXPECT_EQ(count(of_v4, client), 0);
+    EXPECT_EQ(count(parse_udp_table(v6_table), v6), 1);
+    EXPECT_TRUE(parse_udp_table(damaged).empty());
 }
 
 TEST(ListeningPorts, an_unknown_control_group_has_none) {
