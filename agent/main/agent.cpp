@@ -104,6 +104,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         jobs_.publish(*restored_);
         if (stands_for_master()) hosts_.publish(*restored_);
         if (stands_for_master()) services_.publish(*restored_);
+        if (stands_for_master()) address_keeper_.publish(*restored_);
         observation_.restore(*restored_);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
@@ -155,6 +156,8 @@ void Agent::list_parts() {
         [this](auto name) { return catalog_.find_node(name); },
         config_.node_id.empty() ? [this] { data_.forget_node_id(); } : std::function<void()>());
     parts_.add(name_links_);
+    parts_.add(addresses_);
+    if (stands_for_master()) parts_.add(address_keeper_);
 
     parts_.make<host::CoreSession>(
         client_,
@@ -278,6 +281,18 @@ NodeRecord Agent::know_core() {
     return node_;
 }
 
+connections::AddressStoreOptions Agent::address_options() {
+    connections::AddressStoreOptions options{config_.connections,
+                                             config_.data_dir / "virtual-addresses",
+                                             core_.ensemble(),
+                                             [this] { return everything(); }};
+    if (!following_) return options;
+    options.origin += " " + jobs::boot_id();  // After a reboot, no program has an address.
+    options.always = config_.catalog.always;
+    options.follow = [this](std::string service) { return following_->read(std::move(service)); };
+    return options;
+}
+
 overview::HostKeeperOptions Agent::host_keeper_options() {
     overview::HostKeeperOptions options{.clock_ms = [this] { return clock_.now_ms(); }};
     if (core_.is_embedded()) options.list_servers = [this] { return core_.list_servers(); };
@@ -360,8 +375,11 @@ std::unique_ptr<following::Following> Agent::make_following() {
             return reply.status != 200;
         });
     };
+    const auto is_kept = [this](const auto& service) { return addresses_.was_asked(service); };
     return std::make_unique<following::Following>(
-        io_, catalog_, following::FollowingOptions{config_.catalog, node_.name, own_services, ask});
+        io_,
+        catalog_,
+        following::FollowingOptions{config_.catalog, node_.name, own_services, ask, is_kept});
 }
 
 // No other agent can join this one's core.

@@ -25,6 +25,7 @@
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/checks/reach_watch.hpp"
+#include "agent/discovery/connections/address_keeper.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
@@ -89,6 +90,7 @@ private:
     [[nodiscard]] catalog::CatalogKeeperOptions keeper_options();
     std::shared_ptr<const catalog::Publication> answer_from_file();
     NodeRecord know_core();
+    [[nodiscard]] connections::AddressStoreOptions address_options();
     [[nodiscard]] overview::HostKeeperOptions host_keeper_options();
     [[nodiscard]] overview::StuckMasterOptions stuck_master_options();
     alerts::MajorityWatchOptions majority_options();
@@ -155,6 +157,9 @@ private:
     overview::HostKeeper hosts_{client_, bulletins_, host_keeper_options()};
     expectations::ExpectationStore expectations_{client_, follows_all()};
     overview::ServiceKeeper services_{client_, expectations_, {[this] { return clock_.now_ms(); }}};
+    connections::AddressStore addresses_{client_, disk_, address_options()};
+    connections::AddressKeeper address_keeper_{
+        client_, addresses_, [this] { return clock_.now_ms(); }};
     Observation observation_{surroundings()};
     jobs::JobEngine jobs_{client_, catalog_, job_engine_options()};
     Master master_{client_,
@@ -163,6 +168,7 @@ private:
                    bulletins_,
                    hosts_,
                    services_,
+                   address_keeper_,
                    observation_,
                    jobs_,
                    acl_};

@@ -56,6 +56,7 @@ NodeRecord node_record(const config::Config& config, const std::string& id) {
     node.zone = config.zone;
     node.meta = config.meta;
     node.version = roster_version;
+    if (config.connections.is_virtual) node.virtual_range = net::format(config.connections.range);
     return node;
 }
 

@@ -7,6 +7,8 @@
 #include "agent/cluster/authority/founding.hpp"
 #include "agent/cluster/authority/invitation.hpp"
 #include "agent/cluster/keys/kv.hpp"
+#include "agent/discovery/connections/saved_addresses.hpp"
+#include "agent/discovery/connections/virtual_address.hpp"
 #include "agent/discovery/expectations/failures.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
@@ -131,6 +133,9 @@ void show_overview(std::string_view lines) {
         if (const auto report = agent::diagnosis::decode_report(line).value)
             reports[host] = std::make_shared<const agent::diagnosis::Report>(*report);
         if (const auto record = overview::decode_host(line).value) records[host] = *record;
+        std::ignore = agent::connections::decode_address(line);
+        std::ignore = agent::connections::decode_counter(line);
+        std::ignore = agent::connections::decode_saved_addresses(line);
         std::ignore = agent::expectations::decode_failures(host, line);
         if (const auto record = agent::expectations::decode_expectation(line).value)
             overview::review(*record, {}, now_ms);

@@ -134,6 +134,7 @@ struct NodeRecord {
     // Whether its agent reads /roster/drained. Agents of the first release do not.
     bool follows_drains = true;
     bool follows_asked = false;  // its agent knows only the services that the host asks for
+    std::string virtual_range;   // connections.range, if its agent wants virtual addresses
 
     bool operator==(const NodeRecord&) const = default;
 };
@@ -232,6 +233,7 @@ constexpr auto fields_of(const NodeRecord*) {
         Field{&NodeRecord::leaving, {.znode = "leaving"}},
         Field{&NodeRecord::conditions, {.znode = "conditions"}},
         Field{&NodeRecord::follows_asked, {.znode = "followsAsked"}},
+        Field{&NodeRecord::virtual_range, {.znode = "virtualRange"}, {.optional = true}},
     };
 }
 // clang-format on

@@ -50,8 +50,15 @@ struct Place {
     // Only servers may write these, so that a revoked host cannot leave a token behind, and no host
     // can say that others are lost.
     [[nodiscard]] bool is_of_servers() const {
-        return is_any(
-            {"acl", "authority", "asks", "findings", "hosts", "orders", "files", "expected"});
+        return is_any({"acl",
+                       "authority",
+                       "asks",
+                       "findings",
+                       "hosts",
+                       "orders",
+                       "files",
+                       "expected",
+                       "virtual"});
     }
     // A host's folder has what it offers, and its turns in orders.
     [[nodiscard]] bool is_turn() const { return is_any({"turns"}); }

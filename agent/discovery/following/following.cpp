@@ -254,7 +254,10 @@ struct Following::State : std::enable_shared_from_this<State> {
         // A service of this host stays after its deregistration if clients ask for it.
         for (const auto& name : own)
             if (coverage.is_in_demand(name)) interest.want({Kind::service, name}, now);
-        const auto is_used = [this](const auto& one) { return coverage.is_in_demand(one.name); };
+        const auto is_used = [this](const auto& one) {
+            return coverage.is_in_demand(one.name) ||
+                   (one.kind == Kind::service && options.is_kept && options.is_kept(one.name));
+        };
         for (const auto& subject : interest.expire(now, is_used)) choose(subject);
         coverage.forget_demand();
         follow_own(options.own_services());
@@ -387,6 +390,16 @@ void Following::publish(const bulletins::Bulletins& bulletins) {
 coord::Task<Known> Following::know(Subject subject, Keep keep) {
     const auto state = state_;
     co_return co_await state->know(std::move(subject), keep);
+}
+
+coord::Task<bool> Following::read(std::string service) {
+    const auto state = state_;
+    const Subject subject(Kind::service, service);
+    const auto known = co_await state->know(subject, Keep::followed);
+    if (known == Known::too_many) co_return false;
+    const auto index = static_cast<coord::Zxid>(state->catalog.index());
+    const auto reached = co_await state->catalog.reached(index, question_patience);
+    co_return reached.has_value();
 }
 
 void Following::follow_own(std::string_view path) {

@@ -59,6 +59,8 @@ struct FollowingOptions {
     std::function<coord::Task<std::variant<net::HttpReply, net::HttpFailure>>(
         net::HttpRequest request, std::vector<std::string> present)>
         ask;
+    // Whether a service that was asked for must stay, though nobody asks any more.
+    std::function<bool(const std::string& service)> is_kept = {};
 };
 
 class Following {
@@ -81,6 +83,8 @@ public:
     void publish(const bulletins::Bulletins& bulletins);
 
     coord::Task<Known> know(Subject subject, Keep keep);
+    // Follows a service, and waits until the catalog has published it.
+    coord::Task<bool> read(std::string service);
     void follow_own(std::string_view path);  // of a znode that this host writes
     // Follows the services of these sinks, and no longer those of others.
     void follow_sinks(const std::vector<config::SinkConfig>& sinks);

@@ -1,0 +1,245 @@
+// Tested by: tests/system/virtual_addresses_test.py
+#include "agent/discovery/connections/address_keeper.hpp"
+
+#include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/discovery/connections/address_plan.hpp"
+#include "coord/base/log.hpp"
+#include "coord/proto/zxid_jump.hpp"
+#include "coord/recipe/update_znode.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <random>
+#include <set>
+#include <utility>
+
+namespace agent::connections {
+namespace {
+
+constexpr std::size_t address_writes_max = 500;  // in one transaction
+// A host with a larger range may only be rebooting.
+constexpr std::chrono::minutes renumbers_after{10};
+
+coord::Op operation_of(const AddressWrite& write) {
+    auto path = address_path(write.service);
+    if (!write.record) return coord::RemoveOp{std::move(path), write.version.value()};
+    if (!write.version) return coord::CreateOp{std::move(path), encode(*write.record)};
+    return coord::SetDataOp{std::move(path), encode(*write.record), *write.version};
+}
+
+}  // namespace
+
+struct AddressKeeper::State {
+    using Clock = std::chrono::steady_clock;
+
+    // Exists only while this agent is the master.
+    struct Term {
+        Term(boost::asio::io_context& io, coord::Zxid number)
+            : fence(static_cast<std::int64_t>(number)), pause(io) {}
+
+        void wake() {
+            if (is_idle) pause.cancel();
+        }
+
+        const std::int64_t fence;
+        std::set<std::string> changed;   // services to review
+        std::set<std::string> waiting;   // to review again in a while
+        std::set<std::string> unserved;  // those among them for which the range has no room
+        std::uint32_t size = 0;          // of the range for which all services were reviewed
+        Clock::time_point sized_at;
+        Clock::time_point retries_at;
+        std::string refusal;  // of the last write
+        bool is_idle = false;
+        boost::asio::steady_timer pause;
+    };
+    using TermPtr = std::shared_ptr<Term>;
+
+    State(coord::Client& of_agent, AddressStore& all, std::function<std::int64_t()> clock)
+        : client(of_agent), store(all), clock_ms(std::move(clock)) {}
+
+    void note(const NodeRecord& node, bool is_there);
+    [[nodiscard]] net::Ipv4Range largest_range() const;
+    [[nodiscard]] bool is_needed() const { return is_current && !hosts_by_range.empty(); }
+    void touch_due(Term& now);
+    std::vector<coord::Op> plan(Term& now, const coord::ZnodeData& root) const;
+    coord::Task<bool> write(TermPtr now);
+    coord::Task<void> work(TermPtr now);
+
+    coord::Client& client;
+    AddressStore& store;
+    std::function<std::int64_t()> clock_ms;
+    std::map<std::string, std::set<std::string>> hosts_by_range;
+    bool is_current = false;  // the catalog
+    TermPtr term;             // null: this agent is not the master
+};
+
+void AddressKeeper::State::note(const NodeRecord& node, bool is_there) {
+    if (node.virtual_range.empty() || !net::parse_ipv4_range(node.virtual_range)) return;
+    auto& hosts = hosts_by_range[node.virtual_range];
+    if (is_there)
+        hosts.insert(node.name);
+    else
+        hosts.erase(node.name);
+    if (hosts.empty()) hosts_by_range.erase(node.virtual_range);
+}
+
+net::Ipv4Range AddressKeeper::State::largest_range() const {
+    net::Ipv4Range largest;
+    for (const auto& [text, hosts] : hosts_by_range) {
+        const auto range = net::parse_ipv4_range(text).value();
+        if (range.bits <= largest.bits) largest = range;
+    }
+    return largest;
+}
+
+void AddressKeeper::State::touch_due(Term& now) {
+    if (const auto size = largest_range().size(); size != now.size) {
+        now.size = size;
+        now.sized_at = Clock::now();
+        store.activate();
+        now.changed.merge(store.list_services());
+    }
+    if (Clock::now() < now.retries_at) return;
+    now.retries_at = Clock::now() + std::chrono::seconds(2);
+    now.changed.merge(std::exchange(now.waiting, {}));
+}
+
+std::vector<coord::Op> AddressKeeper::State::plan(Term& now, const coord::ZnodeData& root) const {
+    const auto counter = decode_counter(root.data).value.value_or(AddressCounter());
+    const auto restores = now.fence / coord::zxid_jump;
+    AddressPlan plan(store.book(),
+                     counter.last,
+                     {now.size,
+                      clock_ms(),
+                      Clock::now() - now.sized_at > renumbers_after,
+                      [this](const auto& service) { return store.is_living(service); }});
+    if (counter.restores != restores) plan.skip_ahead(std::random_device()());
+    while (!now.changed.empty() && plan.writes().size() < address_writes_max) {
+        auto service = std::move(now.changed.extract(now.changed.begin()).value());
+        const auto outcome = plan.review(service);
+        now.unserved.erase(service);
+        if (outcome == AddressPlan::Outcome::full) now.unserved.insert(service);
+        if (outcome != AddressPlan::Outcome::done) now.waiting.insert(std::move(service));
+    }
+    if (plan.writes().empty()) return {};
+    std::vector<coord::Op> ops{
+        coord::SetDataOp{std::string(virtual_root),
+                         encode(AddressCounter{now.fence, plan.last(), restores}),
+                         root.stat.version}};
+    for (const auto& write : plan.writes()) {
+        ops.push_back(operation_of(write));
+        now.waiting.insert(write.service);  // in case the transaction fails
+    }
+    return ops;
+}
+
+// Returns false if the next attempt should wait.
+coord::Task<bool> AddressKeeper::State::write(TermPtr now) {
+    // The counter first: if the book lacks a later write, the counter's version has changed too.
+    const auto root = co_await client.get_data(std::string(virtual_root));
+    if (term != now) co_return false;
+    const bool is_read = co_await store.catch_up();
+    if (term != now || !is_read || !is_needed()) co_return false;
+    if (!root) co_return root.error() == coord::Errc::no_node;  // The store has just created it.
+    const auto written_at = static_cast<std::int64_t>(root->stat.mzxid);
+    if (!bulletins::may_replace(root->data, written_at, now->fence)) co_return false;
+    auto ops = plan(*now, *root);
+    coord::Error error;
+    if (!ops.empty()) error = co_await coord::commit_all(client, std::move(ops));
+    const bool is_refused = error && !coord::is_conflict(error) && is_current;
+    const auto before = std::exchange(now->refusal, is_refused ? error.message() : std::string());
+    if (is_refused && before != now->refusal)
+        coord::logger("agent.connections")
+            .warn("virtual addresses not written error={}", now->refusal);
+    co_return !error;
+}
+
+coord::Task<void> AddressKeeper::State::work(TermPtr now) {
+    while (term == now) {
+        if (is_needed()) touch_due(*now);
+        now->is_idle = !is_needed() || now->changed.empty();
+        if (!now->is_idle) {
+            const bool goes_on = co_await write(now);
+            if (goes_on || term != now) continue;
+            now->pause.expires_after(std::chrono::milliseconds(500));
+        } else {
+            const bool retries = is_needed() && !now->waiting.empty();
+            now->pause.expires_at(retries ? now->retries_at : Clock::time_point::max());
+        }
+        co_await now->pause.async_wait(coord::use_tuple);
+    }
+}
+
+AddressKeeper::AddressKeeper(coord::Client& client,
+                             AddressStore& store,
+                             std::function<std::int64_t()> clock_ms)
+    : state_(std::make_shared<State>(client, store, std::move(clock_ms))) {
+    store.on_change([&state = *state_](const auto& service) {
+        if (!state.term) return;
+        // Without a host that wants addresses, the set must not grow with each new name.
+        if (state.hosts_by_range.empty()) return;
+        state.term->changed.insert(service);
+        state.term->wake();
+    });
+}
+
+void AddressKeeper::publish(const catalog::Publication& publication) {
+    auto& state = *state_;
+    state.is_current = publication.synced && publication.connected;
+    for (const auto& [before, after] : publication.nodes) {
+        if (before) state.note(before->record, false);
+        if (after) state.note(after->record, true);
+    }
+    if (!state.term) return;
+    if (state.hosts_by_range.empty()) state.term->size = 0;
+    if (state.is_needed()) state.term->wake();
+}
+
+Problems AddressKeeper::problems() const {
+    const auto& state = *state_;
+    if (!state.term || !state.is_needed()) return {};
+    Problems problems;
+    if (const auto& unserved = state.term->unserved; !unserved.empty())
+        problems.push_back(
+            {.name = "virtual_range_full",
+             .text = fmt::format("{}{} no virtual address: {} is full; set a larger "
+                                 "connections.range, or deregister a service and wait a minute",
+                                 *unserved.begin(),
+                                 unserved.size() > 1 ? " and other services have" : " has",
+                                 net::format(state.largest_range()))});
+    if (!state.term->refusal.empty())
+        problems.push_back({.name = "virtual_addresses_not_written",
+                            .text = "the core refuses virtual addresses: " + state.term->refusal,
+                            .next = "roster servers"});
+    if (state.hosts_by_range.size() > 1) {
+        const auto& [one, hosts] = *state.hosts_by_range.begin();
+        const auto& [other, others] = *state.hosts_by_range.rbegin();
+        problems.push_back(
+            {.name = "virtual_ranges_differ",
+             .text = fmt::format("virtual addresses differ between hosts: connections.range is {} "
+                                 "on {}, but {} on {}",
+                                 one,
+                                 *hosts.begin(),
+                                 other,
+                                 *others.begin()),
+             .severity = Severity::notice});
+    }
+    return problems;
+}
+
+void AddressKeeper::begin(coord::Zxid fence) {
+    const auto term = std::make_shared<State::Term>(state_->client.io(), fence);
+    state_->term = term;
+    coord::spawn(state_->client.io(),
+                 "address keeper",
+                 [state = state_, term]() -> coord::Task<void> { co_await state->work(term); });
+}
+
+void AddressKeeper::end() {
+    if (const auto term = std::exchange(state_->term, nullptr)) term->pause.cancel();
+}
+
+}  // namespace agent::connections

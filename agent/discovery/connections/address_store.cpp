@@ -1,0 +1,272 @@
+// Tested by: tests/system/virtual_addresses_test.py
+#include "agent/discovery/connections/address_store.hpp"
+
+#include "agent/discovery/connections/saved_addresses.hpp"
+#include "coord/base/file.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/asio/post.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <system_error>
+#include <utility>
+
+namespace agent::connections {
+namespace {
+
+constexpr std::chrono::seconds address_comes_within{3};
+constexpr std::size_t saved_bytes_max = std::size_t{32} << 20U;
+
+Parsed<SavedAddresses> load_addresses(const std::filesystem::path& path) {
+    try {
+        const coord::File file(path, coord::File::Mode::read);
+        return decode_saved_addresses(file.read(0, std::min(file.size(), saved_bytes_max)));
+    } catch (const std::system_error& unreadable) {
+        if (unreadable.code() == std::errc::no_such_file_or_directory) return {};
+        return {std::nullopt, unreadable.what()};
+    }
+}
+
+}  // namespace
+
+AddressStore::AddressStore(coord::Client& client,
+                           boost::asio::thread_pool& disk,
+                           AddressStoreOptions options)
+    : client_(client),
+      disk_(disk),
+      options_(std::move(options)),
+      save_timer_(client.io()),
+      not_saved_(std::make_shared<coord::Fault>(
+          "agent.connections", "virtual_addresses_not_saved", Severity::soon)),
+      mirror_({.read = [this](const auto& name, const auto& znode) { return read(name, znode); },
+               .malformed = skipped_,
+               .entries_max = 2 * addresses_max}),
+      cache_(client,
+             std::string(virtual_root),
+             1,
+             mirror_.callbacks(),
+             options_.follow ? coord::Following::chosen : coord::Following::everything) {
+    mirror_.subscribe([this](const auto& step) { take(step->changes); });
+}
+
+void AddressStore::subscribe(
+    std::function<void(const std::shared_ptr<const VirtualAddresses>&)> subscriber) {
+    subscriber_ = std::move(subscriber);
+}
+
+void AddressStore::start() {
+    if (!options_.config.is_virtual) {
+        std::error_code ignored;
+        std::filesystem::remove(options_.file, ignored);
+        return;
+    }
+    restore();
+    activate();
+}
+
+void AddressStore::activate() {
+    if (std::exchange(is_active_, true)) return;
+    for (const auto& change : options_.everything().services) take(change);
+    cache_.start();
+}
+
+void AddressStore::stop() {
+    cache_.stop();
+    save_timer_.cancel();
+    if (is_unsaved_) save();
+}
+
+// ---- records
+
+Parsed<StoredAddress> AddressStore::read(const std::string& service,
+                                         const coord::CachedZnode& znode) const {
+    if (!is_addressable(service)) return {std::nullopt, "a service of this name has no address"};
+    const auto record = decode_address(znode.data).value;
+    StoredAddress stored{service,
+                         record.value_or(AddressRecord()),
+                         znode.stat.version,
+                         static_cast<std::int64_t>(znode.stat.mzxid),
+                         !record};
+    if (const auto before = mirror_.find(service); before && !record) {
+        stored.record = before->record;
+        stored.written_at = before->written_at;
+    }
+    return {std::move(stored), {}};
+}
+
+void AddressStore::take(const std::vector<coord::Change<StoredAddress>>& changes) {
+    std::set<std::string> affected;
+    for (const auto& change : changes) book_.apply(change, affected);
+    if (changed_) std::for_each(affected.begin(), affected.end(), changed_);
+    if (!options_.config.is_virtual) return;
+    VirtualAddresses addresses{options_.config.range, {}};
+    for (const auto& service : affected) {
+        AddressChange change{service, {}, addresses.range.address(book_.number_of(service))};
+        if (const auto before = published_.extract(service)) change.before = before.mapped();
+        if (change.after) published_.emplace(service, *change.after);
+        note_lack(service);
+        if (change.before != change.after) addresses.changes.push_back(std::move(change));
+    }
+    if (std::exchange(has_published_, true) && addresses.changes.empty()) return;
+    if (cache_.synced()) save_soon();
+    subscriber_(std::make_shared<const VirtualAddresses>(std::move(addresses)));
+}
+
+coord::Task<bool> AddressStore::catch_up() {
+    const auto synced = co_await client_.sync(std::string(virtual_root));
+    if (!synced) co_return false;
+    const auto reached = co_await cache_.reached(client_.last_zxid(), std::chrono::seconds(1));
+    co_return reached.has_value();
+}
+
+// ---- services
+
+void AddressStore::publish(const catalog::Publication& publication) {
+    const bool is_connected = publication.synced && publication.connected;
+    connected_since_ =
+        is_connected ? std::min(connected_since_, Clock::now()) : Clock::time_point::max();
+    if (!is_active_) return;
+    for (const auto& change : publication.services) take(change);
+}
+
+void AddressStore::take(const catalog::Change<catalog::ServiceView>& change) {
+    if (!change.before && !change.after) return;
+    const auto& name = change.either().name;
+    const auto service = fold_case(name);
+    if (!is_addressable(service)) return;
+    const auto is_named = [&](const auto& pattern) { return catalog::covers(pattern, name); };
+    if (options_.follow && std::any_of(options_.always.begin(), options_.always.end(), is_named))
+        follow(service);
+    const bool has_instances = change.after && !change.after->instances.empty();
+    if (has_instances ? !living_.insert(name).second : living_.erase(name) == 0) return;
+    note_lack(service);
+    if (changed_) changed_(service);
+}
+
+std::set<std::string> AddressStore::list_services() const {
+    std::set<std::string> all;
+    for (const auto& name : living_) all.insert(fold_case(name));
+    for (const auto& [service, stored] : book_.records()) all.insert(service);
+    return all;
+}
+
+void AddressStore::follow(const std::string& service) {
+    if (!asked_.insert(service).second) return;
+    cache_.follow(service);
+    note_lack(service);
+}
+
+coord::Task<std::optional<bool>> AddressStore::ask(std::string service) {
+    if (!is_addressable(service)) co_return false;
+    if (options_.follow && !asked_.contains(service)) {
+        if (client_.state() != coord::SessionState::connected) co_return std::nullopt;
+        // Names that do not exist must not use up catalog.follow_max.
+        auto found = co_await client_.exists(address_path(service));
+        if (!found && found.error() == coord::Errc::no_node)
+            found = co_await client_.exists(std::string(services_root) + "/" + service);
+        if (!found && found.error() == coord::Errc::no_node) co_return false;
+        if (!found) co_return std::nullopt;
+        const bool is_followed = co_await options_.follow(service);
+        if (!is_followed) co_return std::nullopt;
+        follow(service);
+        const bool is_read = co_await catch_up();
+        if (!is_read) co_return std::nullopt;
+    }
+    if (published_.contains(service)) co_return true;
+    const auto lack = lacking_.find(service);
+    co_return lack != lacking_.end() && !is_overdue(lack->second);
+}
+
+// ---- problems
+
+void AddressStore::note_lack(const std::string& service) {
+    const bool is_wanted = options_.config.is_virtual && (!options_.follow || was_asked(service));
+    if (is_wanted && is_living(service) && !published_.contains(service))
+        lacking_.try_emplace(service, Clock::now());
+    else
+        lacking_.erase(service);
+}
+
+bool AddressStore::is_overdue(Clock::time_point lacks_since) const {
+    return std::max(lacks_since, connected_since_) < Clock::now() - address_comes_within;
+}
+
+Problems AddressStore::problems() const {
+    const auto lack = std::find_if(lacking_.begin(), lacking_.end(), [this](const auto& one) {
+        return is_overdue(one.second);
+    });
+    if (lack == lacking_.end()) return {};
+    const auto& range = options_.config.range;
+    const auto which = lack->first + (lacking_.size() > 1 ? " and other services have" : " has");
+    if (book_.number_of(lack->first) != 0)
+        return {{.name = "virtual_range_too_small",
+                 .text = fmt::format("{} no virtual address here: connections.range = \"{}\" is "
+                                     "smaller than it is or was on other hosts; use one range "
+                                     "everywhere, and the master renumbers within ten minutes",
+                                     which,
+                                     net::format(range))}};
+    // The master reports a full range. The first test saves counting.
+    const auto records = book_.records().size();
+    if (records >= addresses_max ||
+        (records >= range.size() && book_.count_taken(range.size()) == range.size()))
+        return {};
+    return {{.name = "virtual_addresses_missing",
+             .text = which +
+                     " no virtual address: " + (options_.follow ? "the range is full, or " : "") +
+                     "the master gives none. A master of release 0.3.0 cannot, so upgrade the "
+                     "agents of all servers",
+             .next = "roster members"}};
+}
+
+// ---- the file
+
+void AddressStore::restore() {
+    const auto saved = load_addresses(options_.file);
+    if (!saved.error.empty())
+        coord::logger("agent.connections")
+            .warn("saved virtual addresses ignored why=\"{}\"", saved.error);
+    if (!saved.value || saved.value->origin != options_.origin) return;
+    std::vector<coord::Change<StoredAddress>> changes;
+    for (const auto& [service, number] : saved.value->numbers) {
+        changes.push_back(
+            {nullptr, std::make_shared<const StoredAddress>(StoredAddress{service, {number}})});
+        mirror_.restore(service, changes.back().after);
+        if (!options_.follow) continue;
+        follow(service);
+        coord::spawn(
+            client_.io(), "virtual address", [this, name = service]() -> coord::Task<void> {
+                co_await options_.follow(name);
+            });
+    }
+    take(changes);
+}
+
+// Saves at once after a quiet second: a crash must not lose an address that a program has.
+void AddressStore::save_soon() {
+    if (std::exchange(is_unsaved_, true)) return;
+    save_timer_.expires_at(saves_from_);
+    save_timer_.async_wait([this](const auto& cancelled) {
+        if (!cancelled) save();
+    });
+}
+
+void AddressStore::save() {
+    is_unsaved_ = false;
+    saves_from_ = Clock::now() + std::chrono::seconds(1 + published_.size() / 10'000);
+    SavedAddresses saved{options_.origin, {}};
+    for (const auto& [service, address] : published_)
+        saved.numbers.emplace_hint(
+            saved.numbers.end(), service, address - options_.config.range.base);
+    boost::asio::post(disk_, [saved = std::move(saved), file = options_.file, fault = not_saved_] {
+        try {
+            coord::replace_file(file, encode(saved));
+            fault->clear();
+        } catch (const std::system_error& unwritable) {
+            fault->raise(fmt::format("virtual addresses not saved for the next start why=\"{}\"",
+                                     unwritable.what()));
+        }
+    });
+}
+
+}  // namespace agent::connections

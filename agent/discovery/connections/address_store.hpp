@@ -1,0 +1,114 @@
+#pragma once
+// Follows the records of virtual addresses and the services that need one, and publishes the
+// addresses of this host.
+//
+// Fed by:  the znodes below /roster/virtual; the catalog; its file, at the start.
+// Read by: Redirector, through publications; AddressKeeper; NameWaits.
+// Thread:  agent. The file is written on the disk thread.
+// Holds:   it does nothing unless this host has `virtual = true`, or the master calls activate().
+//          With `follow = "asked"` it follows only the services of `always`, and those that ask()
+//          has named since the host booted: a program may keep an address for ever. A service
+//          keeps its address while its record is damaged.
+// Fails:   a file that cannot be read is ignored. Missing addresses are problems.
+
+#include "agent/base/config/settings/connections.hpp"
+#include "agent/base/model/problem.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/connections/address_book.hpp"
+#include "coord/client/client.hpp"
+#include "coord/recipe/mirror.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <chrono>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace agent::connections {
+
+struct AddressStoreOptions {
+    config::ConnectionsConfig config;
+    std::filesystem::path file;
+    std::string origin;                                // a file of any other is ignored
+    std::function<catalog::Publication()> everything;  // the whole catalog
+    // Only with `follow = "asked"`: makes the catalog follow a service, and waits until it is read.
+    std::function<coord::Task<bool>(std::string service)> follow = {};
+    std::vector<std::string> always = {};  // patterns
+};
+
+class AddressStore {
+public:
+    AddressStore(coord::Client& client,
+                 boost::asio::thread_pool& disk,
+                 AddressStoreOptions options);
+
+    void subscribe(std::function<void(const std::shared_ptr<const VirtualAddresses>&)> subscriber);
+    void start();
+    void stop();
+    void publish(const catalog::Publication& publication);
+    [[nodiscard]] Problems problems() const;
+
+    // Returns whether the service has an address or will have one in a moment; nothing if only the
+    // core could tell. With `follow = "asked"`, the service is followed from now on.
+    coord::Task<std::optional<bool>> ask(std::string service);
+    [[nodiscard]] bool was_asked(const std::string& service) const {
+        return asked_.contains(service);
+    }
+
+    // For the master. `changed` gets each service that has come or gone, or whose record has.
+    void activate();
+    void on_change(std::function<void(const std::string&)> changed) {
+        changed_ = std::move(changed);
+    }
+    // Waits until the book has everything that is committed now. Returns false after a second.
+    coord::Task<bool> catch_up();
+    [[nodiscard]] const AddressBook& book() const { return book_; }
+    [[nodiscard]] bool is_living(std::string_view service) const {
+        return living_.contains(catalog::AnyCase{service});
+    }
+    [[nodiscard]] std::set<std::string> list_services() const;  // living, or with a record
+
+private:
+    using Clock = std::chrono::steady_clock;
+
+    [[nodiscard]] Parsed<StoredAddress> read(const std::string& service,
+                                             const coord::CachedZnode& znode) const;
+    void restore();
+    void take(const std::vector<coord::Change<StoredAddress>>& changes);
+    void take(const catalog::Change<catalog::ServiceView>& change);
+    void follow(const std::string& service);
+    void note_lack(const std::string& service);
+    [[nodiscard]] bool is_overdue(Clock::time_point lacks_since) const;
+    void save_soon();
+    void save();
+
+    coord::Client& client_;
+    boost::asio::thread_pool& disk_;
+    const AddressStoreOptions options_;
+    std::function<void(const std::shared_ptr<const VirtualAddresses>&)> subscriber_;
+    std::function<void(const std::string&)> changed_;
+    AddressBook book_;
+    std::set<std::string, catalog::AnyCaseOrder> living_;  // services with instances, as spelled
+    std::set<std::string> asked_;
+    std::map<std::string, net::Ipv4> published_;
+    std::map<std::string, Clock::time_point> lacking_;  // living services without an address
+    Clock::time_point connected_since_ = Clock::time_point::max();
+    bool is_active_ = false;
+    bool has_published_ = false;
+    bool is_unsaved_ = false;
+    Clock::time_point saves_from_;
+    boost::asio::steady_timer save_timer_;
+    std::shared_ptr<coord::Fault> not_saved_;  // shared with the disk thread
+    coord::MetricSet unreported_;
+    coord::SkippedZnodes skipped_{"agent.connections", unreported_, "", ""};
+    coord::Mirror<StoredAddress> mirror_;
+    coord::TreeCache cache_;
+};
+
+}  // namespace agent::connections

@@ -1,0 +1,29 @@
+#include "agent/discovery/connections/saved_addresses.hpp"
+
+#include "agent/base/model/field_json.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/discovery/connections/virtual_address.hpp"
+
+namespace agent::connections {
+
+constexpr auto fields_of(const SavedAddresses*) {
+    return std::tuple{
+        Field{&SavedAddresses::origin, {.znode = "origin"}},
+        Field{&SavedAddresses::numbers, {.znode = "numbers"}},
+    };
+}
+
+std::string encode(const SavedAddresses& saved) {
+    return boost::json::serialize(fields_json(saved, &Keys::znode));
+}
+
+Parsed<SavedAddresses> decode_saved_addresses(std::string_view text) {
+    auto read = decode_fields<SavedAddresses>(text);
+    if (!read.value) return read;
+    if (read.value->numbers.size() > addresses_max) return {std::nullopt, "too many addresses"};
+    for (const auto& [service, number] : read.value->numbers)
+        if (!is_addressable(service)) return {std::nullopt, "a name that has no address"};
+    return read;
+}
+
+}  // namespace agent::connections

@@ -1,0 +1,28 @@
+#pragma once
+// The numbers of virtual addresses as a file, so that the next start has them without a core.
+//
+// Fed by:  AddressStore.
+// Read by: AddressStore, at the next start.
+// Thread:  any; values and pure functions.
+// Fails:   decoding returns an error message for a damaged file.
+
+#include "coord/base/parsed.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace agent::connections {
+
+struct SavedAddresses {
+    std::string origin;                            // see AddressStoreOptions
+    std::map<std::string, std::uint32_t> numbers;  // by service
+
+    bool operator==(const SavedAddresses&) const = default;
+};
+
+std::string encode(const SavedAddresses& saved);
+coord::Parsed<SavedAddresses> decode_saved_addresses(std::string_view text);
+
+}  // namespace agent::connections
