@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <iterator>
@@ -186,6 +187,87 @@ Opener opener_of(const ::nlmsghdr& message) {
     return {socket.idiag_inode != 0, socket.idiag_uid, group_of(message), has_freebind};
 }
 
+coord::Result<void> destroy_all(const Connections& connections) {
+    DiagSocket kernel;
+    for (const auto& socket : connections) {
+        auto request = make_request(SOCK_DESTROY, NLM_F_ACK, socket.idiag_family);
+        // This includes the socket's cookie, so that no later connection is closed.
+        request.what.id = socket.id;
+        const auto closed = kernel.ask(request, [](const auto&) { return true; });
+        const bool is_gone =
+            !closed && closed.error() == boost::system::errc::no_such_file_or_directory;
+        if (!closed && !is_gone) return closed.error();
+    }
+    return {};
+}
+
+coord::Result<void> dump_connections(bool with_times,
+                                     const std::function<void(const ::nlmsghdr&)>& found) {
+    for (const int family : {AF_INET, AF_INET6}) {
+        auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
+        for (const int state : {TCP_SYN_SENT, TCP_FIN_WAIT1, TCP_FIN_WAIT2, TCP_CLOSE_WAIT})
+            request.what.idiag_states |= 1U << state;
+        if (with_times) request.what.idiag_ext = 1U << (INET_DIAG_INFO - 1);
+        const auto asked = DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
+            found(message);
+            return true;
+        });
+        if (!asked) return asked.error();
+    }
+    return {};
+}
+
+void take_times(const ::tcp_info& state, TcpConnection& connection) {
+    if (state.tcpi_state == TCP_SYN_SENT) return;
+    const std::chrono::milliseconds ago(
+        std::min(state.tcpi_last_data_recv, state.tcpi_last_ack_recv));
+    connection.heard = std::chrono::steady_clock::now() - ago;
+    connection.round_trip = std::chrono::microseconds(state.tcpi_rtt + state.tcpi_rttvar);
+}
+
+// "0100007F:0035": words in the host's byte order, and the port.
+std::optional<tcp::endpoint> parse_row_endpoint(std::string_view text) {
+    constexpr std::size_t word_digits = 8;
+    const auto digits = text.find(':');
+    if (digits != word_digits && digits != 4 * word_digits) return std::nullopt;
+    std::array<::__be32, 4> words{};
+    for (std::size_t at = 0; at < digits; at += word_digits)
+        std::from_chars(&text[at], &text[at + word_digits], words.at(at / word_digits), 16);
+    std::uint16_t port = 0;
+    std::from_chars(text.data() + digits + 1, text.data() + text.size(), port, 16);
+    return read_endpoint(digits == word_digits ? AF_INET : AF_INET6, words.data(), htons(port));
+}
+
+// A line of /proc/net/tcp or udp.
+struct SocketRow {
+    tcp::endpoint own;
+    tcp::endpoint peer;
+    unsigned state = 0;
+    std::uint32_t user = 0;
+    std::uint64_t inode = 0;
+};
+
+std::optional<SocketRow> parse_socket_row(const std::string& line) {
+    SocketRow row;
+    std::string own;
+    std::string peer;
+    std::string other;
+    std::istringstream(line) >> other >> own >> peer >> std::hex >> row.state >> other >> other >>
+        other >> std::dec >> row.user >> other >> row.inode;
+    const auto near = parse_row_endpoint(own);
+    if (!near) return std::nullopt;
+    row.own = *near;
+    row.peer = parse_row_endpoint(peer).value_or(tcp::endpoint());
+    return row;
+}
+
+// Empty: there is no hierarchy of version 2.
+std::string root_of_groups() {
+    for (std::string root : {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"})
+        if (::access((root + "/cgroup.controllers").c_str(), F_OK) == 0) return root;
+    return {};
+}
+
 }  // namespace
 
 coord::Result<void> count_connections(ConnectionCounts& counts) {
@@ -197,17 +279,59 @@ coord::Result<void> count_connections(ConnectionCounts& counts) {
 coord::Result<void> close_connections(ConnectionCounts& counts) {
     const auto listed = list(counts, true);
     if (!listed) return listed.error();
-    DiagSocket kernel;
-    for (const auto& socket : *listed) {
-        auto request = make_request(SOCK_DESTROY, NLM_F_ACK, socket.idiag_family);
-        request.what.id =
-            socket.id;  // This includes the socket's cookie, so that no later connection is closed.
-        const auto closed = kernel.ask(request, [](const auto&) { return true; });
-        const bool is_gone =
-            !closed && closed.error() == boost::system::errc::no_such_file_or_directory;
-        if (!closed && !is_gone) return closed.error();
-    }
+    return destroy_all(*listed);
+}
+
+coord::Result<void> visit_connections(const std::function<void(const TcpConnection&)>& visit) {
+    return dump_connections(true, [&](const ::nlmsghdr& message) {
+        const auto& socket = content_of<::inet_diag_msg>(message);
+        TcpConnection connection{.peer = peer_of(socket),
+                                 .inode = socket.idiag_inode,
+                                 .user = socket.idiag_uid,
+                                 .control_group = group_of(message),
+                                 .retransmits = socket.idiag_retrans != 0,
+                                 .has_unread_data = socket.idiag_rqueue != 0};
+        if (const auto state = attribute_of<::tcp_info>(message, INET_DIAG_INFO))
+            take_times(*state, connection);
+        visit(connection);
+    });
+}
+
+coord::Result<std::size_t> abort_connections(const std::set<std::uint64_t>& inodes) {
+    Connections found;
+    if (inodes.empty()) return found.size();
+    const auto listed = dump_connections(false, [&](const ::nlmsghdr& message) {
+        const auto& socket = content_of<::inet_diag_msg>(message);
+        if (inodes.contains(socket.idiag_inode)) found.push_back(socket);
+    });
+    if (!listed) return listed.error();
+    const auto closed = destroy_all(found);
+    if (!closed) return closed.error();
+    return found.size();
+}
+
+coord::Result<void> read_times(int socket, TcpConnection& connection) {
+    ::tcp_info state{};
+    ::socklen_t size = sizeof state;
+    if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &state, &size) != 0) return last_error();
+    take_times(state, connection);
     return {};
+}
+
+// The file has a line of names, and then a line of their values.
+std::optional<std::uint64_t> count_tcp_timeouts() {
+    std::ifstream file("/proc/net/netstat");
+    std::string names;
+    std::string values;
+    if (!std::getline(file, names) || !std::getline(file, values)) return std::nullopt;
+    const auto name = names.find(" TCPTimeouts ");
+    if (name == std::string::npos) return std::nullopt;
+    std::istringstream words(values);
+    names.resize(name + 1);
+    for (auto before = std::count(names.begin(), names.end(), ' '); before > 0; --before)
+        words.ignore(static_cast<std::streamsize>(values.size()), ' ');
+    std::uint64_t count = 0;
+    return words >> count ? std::optional(count) : std::nullopt;
 }
 
 coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far) {
@@ -255,35 +379,42 @@ coord::Result<std::vector<Opener>> find_openers(const ConnectionCounts& to) {
 }
 
 std::uint64_t id_of_group(const std::string& control_group) {
-    for (const std::string root : {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"}) {
-        struct ::stat status {};
-        const bool is_version_2 = ::access((root + "/cgroup.controllers").c_str(), F_OK) == 0;
-        if (is_version_2 && ::stat((root + control_group).c_str(), &status) == 0)
-            return status.st_ino;
-    }
-    return 0;
+    const auto root = root_of_groups();
+    struct ::stat status {};
+    if (root.empty() || ::stat((root + control_group).c_str(), &status) != 0) return 0;
+    return status.st_ino;
+}
+
+std::set<std::uint64_t> ids_of_groups(const std::string& control_group) {
+    const auto id = id_of_group(control_group);
+    if (id == 0) return {};
+    std::set ids{id};
+    std::error_code error;  // A group may be removed meanwhile.
+    std::filesystem::directory_iterator entry(root_of_groups() + control_group, error);
+    for (; entry != std::filesystem::directory_iterator(); entry.increment(error))
+        if (entry->is_directory(error))
+            ids.merge(ids_of_groups(control_group + "/" + entry->path().filename().string()));
+    return ids;
 }
 
 std::vector<Listener> parse_udp_table(std::istream& table) {
-    constexpr std::size_t word_digits = 8;
     std::vector<Listener> listeners;
     for (std::string line; std::getline(table, line);) {
-        std::string number;
-        std::string own;  // "0100007F:0035": words in the host's byte order, and the port
-        std::string peer;
-        unsigned state = 0;
-        std::istringstream(line) >> number >> own >> peer >> std::hex >> state;
-        const auto digits = own.find(':');
-        if (state != TCP_CLOSE || (digits != word_digits && digits != 4 * word_digits)) continue;
-        std::array<::__be32, 4> words{};
-        for (std::size_t at = 0; at < digits; at += word_digits)
-            std::from_chars(&own[at], &own[at + word_digits], words.at(at / word_digits), 16);
-        std::uint16_t port = 0;
-        std::from_chars(own.data() + digits + 1, own.data() + own.size(), port, 16);
-        const auto at = read_endpoint(digits == word_digits ? AF_INET : AF_INET6, words.data(), 0);
-        listeners.push_back({at.address(), false, port, false});
+        const auto row = parse_socket_row(line);
+        if (row && row->state == TCP_CLOSE)
+            listeners.push_back({row->own.address(), false, row->own.port(), false});
     }
     return listeners;
+}
+
+std::vector<TcpConnection> parse_tcp_table(std::istream& table) {
+    std::vector<TcpConnection> connections;
+    for (std::string line; std::getline(table, line);) {
+        const auto row = parse_socket_row(line);
+        if (row && row->state != TCP_LISTEN)
+            connections.push_back({.peer = row->peer, .inode = row->inode, .user = row->user});
+    }
+    return connections;
 }
 
 coord::Result<std::vector<Listener>> list_listeners(Transport transport) {

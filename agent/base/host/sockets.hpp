@@ -11,10 +11,13 @@
 
 #include <boost/asio/ip/tcp.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <istream>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -29,6 +32,28 @@ using ConnectionCounts = std::map<Endpoint, std::size_t>;
 coord::Result<void> count_connections(ConnectionCounts& counts);
 // The same, and closes them: both ends get an error.
 coord::Result<void> close_connections(ConnectionCounts& counts);
+
+// A TCP socket that connects, or that may still send or receive.
+struct TcpConnection {
+    Endpoint peer = {};
+    std::uint64_t inode = 0;  // 0: its program has closed it
+    std::uint32_t user = 0;
+    std::uint64_t control_group = 0;  // 0: the kernel does not say
+    bool retransmits = false;
+    bool has_unread_data = false;
+    // When its last segment came, if only an acknowledgment.
+    std::chrono::steady_clock::time_point heard = std::chrono::steady_clock::time_point::min();
+    std::chrono::microseconds round_trip{0};  // with its variation; 0: not measured yet
+};
+coord::Result<void> visit_connections(const std::function<void(const TcpConnection&)>& visit);
+// Reads /proc/PID/net/tcp or tcp6. Sets only `peer`, `inode` and `user`.
+std::vector<TcpConnection> parse_tcp_table(std::istream& table);
+// Closes these sockets with SOCK_DESTROY: their programs get ECONNABORTED. Returns their number.
+coord::Result<std::size_t> abort_connections(const std::set<std::uint64_t>& inodes);
+// Sets `heard` and `round_trip` of the connection, from a descriptor of its socket.
+coord::Result<void> read_times(int socket, TcpConnection& connection);
+// How often a retransmission timer has expired in this network namespace. This is cheap to ask.
+std::optional<std::uint64_t> count_tcp_timeouts();
 
 // The TCP ports on which the processes of a control group listen, such as "/system.slice/web.service".
 // The sockets that systemd has opened for them are not among these.
@@ -69,6 +94,8 @@ coord::Result<std::vector<Opener>> find_openers(const ConnectionCounts& to);
 
 // The kernel's number of a control group: the inode of its directory. 0: there is none.
 std::uint64_t id_of_group(const std::string& control_group);
+// The same for the group and all groups below it.
+std::set<std::uint64_t> ids_of_groups(const std::string& control_group);
 
 inline constexpr std::size_t connections_max = 100'000;  // of each address family
 

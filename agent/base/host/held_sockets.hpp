@@ -1,0 +1,48 @@
+#pragma once
+// Reaches TCP sockets through the processes that hold them, in any network namespace.
+//
+// Fed by:  /proc.
+// Read by: connections/closing.
+// Thread:  any. Reads the descriptors of many processes: not on the agent thread.
+// Holds:   only sockets that the caller has named are borrowed, and only for a moment.
+// Fails:   without CAP_SYS_PTRACE and pidfd_getfd() (Linux 5.6), it finds and resets nothing of
+//          other processes.
+// Source:  pidfd_getfd(2); connect(2) on AF_UNSPEC; proc(5).
+
+#include "agent/base/host/sockets.hpp"
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <sys/types.h>
+#include <vector>
+
+namespace agent::host {
+
+struct SocketHolder {
+    ::pid_t process = 0;
+    int descriptor = -1;
+};
+using SocketHolders = std::map<std::uint64_t, SocketHolder>;  // by the socket's inode
+
+// The processes of a control group, such as "/system.slice", and of the groups below it.
+struct GroupProcesses {
+    std::vector<::pid_t> here;                              // in this network namespace
+    std::map<std::string, std::vector<::pid_t>> elsewhere;  // by their network namespace
+};
+GroupProcesses list_group_processes(const std::string& control_group);
+
+// Returns one holder for each of the sockets that one of these processes has open.
+SocketHolders find_holders(const std::vector<::pid_t>& processes,
+                           const std::set<std::uint64_t>& inodes);
+
+// The connections of the process's network namespace, with `peer`, `inode` and `user` only.
+std::vector<TcpConnection> list_connections_of(::pid_t process);
+// As read_times(). Returns false if the socket cannot be reached.
+bool read_held_times(const SocketHolder& holder, TcpConnection& connection);
+// Ends the connection so that its program gets ECONNRESET, or EPIPE from a call that is blocked.
+// Unread data is lost. Returns false if the socket cannot be reached.
+bool reset_held(const SocketHolder& holder, std::uint64_t inode);
+
+}  // namespace agent::host

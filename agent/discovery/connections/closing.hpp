@@ -1,0 +1,34 @@
+#pragma once
+// Closes this host's connections to dead instances: the verb `close` of the root duty.
+//
+// Fed by:  SilenceWatch, through RootWork.
+// Thread:  that of the root duty.
+// Holds:   it closes only sockets of `[connections] cgroup`, and none of the agent. A program gets
+//          an ordinary reset if its socket can be borrowed, and otherwise ECONNABORTED. Sockets in
+//          other network namespaces are closed only if they can be borrowed.
+// Fails:   if `close_dead` is off, or the kernel refuses.
+//
+// With `close_dead`, roster-host.service needs these lines in its drop-in:
+//
+//   CapabilityBoundingSet=CAP_NET_ADMIN CAP_SYS_PTRACE
+//   SystemCallFilter=pidfd_getfd
+//
+// CAP_NET_ADMIN is for SOCK_DESTROY; the other two borrow sockets. The unit must not hide processes
+// (ProtectProc=, PrivateUsers=). roster.service needs nothing.
+
+#include "agent/base/config/settings/connections.hpp"
+#include "coord/base/parsed.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace agent::connections {
+
+inline constexpr const char* close_verb = "close";
+
+// `line` is a CloseRequest. Returns "reset=2 aborted=0", or "none".
+coord::Parsed<std::string> close_dead(const config::ConnectionsConfig& config,
+                                      std::string_view line);
+inline constexpr const char* nothing_closed = "none";
+
+}  // namespace agent::connections

@@ -1,0 +1,192 @@
+#include "agent/discovery/connections/silence.hpp"
+
+#include "agent/base/model/shell_word.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <cassert>
+#include <utility>
+
+namespace agent::connections {
+namespace {
+
+Silence::Peer peer_in(const Silence::Look& look, const host::Endpoint& endpoint) {
+    const auto found = look.peers.find(endpoint);
+    return found == look.peers.end() ? Silence::Peer() : found->second;
+}
+
+}  // namespace
+
+void Silence::Peer::add(const host::TcpConnection& connection) {
+    is_connected = is_connected || connection.inode != 0;
+    retransmits = retransmits || connection.retransmits;
+    heard = std::max(heard, connection.heard);
+    round_trip = std::max(round_trip, connection.round_trip);
+}
+
+void Silence::publish(const catalog::Publication& publication, Time now) {
+    for (const auto& [before, after] : publication.services) {
+        const auto& name = (after ? after : before)->name;
+        for (const auto& gone : answered_.put(name, after)) {
+            if (silent_.erase(gone) > 0) changed_services_.insert(name);
+            if (!rules_.close_dead || suspects_.size() >= suspects_max) continue;
+            auto& suspect = suspects_[gone];
+            suspect.has_just_gone = true;
+            suspect.deaths = 0;
+            suspect.next = now;
+        }
+    }
+}
+
+Silence::Need Silence::need(Time now) const {
+    auto need = Need::none;
+    for (const auto& [to, suspect] : suspects_) {
+        if (suspect.phase == Phase::timed_out && suspect.deaths == 0) return Need::urgent;
+        if (suspect.phase != Phase::testing && suspect.next <= now) need = Need::due;
+    }
+    return need;
+}
+
+std::set<host::Endpoint> Silence::suspects() const {
+    std::set<host::Endpoint> endpoints;
+    for (const auto& [to, suspect] : suspects_) endpoints.insert(endpoints.end(), to);
+    return endpoints;
+}
+
+Silence::Steps Silence::judge(const Look& look) {
+    for (const auto& [to, peer] : look.peers)
+        if (peer.retransmits && answered_.contains(to) && suspects_.size() < suspects_max)
+            suspects_.try_emplace(to);
+    Steps steps;
+    for (auto one = suspects_.begin(); one != suspects_.end();) {
+        auto& [to, suspect] = *one;
+        const bool is_due = suspect.next <= look.at;
+        bool stays = true;
+        if (is_due && suspect.phase == Phase::timed_out)
+            conclude(to, suspect, look, steps);
+        else if (is_due && suspect.phase == Phase::waiting)
+            stays = follow(to, suspect, look, steps);
+        one = stays ? std::next(one) : suspects_.erase(one);
+    }
+    // Only now: all instances of a service may have become silent in this look.
+    std::erase_if(steps.to_close,
+                  [this](const auto& dead) { return !answered_.has_others(dead.first, silent_); });
+    return steps;
+}
+
+// Starts a test if there is a reason. Returns whether the endpoint is still a suspect.
+bool Silence::follow(const host::Endpoint& to, Suspect& suspect, const Look& look, Steps& steps) {
+    const auto peer = peer_in(look, to);
+    if (answered_.contains(to)) {
+        if (!peer.retransmits && !silent_.contains(to)) return false;
+    } else {
+        const bool may_be_used = suspect.has_just_gone && look.has_containers;
+        if (!rules_.close_dead || !(peer.is_connected || may_be_used)) return false;
+        // Traffic proves that it lives, and so does not need a test.
+        if (!peer.retransmits && peer.heard > look.at - timeout_min) {
+            pause(to, suspect, look.at);
+            return true;
+        }
+        // A test on suspicion alone leaves room for the others.
+        if (!peer.is_connected && tests_ >= tests_max / 4) return true;
+    }
+    if (tests_ >= tests_max) return true;
+    auto round_trip = peer.round_trip;
+    const auto known = round_trips_.find(to);
+    if (round_trip.count() == 0 && known != round_trips_.end()) round_trip = known->second;
+    const auto timeout =
+        std::max(timeout_min, std::chrono::ceil<std::chrono::milliseconds>(3 * round_trip));
+    // Later tests wait longer, so that an instance that is merely far away comes back.
+    const auto factor = std::min(suspect.deaths + 1, 4U);
+    steps.tests.push_back({to, std::min(timeout * factor, timeout_max)});
+    ++tests_;
+    suspect.phase = Phase::testing;
+    suspect.tested = look.at;
+    suspect.has_just_gone = false;
+    return true;
+}
+
+void Silence::report(const host::Endpoint& to,
+                     Outcome outcome,
+                     std::chrono::microseconds round_trip,
+                     Time now) {
+    auto& suspect = suspects_.at(to);
+    assert(suspect.phase == Phase::testing);
+    --tests_;
+    if (outcome == Outcome::timed_out) {
+        suspect.phase = Phase::timed_out;
+        suspect.next = now;
+        return;
+    }
+    suspect.deaths = 0;
+    pause(to, suspect, now);
+    if (outcome != Outcome::accepted) return;
+    if (round_trips_.size() >= suspects_max) round_trips_.clear();
+    round_trips_[to] = round_trip;
+    set_silent(to, false);
+}
+
+// Its test has timed out.
+void Silence::conclude(const host::Endpoint& to, Suspect& suspect, const Look& look, Steps& steps) {
+    const auto peer = peer_in(look, to);
+    const bool is_dead = peer.heard < suspect.tested;
+    if (is_dead && steps.to_close.size() == dead_endpoints_max) return;
+    pause(to, suspect, look.at);
+    suspect.deaths = is_dead ? suspect.deaths + 1 : 0;
+    if (!is_dead) return;
+    const bool is_answered = answered_.contains(to);
+    if (is_answered && !silent_.contains(to)) {
+        suspect.silent_since = look.at;
+        suspect.node = answered_.node_at(to);
+        set_silent(to, true);
+    }
+    // What remains after a request may not be closed, so further requests become rare.
+    const bool is_worth_asking = peer.retransmits || std::has_single_bit(suspect.deaths);
+    if (rules_.close_dead && is_worth_asking && (peer.is_connected || look.has_containers))
+        steps.to_close[to] = suspect.tested;
+}
+
+void Silence::pause(const host::Endpoint& to, Suspect& suspect, Time now) const {
+    suspect.phase = Phase::waiting;
+    suspect.next = now + (answered_.contains(to) ? pause_in_answers : pause_when_gone);
+}
+
+void Silence::set_silent(const host::Endpoint& to, bool is_silent) {
+    const bool changes = is_silent ? silent_.insert(to).second : silent_.erase(to) > 0;
+    if (changes) changed_services_.merge(answered_.services_at(to));
+}
+
+std::optional<Unreachable> Silence::take_change() {
+    if (changed_services_.empty()) return std::nullopt;
+    return Unreachable{silent_, std::exchange(changed_services_, {})};
+}
+
+// One problem for each host, however many of its services are silent.
+Problems Silence::problems(Time now) const {
+    std::map<std::string, std::set<std::string>> services;  // by node
+    for (const auto& to : silent_) {
+        const auto& suspect = suspects_.at(to);
+        if (now - suspect.silent_since >= rules_.problem_after)
+            services[suspect.node].merge(answered_.services_at(to));
+    }
+    Problems problems;
+    for (const auto& [node, names] : services) {
+        if (problems.size() == unreachable_hosts_max) {
+            problems.back().text += ", nor instances on further hosts";
+            break;
+        }
+        const auto& first = *names.begin();
+        const auto more = names.size() > 1 ? fmt::format(" and {} more", names.size() - 1) : "";
+        problems.push_back(
+            {.name = "instance_unreachable",
+             .text = fmt::format("{} cannot reach {}{} on {}", rules_.node, first, more, node),
+             .about = node,
+             .service = more.empty() ? first : "",
+             .next = "roster services " + shell_argument(first)});
+    }
+    return problems;
+}
+
+}  // namespace agent::connections

@@ -1,0 +1,115 @@
+#pragma once
+// Decides which instances to test, which to leave out on this host, and whose connections to close.
+//
+// Fed by:  SilenceWatch, with the catalog, this host's sockets, and the outcome of each test.
+// Thread:  agent. Pure: time is an argument.
+// Holds:   an instance is tested if a socket retransmits to it, or if it has left the answers and
+//          connections to it remain. It is dead if the test times out and no socket has heard from
+//          it meanwhile. A dead instance in the answers is silent until it accepts a connection.
+//          Connections to a dead instance are closed, unless it is the last of a service.
+
+#include "agent/base/model/problem.hpp"
+#include "agent/discovery/connections/answered.hpp"
+#include "agent/discovery/connections/close_request.hpp"
+#include "agent/discovery/connections/unreachable.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace agent::connections {
+
+struct SilenceRules {
+    std::string node = {};            // this host
+    catalog::Question question = {};  // as dns_question()
+    bool close_dead = false;
+    // A lost host has left the answers by then, so its instances are no problem of this host.
+    std::chrono::milliseconds problem_after{15'000};
+};
+
+class Silence {
+public:
+    using Time = std::chrono::steady_clock::time_point;
+
+    static constexpr std::chrono::milliseconds timeout_min{300};
+    static constexpr std::chrono::milliseconds timeout_max{10'000};
+    static constexpr std::chrono::milliseconds pause_in_answers{500};  // between two tests
+    static constexpr std::chrono::milliseconds pause_when_gone{2'000};
+    static constexpr std::size_t suspects_max = 100'000;
+    static constexpr std::size_t tests_max = 256;            // at once
+    static constexpr std::size_t unreachable_hosts_max = 4;  // in problems()
+
+    // All sockets to one endpoint.
+    struct Peer {
+        bool is_connected = false;  // a program has one of them open
+        bool retransmits = false;
+        Time heard = Time::min();
+        std::chrono::microseconds round_trip{0};  // the longest
+
+        void add(const host::TcpConnection& connection);
+    };
+    struct Look {
+        Time at = {};                               // when it began
+        std::map<host::Endpoint, Peer> peers = {};  // of suspects(), and those that retransmit
+        bool has_containers = false;                // their sockets are not in `peers`
+    };
+    struct Test {
+        host::Endpoint to;
+        std::chrono::milliseconds timeout;  // of each of its connections
+    };
+    enum class Outcome : std::uint8_t { accepted, timed_out, failed };  // a refusal is `failed`
+    struct Steps {
+        std::vector<Test> tests;  // report each
+        DeadEndpoints to_close;
+    };
+    enum class Need : std::uint8_t { none, due, urgent };
+
+    explicit Silence(SilenceRules rules) : rules_(std::move(rules)), answered_(rules_.question) {}
+
+    void publish(const catalog::Publication& publication, Time now);
+    // Whether it needs a look, even if no socket has begun to retransmit.
+    [[nodiscard]] Need need(Time now) const;
+    [[nodiscard]] std::set<host::Endpoint> suspects() const;
+    Steps judge(const Look& look);
+    void report(const host::Endpoint& to,
+                Outcome outcome,
+                std::chrono::microseconds round_trip,
+                Time now);
+
+    // Returns nothing if the silent endpoints are the same as at the last call.
+    std::optional<Unreachable> take_change();
+    [[nodiscard]] Problems problems(Time now) const;
+
+private:
+    enum class Phase : std::uint8_t { waiting, testing, timed_out };
+    struct Suspect {
+        Phase phase = Phase::waiting;
+        Time next = {};              // only a look that begins then or later counts
+        Time tested = {};            // when its last test began
+        unsigned deaths = 0;         // tests in a row that have found it dead
+        bool has_just_gone = false;  // from the answers, and was not tested since
+        Time silent_since = {};      // these two: only while it is silent
+        std::string node = {};
+    };
+
+    void conclude(const host::Endpoint& to, Suspect& suspect, const Look& look, Steps& steps);
+    bool follow(const host::Endpoint& to, Suspect& suspect, const Look& look, Steps& steps);
+    void pause(const host::Endpoint& to, Suspect& suspect, Time now) const;
+    void set_silent(const host::Endpoint& to, bool is_silent);
+
+    SilenceRules rules_;
+    AnsweredEndpoints answered_;
+    std::map<host::Endpoint, Suspect> suspects_;
+    std::set<host::Endpoint> silent_;  // they are suspects, and in the answers
+    // Of earlier tests. A socket that is still connecting has measured none.
+    std::map<host::Endpoint, std::chrono::microseconds> round_trips_;
+    std::set<std::string> changed_services_;
+    std::size_t tests_ = 0;  // in progress
+};
+
+}  // namespace agent::connections

@@ -1,0 +1,58 @@
+#include "agent/discovery/connections/answered.hpp"
+
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::connections {
+namespace {
+
+const auto answering_host = support::make_node("host7", "10.0.0.7");
+
+host::Endpoint answered_at(const char* address) {
+    return {boost::asio::ip::make_address(address), 8080};
+}
+
+TEST(AnsweredEndpoints, has_only_instances_in_answers_with_an_address_and_a_port) {
+    AnsweredEndpoints answered({});
+
+    answered.put(
+        "web",
+        support::make_service("web",
+                              {{.node = answering_host},
+                               {.node = nullptr, .address = "::ffff:10.0.0.1"},
+                               {.node = nullptr, .address = "10.0.0.2", .health = Health::critical},
+                               {.node = nullptr, .address = "10.0.0.3", .draining = true},
+                               {.node = nullptr, .address = "10.0.0.4", .port = 0},
+                               {.node = nullptr, .address = "web.example"}}));
+
+    EXPECT_EQ(answered.node_at(answered_at("10.0.0.7")), "host7");
+    EXPECT_EQ(answered.put("web", nullptr),
+              (std::vector{answered_at("10.0.0.7"), answered_at("10.0.0.1")}));
+}
+
+TEST(AnsweredEndpoints, keeps_an_endpoint_while_any_service_has_it) {
+    AnsweredEndpoints answered({});
+    for (const auto* name : {"web", "api"})
+        answered.put(name, support::make_service(name, {{.node = answering_host}}));
+
+    EXPECT_TRUE(answered.put("web", nullptr).empty());
+    EXPECT_TRUE(answered.put("api", support::make_service("api", {{answering_host}})).empty());
+    EXPECT_EQ(answered.services_at(answered_at("10.0.0.7")), std::set<std::string>{"api"});
+}
+
+TEST(AnsweredEndpoints, an_endpoint_that_is_the_last_of_one_service_has_no_others) {
+    AnsweredEndpoints answered({});
+    const auto silent = answered_at("10.0.0.7");
+    answered.put(
+        "web",
+        support::make_service("web", {{answering_host}, {.node = nullptr, .address = "10.0.0.1"}}));
+    EXPECT_TRUE(answered.has_others(silent, {silent}));
+
+    answered.put("api", support::make_service("api", {{answering_host}}));
+
+    EXPECT_FALSE(answered.has_others(silent, {silent}));
+}
+
+}  // namespace
+}  // namespace agent::connections

@@ -1,0 +1,53 @@
+#include "agent/discovery/connections/close_request.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::connections {
+namespace {
+
+const host::Endpoint dead_v4{boost::asio::ip::make_address("10.0.0.7"), 8080};
+const host::Endpoint dead_v6{boost::asio::ip::make_address("fd00::7"), 80};
+const std::chrono::steady_clock::time_point tests_began{std::chrono::seconds(5)};
+const CloseRequest two_dead{112, 4711, {{dead_v4, tests_began}, {dead_v6, tests_began}}};
+
+TEST(CloseRequest, is_read_as_it_was_written) {
+    EXPECT_EQ(decode_close_request(encode(two_dead)), two_dead);
+    EXPECT_EQ(decode_close_request("0 0"), CloseRequest());
+}
+
+TEST(CloseRequest, refuses_malformed_lines) {
+    for (const auto* line : {"",
+                             "-1 0",
+                             "4294967296 0",
+                             "0 0 10.0.0.7:80",
+                             "0 0 10.0.0.7 5",
+                             "0 0 web:80 5",
+                             "0 0 10.0.0.7:80 9223372036854775807"})
+        EXPECT_FALSE(decode_close_request(line)) << line;
+    std::string many = "0 0";
+    for (std::size_t port = 1; port <= dead_endpoints_max + 1; ++port)
+        many += " 10.0.0.7:" + std::to_string(port) + " 5";
+    EXPECT_FALSE(decode_close_request(many));
+}
+
+TEST(CloseRequest, means_no_socket_of_the_agent_and_none_to_another_port) {
+    const std::vector<host::TcpConnection> all{{.peer = dead_v4, .inode = 1},
+                                               {.peer = dead_v4, .inode = 2, .user = 112},
+                                               {.peer = dead_v4, .inode = 0},
+                                               {.peer = {dead_v4.address(), 22}, .inode = 3}};
+
+    EXPECT_EQ(choose_sockets(two_dead, all), std::set<std::uint64_t>{1});
+}
+
+TEST(CloseRequest, one_socket_that_has_heard_saves_all_to_its_instance) {
+    const auto before = tests_began - std::chrono::milliseconds(1);
+    const std::vector<host::TcpConnection> all{
+        {.peer = dead_v4, .inode = 1},
+        {.peer = dead_v4, .inode = 2, .user = 112, .heard = tests_began},
+        {.peer = dead_v6, .inode = 3, .heard = before}};
+
+    EXPECT_EQ(choose_sockets(two_dead, all), std::set<std::uint64_t>{3});
+}
+
+}  // namespace
+}  // namespace agent::connections

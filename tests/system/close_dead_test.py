@@ -1,0 +1,173 @@
+#!/usr/bin/python3
+"""A host notices that an instance is silent, and closes its programs' connections to dead instances, but no others."""
+
+import json
+import os
+import pathlib
+import select
+import subprocess
+import sys
+
+import cases
+import machines
+import needs
+from bare_hosts import BareHosts
+from roster import PATIENCE, wait_until
+
+ECHO = """import signal, socket, threading
+def echo(connection):
+    while data := connection.recv(100):
+        connection.send(data)
+server = socket.create_server(("", 8080))
+print(flush=True)
+try:
+    while True:
+        threading.Thread(target=echo, args=[server.accept()[0]]).start()
+except KeyboardInterrupt:
+    server.close()
+    print(flush=True)
+"""
+# Says when it has begun, and the name of the error that ends it. A "busy" one asks ten times a second on each connection.
+CLIENT = """import errno, socket, sys, time
+address, mode, count = sys.argv[1:]
+try:
+    if mode == "connecting":
+        print(flush=True)
+    connections = [socket.create_connection((address, 8080)) for _ in range(int(count))]
+    print(flush=True)
+    while True:
+        for connection in connections * (mode == "busy"):
+            connection.send(b"?")
+        for connection in connections:
+            connection.recv(100)
+        time.sleep(0.1)
+except OSError as error:
+    print(errno.errorcode[error.errno], flush=True)
+"""
+RESET = ("ECONNRESET", "EPIPE")
+# `ip netns exec` hides the control groups.
+WITH_GROUPS = 'mount --bind /run/groups /sys/fs/cgroup && exec "$@"'
+
+
+def said(process, seconds):
+    """Returns the next line of the process, or None."""
+    return process.stdout.readline().decode().strip() if select.select([process.stdout], [], [], seconds)[0] else None
+
+
+class CloseDead(BareHosts):
+    """The first host has the core and the clients. The second has an instance of web, and an agent. The third has only an instance."""
+
+    count = 3
+
+    def setUp(self):
+        super().setUp()
+        self.here, self.there, self.spare = self.hosts
+        self.group = self.make_group()
+        self.here.inside += ["sh", "-c", WITH_GROUPS, "sh"]
+        self.here.configure(f'[coord]\nlisten = ["0.0.0.0:2181"]\nsession_timeout = "1s"\n'
+                            f'[connections]\nclose_dead = true\ncgroup = "/{self.group.name}"\n')
+        self.server = self.start(self.there.inside, ECHO)
+        self.start(self.spare.inside, ECHO)
+
+    def make_group(self):
+        root = pathlib.Path("/run/groups")
+        root.mkdir(exist_ok=True)
+        if not root.is_mount() and subprocess.run(["mount", "-t", "cgroup2", "none", root], capture_output=True).returncode != 0:
+            self.skipTest(needs.NAMESPACES)
+        group = root / self.directory.name
+        (group / "below").mkdir(parents=True)
+        self.addCleanup(group.rmdir)
+        self.addCleanup((group / "below").rmdir)
+        return group
+
+    def start(self, inside, program, *arguments):
+        process = self.enterContext(subprocess.Popen([*inside, sys.executable, "-c", program, *arguments], stdout=subprocess.PIPE, bufsize=0))
+        self.addCleanup(process.kill)
+        self.assertEqual(said(process, 30), "")
+        return process
+
+    def client(self, mode, count=1, is_in_group=True, inside=None):
+        enter = ["sh", "-c", f'echo 0 >{self.group}/below/cgroup.procs && exec "$@"', "sh"] if is_in_group else []
+        return self.start([*enter, *(inside or self.here.inside)], CLIENT, self.there.address, mode, str(count))
+
+    def register(self, *hosts):
+        """Registers the instances at the first host, so that they stay in the answers whatever happens."""
+        for host in hosts:
+            entry = {"Node": f"of-{host.name}", "Address": host.address, "Service": {"Service": "web", "Port": 8080}}
+            self.here.run("curl", "-sf", "-XPUT", "-d", json.dumps(entry), "localhost:8500/v1/catalog/register", check=True)
+        wait_until("they are answered", lambda: {host.address for host in hosts} <= set(self.here.addresses("web")))
+
+    def deregister(self):
+        self.here.run("curl", "-sf", "-XPUT", "-d", '{"Node": "of-host2"}', "localhost:8500/v1/catalog/deregister", check=True)
+
+    def unplug(self):
+        machines.run("ip", "link", "set", self.there.machine.port, "nomaster")
+
+    def unreachable(self, host):
+        lines = json.loads(host.roster("status", "--json", fails=None).stdout or "{}").get("Wrong") or []
+        return [line["Why"] for line in lines if "cannot reach" in line["Why"]]
+
+    def test_a_silent_instance_costs_little_and_every_host_tells(self):
+        self.spare.configure(f'[coord]\nconnect = "{self.here.address}:2181"\n')
+        self.here.start(), self.spare.start()
+        self.register(self.there, self.spare)
+        busy, idle, of_another_group = self.client("busy"), self.client("idle"), self.client("idle", is_in_group=False)
+
+        self.unplug()
+
+        self.assertIn(said(busy, 2 * PATIENCE), RESET)
+        self.assertIn(said(idle, 1), RESET)
+        self.assertIn(said(self.client("connecting"), 10), RESET)
+        self.assertIsNone(said(of_another_group, 0))
+        wait_until("the other host tells", lambda: self.unreachable(self.spare) == ["host1 cannot reach web on of-host2"])
+        machines.run("ip", "link", "set", self.there.machine.port, "master", "switch")
+        wait_until("it is back", lambda: not self.unreachable(self.spare))
+
+    def test_only_the_death_of_the_host_closes_connections_to_an_instance_that_went(self):
+        self.there.configure(f'[coord]\nconnect = "{self.here.address}:2181"\nsession_timeout = "1s"\n')
+        self.here.start(), self.there.start()
+        self.there.roster("register", "--name", "web", "--port", "8080")
+        for _ in range(3):  # The guard would hold half of a service.
+            self.here.roster("register", "--name", "web", "--id", f"web-{_}", "--port", str(81 + _))
+        wait_until("it is answered", lambda: self.there.address in self.here.addresses("web"))
+        idle = self.client("idle")
+
+        self.there.kill()
+        wait_until("it has gone", lambda: self.there.address not in self.here.addresses("web"))
+        self.assertIsNone(said(idle, 1))
+        self.server.send_signal(2)  # It closes its port, and keeps its connections.
+        self.assertEqual(said(self.server, 10), "")
+        self.assertIsNone(said(idle, 3))
+        self.unplug()
+
+        self.assertIn(said(idle, 10), RESET)
+
+    def test_the_last_instance_keeps_its_connections_until_it_goes_also_those_of_containers(self):
+        self.here.start()
+        self.register(self.there)
+        machines.run("ip", "-n", self.here.machine.namespace, "link", "add", "veth0", "type", "veth")
+        busy, contained = self.client("busy"), self.client("idle", inside=self.spare.inside)
+
+        self.unplug()
+        wait_until("it is silent", lambda: self.unreachable(self.here))
+        self.assertIsNone(said(busy, 0))
+        busy.kill()
+        self.deregister()
+
+        self.assertIn(said(contained, 10), RESET)
+
+    def test_loss_and_delay_close_nothing(self):
+        self.here.start()
+        self.register(self.there, self.spare)
+        busy = self.client("busy", 20)
+
+        self.there.machine.delay(0.2)
+        self.there.machine.lose(5), self.here.machine.lose(5)
+
+        self.assertIsNone(said(busy, float(os.environ.get("TEST_LOSS_SECONDS", 4))))
+        self.assertNotIn("silent instances changed", self.here.log())
+
+
+if __name__ == "__main__":
+    machines.enter("curl", "bind9-dnsutils")
+    cases.main()
