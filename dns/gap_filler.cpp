@@ -55,17 +55,23 @@ struct GapFiller::State : std::enable_shared_from_this<State> {
 
     static coord::Task<void> fill(std::shared_ptr<State> self, ForwardedQuery query) {
         if (self->is_stopped) co_return;
-        auto known = agent::following::Known::yes;
-        if (auto subject = self->subject_of(query)) known = co_await self->options.know(*subject);
-        --self->held;
-        if (!self->is_stopped) self->answer(query, known == agent::following::Known::yes);
-    }
-
-    [[nodiscard]] std::optional<Subject> subject_of(const ForwardedQuery& query) const {
         QueryName name;
         Place place;
-        if (!read_name(query.name(), 0, name)) return std::nullopt;
-        responder.grammar().locate(name, place);
+        if (read_name(query.name(), 0, name)) self->responder.grammar().locate(name, place);
+        bool is_filled = true;
+        if (const std::string service(Grammar::virtual_service(place.key)); !service.empty()) {
+            const bool is_local = Responder::is_local(query.client, query.source->transport());
+            is_filled = co_await self->options.know_virtual(service, query.client, is_local);
+        } else if (const auto subject = self->subject_of(place)) {
+            const auto known = co_await self->options.know(*subject);
+            is_filled = known == agent::following::Known::yes;
+        }
+        --self->held;
+        if (!self->is_stopped) self->answer(query, is_filled);
+    }
+
+    [[nodiscard]] std::optional<Subject> subject_of(const Place& place) const {
+        if (place.key.empty()) return std::nullopt;
         if (auto subject = Gaps::subject_of(place)) return subject;
         const auto service = options.service_of_query(Labels(text(place.key)));
         if (service.empty()) return std::nullopt;

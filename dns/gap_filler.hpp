@@ -1,6 +1,7 @@
 #pragma once
 // Holds queries for names that the agent does not follow, until Following has put them into the
 // table. Then it answers them like any other, so the client cannot tell the difference.
+// Queries for a missing virtual name wait here, too.
 //
 // Fed by:  UdpWorker, TcpListener and Forwarder, each through a queue of its own.
 // Read by: the listener that a query came from; Forwarder, if a CNAME leads outside our zones.
@@ -30,6 +31,9 @@ struct GapFillerOptions {
     std::function<std::string(const Labels& key)> service_of_query;
     ForwardQueue* forward = nullptr;  // null: there is no forwarder
     std::uint64_t seed = 0;
+    // Returns false if it is still unknown whether the client gets <service>.virtual.
+    std::function<coord::Task<bool>(std::string service, Client client, bool is_local)>
+        know_virtual = {};
 };
 
 class GapFiller {

@@ -11,6 +11,7 @@
 #include "dns/names/compile_backlog.hpp"
 #include "dns/names/gaps.hpp"
 #include "dns/names/grammar.hpp"
+#include "dns/names/virtual_answers.hpp"
 #include "dns/names/zone_draft.hpp"
 #include "dns/names/zone_serial.hpp"
 #include "dns/settings.hpp"
@@ -88,7 +89,7 @@ struct Server::Parts {
           responder(table, grammar, responder_options()) {
         const auto& config = options.config;
         if (config.forward.enabled) inbox.emplace();
-        if (gaps) gap_inbox.emplace(gap_slots);
+        if (gaps || virtuals) gap_inbox.emplace(gap_slots);
         NameWriter writer(table, transferred());
         for (auto& name : statics) writer.put(Space::forward, name.key, std::move(name.answers));
         if (transferred() != nullptr) {
@@ -107,6 +108,7 @@ struct Server::Parts {
     ResponderOptions responder_options();
     void build_forwarder();
     void build_gap_filler();
+    coord::Task<bool> know_virtual(std::string service, Client client, bool is_local);
     template <class Bind>
     void listen(const std::string& text, Bind bind);
     void bind(const boost::asio::ip::tcp::endpoint& endpoint, Addresses addresses);
@@ -144,6 +146,8 @@ struct Server::Parts {
     std::function<void()> compiled;  // see when_compiled()
     AnswerCompiler compiler;
     std::optional<Gaps> gaps;
+    std::optional<VirtualAnswers> virtuals;
+    std::chrono::steady_clock::time_point interfaces_read_at;
     Responder responder;
     std::optional<ForwardInbox> gap_inbox;
     ForwardQueue* tcp_gaps = nullptr;
@@ -174,6 +178,7 @@ struct Server::Parts {
 ResponderOptions Server::Parts::responder_options() {
     auto with = responder_settings(options.config, options.node, options.version, keys);
     if (options.following != nullptr) with.gaps = &gaps.emplace(options.following->coverage());
+    if (options.know_virtual) with.virtuals = &virtuals.emplace(table);
     return with;
 }
 
@@ -328,15 +333,29 @@ void Server::Parts::build_forwarder() {
 }
 
 void Server::Parts::build_gap_filler() {
-    auto& following = *options.following;
-    GapFillerOptions with{[&following](auto subject) {
-                              return following.know(std::move(subject),
-                                                    agent::following::Keep::cached);
+    GapFillerOptions with{[this](auto subject) {
+                              return options.following->know(std::move(subject),
+                                                             agent::following::Keep::cached);
                           },
                           [this](const auto& key) { return compiler.service_of_query(key); },
                           inbox ? &inbox->attach() : nullptr,
                           random_seed()};
+    with.know_virtual = [this](auto service, auto client, bool is_local) {
+        return know_virtual(std::move(service), client, is_local);
+    };
     gap_filler.emplace(*options.agent_io, *gap_inbox, responder, std::move(with));
+}
+
+// Other hosts' queries neither wait, nor make this agent follow a service.
+coord::Task<bool> Server::Parts::know_virtual(std::string service, Client client, bool is_local) {
+    const auto now = std::chrono::steady_clock::now();
+    if (!is_local && now - interfaces_read_at > std::chrono::milliseconds(100)) {
+        interfaces_read_at = now;
+        virtuals->set_interfaces(agent::net::list_own_addresses(), client.now);
+    }
+    if (!is_local && !virtuals->is_here(client.address)) co_return true;
+    if (const ReadSection section; virtuals->address_of(service)) co_return true;
+    co_return co_await options.know_virtual(std::move(service));
 }
 
 Server::Server(ServerOptions options) : parts_(std::make_unique<Parts>(std::move(options))) {
@@ -460,6 +479,16 @@ void Server::publish(
 
 void Server::publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication) {
     parts_->compiler.apply(*publication);
+}
+
+void Server::publish(const agent::connections::VirtualNames& names) {
+    if (parts_->virtuals) parts_->virtuals->apply(names);
+}
+
+std::optional<agent::net::Ipv4> Server::find_virtual(std::string_view service) const {
+    if (!parts_->virtuals) return std::nullopt;
+    const ReadSection section;
+    return parts_->virtuals->address_of(service);
 }
 
 std::vector<std::uint16_t> Server::ports() const {

@@ -14,6 +14,7 @@
 #include "agent/base/net/kept_sockets.hpp"
 #include "agent/consul/records.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/connections/virtual_names.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "coord/base/metrics.hpp"
@@ -59,6 +60,8 @@ struct ServerOptions {
     agent::net::KeptSockets* sockets = nullptr;
     // Where the names come from that the catalog does not follow. Null: the catalog has everything.
     agent::following::Following* following = nullptr;
+    // Waits for a virtual name that is missing: see NameWaits. Empty: there are no virtual names.
+    std::function<coord::Task<bool>(std::string service)> know_virtual = {};
 };
 
 class Server {
@@ -84,6 +87,9 @@ public:
     void publish(const std::shared_ptr<const agent::catalog::Publication>& publication);
     void publish(const std::shared_ptr<const agent::dns_updates::DynamicPublication>& publication);
     void publish(const std::shared_ptr<const agent::consul::ConsulPublication>& publication);
+    void publish(const agent::connections::VirtualNames& names);
+    // Returns the address that this host's programs get for <service>.virtual. Any thread.
+    [[nodiscard]] std::optional<agent::net::Ipv4> find_virtual(std::string_view service) const;
     // Calls `told` when all publications are in the answers, usually at once. With DNS UPDATE, it
     // also waits for the first publication of those names. Replaces an earlier call.
     void when_compiled(std::function<void()> told);

@@ -157,6 +157,7 @@ void Agent::list_parts() {
         config_.node_id.empty() ? [this] { data_.forget_node_id(); } : std::function<void()>());
     parts_.add(name_links_);
     parts_.add(addresses_);
+    parts_.add(name_waits_);
     if (stands_for_master()) parts_.add(address_keeper_);
 
     parts_.make<host::CoreSession>(
@@ -250,6 +251,8 @@ std::shared_ptr<const catalog::Publication> Agent::answer_from_file() {
         options.exact_at = [this] { return exact_at(); };
         options.sockets = sockets_.get();
         if (following_) options.following = &*following_;
+        if (config_.connections.is_virtual)
+            options.know_virtual = [this](auto name) { return name_waits_.know(std::move(name)); };
         dns_.emplace(std::move(options));
         dns_->receive();
     }
@@ -471,6 +474,8 @@ files::VersionStoreOptions Agent::version_store_options() {
 nss::NameLinkOptions Agent::link_options() const {
     auto options = name_link_options(config_);
     if (config_files_.is_dev() && !options.wanted) options.wanted = false;
+    if (dns_ && config_.connections.is_virtual)
+        options.find_virtual = [this](const auto& service) { return dns_->find_virtual(service); };
     return options;
 }
 
@@ -503,6 +508,7 @@ http::ServerOptions Agent::http_options() {
     auto options = agent::main::http_options(config_, node_);
     options.metrics = {host::process_metrics, [this] { return parts_.metrics(); }};
     if (dns_) options.dns_listen = dns_listen();
+    if (dns_) options.find_virtual = [this](auto service) { return dns_->find_virtual(service); };
     options.sockets = sockets_.get();
     options.servers = servers();
     options.terminal = {node_.name, core_.is_embedded(), observation_.asks_hosts()};

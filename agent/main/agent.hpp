@@ -26,6 +26,7 @@
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/checks/reach_watch.hpp"
 #include "agent/discovery/connections/address_keeper.hpp"
+#include "agent/discovery/connections/name_waits.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
@@ -160,6 +161,8 @@ private:
     connections::AddressStore addresses_{client_, disk_, address_options()};
     connections::AddressKeeper address_keeper_{
         client_, addresses_, [this] { return clock_.now_ms(); }};
+    connections::NameWaits name_waits_{
+        io_, [this](auto service) { return addresses_.ask(std::move(service)); }};
     Observation observation_{surroundings()};
     jobs::JobEngine jobs_{client_, catalog_, job_engine_options()};
     Master master_{client_,

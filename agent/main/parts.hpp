@@ -25,7 +25,7 @@
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/connections/unreachable.hpp"
-#include "agent/discovery/connections/virtual_address.hpp"
+#include "agent/discovery/connections/virtual_names.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
@@ -145,6 +145,7 @@ private:
                                     Readers<consul::ConsulPublication>,
                                     Readers<dns_updates::DynamicPublication>,
                                     Readers<connections::VirtualAddresses>,
+                                    Readers<connections::VirtualNames>,
                                     Readers<gate::PlannedWork>,
                                     Readers<connections::Unreachable>,
                                     Readers<expectations::Expectations>,

@@ -2,6 +2,7 @@
 
 #include "dns/names/apex.hpp"
 #include "dns/names/gaps.hpp"
+#include "dns/names/virtual_answers.hpp"
 
 #include <algorithm>
 #include <array>
@@ -48,10 +49,17 @@ bool has_own_key(const Place& place) {
     return place.end != place.apex_at && Grammar::is_free(text(place.key));
 }
 
-// The kernel drops datagrams from the network with a loopback source, so these clients are on this
-// host.
-bool is_local(const Client& client, const Transport& transport) {
-    return transport.loopback || client.address.is_loopback();
+// The parents of names that are not in the table (RFC 8020).
+bool is_always_there(Octets key, const ResponderOptions& options) {
+    return text(key) == Grammar::one_label ||
+           (options.virtuals != nullptr && text(key) == Grammar::virtual_label);
+}
+
+// A missing virtual name may come in a moment, or exist for the next client of a cache.
+std::uint32_t
+negative_ttl(const Place& place, const Answers* answers, const ResponderOptions& options) {
+    if (place.is_virtual && answers == nullptr) return 0;
+    return std::min(static_cast<std::uint32_t>(options.negative_ttl.count()), apex::ttl);
 }
 
 // TKEY, TSIG, OPT and NXNAME (RFC 9824 §3.5) cannot be queried.
@@ -153,6 +161,7 @@ Responder::find_exact(const QueryName& name, Place& place, const Answers* found)
         if (own != nullptr && own->has_records()) return own;
         if (found == nullptr) found = own;
     }
+    if (options_.virtuals != nullptr) place.is_virtual = options_.virtuals->claims(place.key);
     if (found != nullptr &&
         (!text(place.key).ends_with(Grammar::one_label) || found->has_records()))
         return found;
@@ -353,7 +362,7 @@ void Responder::answer(Exchange& exchange,
     const bool recursive =
         options_.forwards && (local || contains(options_.recursion, exchange.client.address));
     if (recursive) draft.set_recursive();
-    answer_zones(exchange, transport.addresses, draft, recursive, random);
+    answer_zones(exchange, transport, draft, recursive, random);
 }
 
 // TcpListener handles transfers over TCP. Over UDP there is no AXFR (RFC 5936 §4.2), and the answer
@@ -402,7 +411,7 @@ void Responder::answer_chaos(const Query& query, bool tell_version, ReplyDraft& 
 // RFC 1034 §4.3.2, for zones without delegations. Follows CNAMEs as long as they stay in our zones.
 // The rcode is that of the last name (RFC 6604).
 void Responder::answer_zones(Exchange& exchange,
-                             Addresses addresses,
+                             const Transport& transport,
                              ReplyDraft& draft,
                              bool recursive,
                              Random& random) const {
@@ -412,8 +421,10 @@ void Responder::answer_zones(Exchange& exchange,
     exchange.unknown_query = is_unknown_query(exchange);
     if (exchange.unknown_query) return draft.set_truncated();
     QueryName target;
-    Trail trail{exchange.query.type, addresses, target, exchange.place, exchange.answers};
+    Trail trail{exchange.query.type, transport.addresses, target, exchange.place, exchange.answers};
     trail.filled = exchange.filled;
+    trail.client = &exchange.client;
+    trail.transport = &transport;
     trail.note(exchange.query.name.whole());
     if (follow(trail, draft, random) && recursive) forward_target(exchange, draft, trail);
     if (trail.has_gap) hold(exchange, draft, trail);
@@ -455,7 +466,7 @@ bool Responder::Trail::note(Octets octets) {
 bool Responder::follow(Trail& trail, ReplyDraft& draft, Random& random) const {
     for (; trail.hops <= cname_hops_max; ++trail.hops) {
         if (trail.place.kind == Place::Kind::outside) return true;
-        if (is_gap(trail)) return false;
+        if (trail.place.is_virtual ? is_virtual_gap(trail) : is_gap(trail)) return false;
         draft.anchors.apex = draft.anchors.owner + trail.place.apex_at;
         const std::size_t cname_at = draft.at();
         if (trail.place.one) trail.addresses = Addresses::one;
@@ -486,7 +497,7 @@ bool Responder::answer_place(const Trail& trail, ReplyDraft& draft, Random& rand
     }
     const bool is_missing = place.kind == Place::Kind::missing ||
                             (place.kind == Place::Kind::key && answers == nullptr &&
-                             text(place.key) != Grammar::one_label);
+                             !is_always_there(place.key, options_));
     if (is_missing && Grammar::is_query(place.key) && !table_.knows_queries()) {
         draft.explain(ExtendedError::not_ready);
         draft.fail(Rcode::server_failure);
@@ -512,8 +523,7 @@ bool Responder::answer_place(const Trail& trail, ReplyDraft& draft, Random& rand
         }
     }
     // RFC 2308 §3: the TTL of the SOA limits how long a negative answer is cached.
-    const auto ttl = static_cast<std::uint32_t>(options_.negative_ttl.count());
-    add_soa(Section::authority, *place.zone, std::min(ttl, apex::ttl), draft);
+    add_soa(Section::authority, *place.zone, negative_ttl(place, answers, options_), draft);
     return false;
 }
 

@@ -43,6 +43,7 @@ enum class Addresses : std::uint8_t {
 };
 
 class Gaps;
+class VirtualAnswers;
 
 struct ResponderOptions {
     std::uint16_t addresses = 0;           // per answer, unless a service sets it; 0: all
@@ -58,9 +59,10 @@ struct ResponderOptions {
     const TsigKeyring* keys = nullptr;         // for signed queries; null: signatures are ignored
     std::size_t unverified_bytes_max = 512;    // of a UDP reply to an unverified client
     Cookies cookies{{}, {}};
-    bool forwards = false;                 // there is a forwarder
-    std::vector<IpPrefix> recursion = {};  // clients that may use it, besides this host
-    const Gaps* gaps = nullptr;            // null: the table has every name
+    bool forwards = false;                     // there is a forwarder
+    std::vector<IpPrefix> recursion = {};      // clients that may use it, besides this host
+    const Gaps* gaps = nullptr;                // null: the table has every name
+    const VirtualAnswers* virtuals = nullptr;  // null: there are no virtual names
 };
 
 // The properties of a socket.
@@ -71,6 +73,7 @@ struct Transport {
     std::size_t udp_bytes_max = 1232;  // advertised by EDNS, and the size limit of replies
     std::uint16_t keepalive = 0;       // of TCP, in units of 100 ms (RFC 7828)
     Addresses addresses = Addresses::as_configured;
+    bool has_virtual_names = true;  // false: only the zone, as all hosts have it
 };
 
 // One query and its reply.
@@ -144,6 +147,11 @@ public:
 
     // Whether the client's address is genuine: it uses TCP or is in a trusted network.
     [[nodiscard]] bool is_trusted(const Client& client, const Transport& transport) const;
+    // The kernel drops datagrams from the network with a loopback source, so these clients are on
+    // this host.
+    static bool is_local(const Client& client, const Transport& transport) {
+        return transport.loopback || client.address.is_loopback();
+    }
     [[nodiscard]] const Grammar& grammar() const { return grammar_; }
 
 private:
@@ -158,6 +166,8 @@ private:
         const Answers* answers = nullptr;
         std::size_t hops = 0;
         std::size_t filled = 0;  // see ForwardedQuery
+        const Client* client = nullptr;
+        const Transport* transport = nullptr;
         bool has_gap = false;
         std::array<std::uint64_t, cname_hops_max + 3> seen = {};
         std::size_t seen_count = 0;
@@ -175,6 +185,7 @@ private:
     void write(Exchange& exchange, const Transport& transport, Random& random) const;
     void write_checked(Exchange& exchange, const Transport& transport, Random& random) const;
     bool is_gap(Trail& trail) const;
+    bool is_virtual_gap(Trail& trail) const;
     static void hold(Exchange& exchange, ReplyDraft& draft, const Trail& trail);
     [[nodiscard]] bool has_pointer(Octets whole) const;
     void describe(Edns& edns,
@@ -204,7 +215,7 @@ private:
     answer_transfer(const Exchange& exchange, const Transport& transport, ReplyDraft& draft) const;
     void answer_chaos(const Query& query, bool tell_version, ReplyDraft& draft) const;
     void answer_zones(Exchange& exchange,
-                      Addresses addresses,
+                      const Transport& transport,
                       ReplyDraft& draft,
                       bool recursive,
                       Random& random) const;

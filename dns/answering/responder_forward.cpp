@@ -137,6 +137,8 @@ bool Responder::complete(const ForwardedQuery& query,
     draft.anchors.owner = local_target_at;
     const auto addresses = query.source->transport().addresses;
     Trail trail{query.type, addresses, name, place, nullptr, query.hops + 1U, query.filled};
+    trail.client = &query.client;
+    trail.transport = &query.source->transport();
     const auto come_to = [&](Octets message, std::size_t at) {
         const bool whole = read_name(message, at, name);
         assert(whole);

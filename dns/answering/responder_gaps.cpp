@@ -1,8 +1,9 @@
-// The part of Responder for names that the agent does not follow: their queries wait in GapFiller,
-// and are then answered anew.
+// The part of Responder for names that the agent does not follow, and for virtual names that
+// it lacks: their queries wait in GapFiller, and are then answered anew.
 
 #include "dns/answering/responder.hpp"
 #include "dns/names/gaps.hpp"
+#include "dns/names/virtual_answers.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -18,6 +19,20 @@ bool Responder::is_gap(Trail& trail) const {
         if (trail.answers == nullptr && trail.place.zone->space == Space::forward)
             trail.answers = find_one(trail.place);
     }
+    return trail.has_gap;
+}
+
+// Finds the answers of a virtual name. Other hosts get none: their kernels may not know the address.
+bool Responder::is_virtual_gap(Trail& trail) const {
+    if (!trail.transport->has_virtual_names) return false;
+    const auto& virtuals = *options_.virtuals;
+    const auto& client = *trail.client;
+    const bool local = is_local(client, *trail.transport);
+    const bool is_here = local || virtuals.is_here(client.address);
+    trail.answers = is_here ? virtuals.find(trail.place.key) : nullptr;
+    const bool is_sure =
+        trail.answers != nullptr && (local || virtuals.knows_interfaces(client.now));
+    trail.has_gap = !is_sure && trail.hops >= trail.filled;
     return trail.has_gap;
 }
 

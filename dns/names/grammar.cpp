@@ -190,10 +190,17 @@ bool Grammar::map_one_to_service(Place& place) {
     return place.one = true;
 }
 
+std::string_view Grammar::virtual_service(Octets key) {
+    const auto labels = text(key);
+    if (!labels.ends_with(virtual_label) || key.size() != 1U + key[0] + virtual_label.size())
+        return {};
+    return labels.substr(1, key[0]);
+}
+
 void Grammar::locate(const QueryName& name, Place& place) const {
     place.kind = Place::Kind::outside;
     place.key = {};
-    place.one = false;
+    place.one = place.is_virtual = false;
     place.underscored = name.labels > 0 && is_underscored(name.label(0));
     const auto whole = text(name.whole());
     const std::string_view apex = forward_.apex;
@@ -315,6 +322,11 @@ bool Grammar::is_challenge(std::string_view key) {
 std::optional<Labels> Grammar::service_key(std::string_view service) {
     if (!is_service_label(service)) return std::nullopt;
     return dotted(fold(service), "service");
+}
+
+std::optional<Labels> Grammar::virtual_key(std::string_view service) {
+    if (!is_service_label(service)) return std::nullopt;
+    return dotted(fold(service), "virtual");
 }
 
 std::optional<Labels> Grammar::tags_key(const std::vector<std::string>& tags,

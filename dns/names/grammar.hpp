@@ -11,6 +11,7 @@
 //   _<port>._tcp.<service>.service   _<number>._<scheme>.<service>.service
 //   <node>.node         <query>.query         <hex address>.addr        ns
 //   <service>.one       a single address, unless the configuration or DNS UPDATE has the name
+//   <service>.virtual   likewise; only for this host: see VirtualAnswers
 //   <instance>._<service>._tcp   _<tag>._sub._<service>._tcp   <what>._dns-sd._udp   (RFC 6763)
 //
 // Each can have .<datacenter> before the domain. All spellings of a service, and all orders of its
@@ -59,6 +60,7 @@ struct Place {
     std::size_t end = 0;       // end of the labels before the domain and datacenter
     bool underscored = false;  // RFC 8552: for SRV and the like, not a hostname
     bool one = false;          // the name was <service>.one; `key` is now that of the service
+    bool is_virtual = false;   // VirtualAnswers claims the name
     Octets key;                // points into the QueryName or into `composed`
     IpAddress address;
     std::array<std::uint8_t, 272> composed;
@@ -78,6 +80,9 @@ public:
     static bool map_one_to_service(Place& place);
     // The parent of the <service>.one names. It always exists.
     static constexpr std::string_view one_label{"\3one"};
+    static constexpr std::string_view virtual_label{"\7virtual"};
+    // Returns the service in the key <service>.virtual; empty for any other key.
+    static std::string_view virtual_service(Octets key);
     // Whether the address's reverse name is in our zones.
     [[nodiscard]] bool is_ours(const IpAddress& address) const;
 
@@ -98,6 +103,7 @@ public:
 
     // These return lower-case keys, or nothing if DNS cannot represent the name.
     static std::optional<Labels> service_key(std::string_view service);
+    static std::optional<Labels> virtual_key(std::string_view service);
     // `tags` are sorted, lower-case and distinct; at most tags_together_max of them.
     static constexpr std::size_t tags_together_max = 4;
     static std::optional<Labels> tags_key(const std::vector<std::string>& tags,

@@ -16,7 +16,8 @@ ZoneRecords records_at(const Responder& responder, const Labels& name, std::uint
     exchange.query_bytes = message.size();
     message.resize(65'535);
     exchange.buffer = message;
-    const Transport transport{.tcp = true, .loopback = true, .addresses = Addresses::all};
+    const Transport transport{
+        .tcp = true, .loopback = true, .addresses = Addresses::all, .has_virtual_names = false};
     Random random(1);  // The order does not matter.
     {
         const ReadSection section;

@@ -129,6 +129,15 @@ json::array checks_in_state(const Api& api, std::string_view state, const Select
     return out;
 }
 
+void add_virtual_name(const Api& api, const Request& request, Response& response) {
+    const auto& service = request.parameter;
+    const auto address = api.options.find_virtual(service);
+    if (!address || request.principal->is_hidden(agent::rights::Resource::service, service)) return;
+    response.header.emplace_back("X-Roster-Virtual-Name",
+                                 agent::fold_case(service) + ".virtual." + api.options.domain);
+    response.header.emplace_back("X-Roster-Virtual-Address", agent::net::format_ipv4(*address));
+}
+
 }  // namespace
 
 coord::Task<Response> get_health_service(Api& api, const Request& request) {
@@ -136,12 +145,14 @@ coord::Task<Response> get_health_service(Api& api, const Request& request) {
     auto selection = parse_selection(api, request, Filtered::service_entry);
     if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
     const auto& wanted = std::get<Selection>(selection);
-    Query query{service_key(request.parameter), [&api, &request, &wanted] {
-                    if (!request.has("explain"))
-                        return list_instances(api, request, wanted, ListForm::health);
-                    return Answer{api.catalog.service_index(request.parameter),
-                                  reply(request, explained_entries(api, request, wanted))};
-                }};
+    Query query{
+        service_key(request.parameter), [&api, &request, &wanted] {
+            if (!request.has("explain"))
+                return list_instances(api, request, wanted, ListForm::health);
+            auto response = reply(request, explained_entries(api, request, wanted));
+            add_virtual_name(api, request, response);
+            return Answer{api.catalog.service_index(request.parameter), std::move(response)};
+        }};
     co_return co_await read(api, request, wanted, std::move(query));
 }
 

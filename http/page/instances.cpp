@@ -198,6 +198,8 @@ coord::Task<Response> get_instances(Api& api, const Request& request) {
     if (is_of_service) {
         makeup.encode(out);
         out["HasDnsName"] = api.options.has_dns_name(scope.service);
+        const auto address = api.options.find_virtual(scope.service);
+        if (address && !services.empty()) out["VirtualAddress"] = agent::net::format_ipv4(*address);
     }
     co_return co_await reply_with_drains(api, request, std::move(out));
 }

@@ -8,6 +8,7 @@
 #include "agent/base/config/settings/http.hpp"
 #include "agent/base/host/sandbox.hpp"
 #include "agent/base/net/core_access.hpp"
+#include "agent/base/net/ipv4_range.hpp"
 #include "agent/base/net/kept_sockets.hpp"
 #include "agent/base/net/servers.hpp"
 #include "agent/cluster/rights/permissions.hpp"
@@ -76,6 +77,9 @@ struct ServerOptions {
     std::function<coord::Task<Reloaded>()> reload;  // PUT /v1/agent/reload; agent thread
     // Whether DNS can answer for a service of this name; any thread.
     std::function<bool(std::string_view service)> has_dns_name = [](auto) { return true; };
+    // The address that DNS has for <service>.virtual; any thread.
+    std::function<std::optional<agent::net::Ipv4>(std::string_view service)> find_virtual =
+        [](auto) { return std::nullopt; };
     // The file that declares the service with this id; agent thread.
     std::function<std::string(const std::string& id)> find_declaration = [](const auto&) {
         return "the configuration";

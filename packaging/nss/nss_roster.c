@@ -11,6 +11,7 @@
 
 #define _GNU_SOURCE  // gaih_addrtuple, strsep
 #include <arpa/inet.h>
+#include <assert.h>
 #include <errno.h>
 #include <netdb.h>
 #include <nss.h>
@@ -36,6 +37,8 @@ enum {
 
 #define NAMES "/run/roster/names/"
 #define SERVICE ".service."
+#define VIRTUAL ".virtual."
+static_assert(sizeof SERVICE == sizeof VIRTUAL, "is_service() compares both at one place");
 
 // One address, drawn from all addresses of its family in the link.
 struct draw {
@@ -81,9 +84,9 @@ static bool read_domain(char domain[name_octets + 2]) {
     return copy_name(target, domain) > 0;
 }
 
-// Whether `name` is <service>.service.<domain>. The first thread that has read the domain stores it
-// for the process. Until then, other threads read it themselves. They must not wait, because after
-// a fork the first thread does not exist in the child.
+// Whether `name` is <service>.service.<domain> or <service>.virtual.<domain>. The first thread that
+// has read the domain stores it for the process. Until then, other threads read it themselves. They
+// must not wait, because after a fork the first thread does not exist in the child.
 static bool is_service(const char* name, size_t size) {
     enum { unknown, being_written, known };
     static atomic_int state = unknown;
@@ -101,8 +104,9 @@ static bool is_service(const char* name, size_t size) {
         }
     }
     const size_t domain_size = strlen(domain), tail = strlen(SERVICE) + domain_size;
-    return size > tail && memcmp(name + size - tail, SERVICE, strlen(SERVICE)) == 0 &&
-           memcmp(name + size - domain_size, domain, domain_size) == 0;
+    if (size <= tail || memcmp(name + size - domain_size, domain, domain_size) != 0) return false;
+    return memcmp(name + size - tail, SERVICE, strlen(SERVICE)) == 0 ||
+           memcmp(name + size - tail, VIRTUAL, strlen(VIRTUAL)) == 0;
 }
 
 // Returns a number below `count` (splitmix64).

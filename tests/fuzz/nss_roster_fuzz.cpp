@@ -22,7 +22,11 @@ NSS_DECLARE_MODULE_FUNCTIONS(roster)
 
 namespace {
 std::string_view nss_target;
+
+bool is_nss_name(std::string_view name) {
+    return name.ends_with(".service.roster.internal") || name.ends_with(".virtual.roster.internal");
 }
+}  // namespace
 
 // The linker makes the module call these. The time is 5,000 seconds after the start of the host.
 extern "C" {
@@ -32,8 +36,8 @@ ssize_t __wrap_readlink(const char* path, char* to, std::size_t size) {
         errno = ENOENT;
         return -1;
     }
-    constexpr std::string_view folder = "/run/roster/names/", end = ".service.roster.internal";
-    fuzz::expect(name.starts_with(folder) && name.ends_with(end));
+    constexpr std::string_view folder = "/run/roster/names/";
+    fuzz::expect(name.starts_with(folder) && is_nss_name(name));
     fuzz::expect(name.find('/', folder.size()) == name.npos && name.size() - folder.size() <= 253);
     const auto read = std::min(size, nss_target.size());
     std::memcpy(to, nss_target.data(), read);
@@ -77,7 +81,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
 
     if (status == NSS_STATUS_SUCCESS) {
         const std::string_view canonical(function == 0 ? tuple->name : host.h_name);
-        fuzz::expect(h_error == NETDB_SUCCESS && canonical.ends_with(".service.roster.internal"));
+        fuzz::expect(h_error == NETDB_SUCCESS && is_nss_name(canonical));
         fuzz::expect(canonical.data() > begin && canonical.end() < begin + buffer_size);
         if (function == 0) {
             fuzz::expect(tuple->next == nullptr || tuple->next->next == nullptr);

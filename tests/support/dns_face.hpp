@@ -5,6 +5,7 @@
 #include "dns/names/answer_compiler.hpp"
 #include "dns/names/answer_table.hpp"
 #include "dns/names/grammar.hpp"
+#include "dns/names/virtual_answers.hpp"
 #include "tests/support/dns_messages.hpp"
 #include "tests/support/dns_reply.hpp"
 #include "tests/support/publications.hpp"
@@ -47,6 +48,7 @@ struct DnsFaceOptions {
     const dns::TsigKeyring* keys = nullptr;
     std::uint16_t addresses = 0;
     const dns::Gaps* gaps = nullptr;
+    bool has_virtual_names = false;
 };
 
 class DnsFace {
@@ -80,7 +82,8 @@ public:
                      .transfers = options.transfers,
                      .keys = options.keys,
                      .unverified_bytes_max = options.unverified_bytes_max,
-                     .gaps = options.gaps}) {}
+                     .gaps = options.gaps,
+                     .virtuals = options.has_virtual_names ? &virtuals : nullptr}) {}
 
     static std::vector<dns::IpPrefix> prefixes(const std::vector<std::string>& texts) {
         std::vector<dns::IpPrefix> result;
@@ -137,6 +140,7 @@ public:
     dns::Client client{dns::parse_ip("127.0.0.1").value(), 1'000'000'000};
     dns::Transport udp{.tcp = false, .loopback = true, .udp_bytes_max = 1232};
     dns::AnswerTable table;
+    dns::VirtualAnswers virtuals{table};
     dns::Grammar grammar;
     dns::AnswerCompiler compiler;
     dns::Responder responder;

@@ -29,6 +29,11 @@ bool is_short(const std::string& name) {
     return dots == 0 || (dots == 1 && name.starts_with('_') && !name.ends_with('.'));
 }
 
+// So is "web.virtual".
+bool is_short_virtual(const std::string& name) {
+    return name.ends_with(".virtual") && std::count(name.begin(), name.end(), '.') == 1;
+}
+
 std::variant<std::string, ApiFailure> ask_for_domain(const ApiClient& api) {
     return read_object(api.get("/v1/agent/self"), [](const JsonReader& self) {
         return read_inner(
@@ -39,7 +44,7 @@ std::variant<std::string, ApiFailure> ask_for_domain(const ApiClient& api) {
 using FoundName = std::variant<std::string, ApiFailure>;
 
 FoundName full_name(const ResolveOptions& options) {
-    if (!is_short(options.name)) return options.name;
+    if (!is_short(options.name) && !is_short_virtual(options.name)) return options.name;
     auto domain = options.domain;
     if (domain.empty()) {
         const auto found = ask_for_domain(ApiClient(options.http_addr));
@@ -48,7 +53,7 @@ FoundName full_name(const ResolveOptions& options) {
     }
     if (domain.empty())
         return ApiFailure{exit_failed, "the agent does not say which domain it has: use --domain"};
-    return options.name + ".service." + domain;
+    return options.name + (is_short(options.name) ? ".service." : ".") + domain;
 }
 
 json::array encode(const std::vector<DnsRecord>& records, const char* section) {
@@ -77,6 +82,15 @@ void print(const Console& console, const ResolveOptions& options, const DnsAnswe
         }
     }
     console.out << format_table(rows);
+}
+
+// Adds the address of web.virtual to the answer for web.service, if this host has it.
+void add_virtual(const net::HostPort& server, std::string asked, DnsAnswer& answer) {
+    constexpr std::string_view service = ".service.";
+    asked.replace(asked.find(service), service.size(), ".virtual.");
+    const auto found = lookup(server, asked, parse_type("A"), std::chrono::seconds(1));
+    if (!found.value) return;
+    for (const auto& record : found.value->answer) answer.additional.push_back(record);
 }
 
 std::string refusal(int rcode) {
@@ -110,8 +124,11 @@ int resolve(const Console& console, const ResolveOptions& options) {
     if (answer.value->rcode != 0) {
         return fail(exit_failed, asked + ": " + refusal(answer.value->rcode));
     }
-    print(console, options, *answer.value);
-    if (!answer.value->answer.empty()) return exit_ok;
+    auto found = *answer.value;
+    const bool is_service = options.type.empty() && options.name.find('.') == std::string::npos;
+    if (is_service && !found.answer.empty()) add_virtual(server, asked, found);
+    print(console, options, found);
+    if (!found.answer.empty()) return exit_ok;
     return fail(exit_not_found, asked + " has no " + type_text + " records");
 }
 

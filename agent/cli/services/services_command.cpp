@@ -208,6 +208,13 @@ int print_clients(const Console& console, const ServicesOptions& options) {
     return why.empty() ? exit_ok : complain(console, "services", {exit_failed, why});
 }
 
+void print_virtual_name(const Console& console, const net::HttpReply& reply) {
+    const auto name = reply.find("X-Roster-Virtual-Name");
+    if (name.empty()) return;
+    console.out << "\nPrograms on this host reach it at " << printable(name) << " ("
+                << printable(reply.find("X-Roster-Virtual-Address")) << "), on any port.\n";
+}
+
 int print_instances(const Console& console, const ServicesOptions& options) {
     if (options.clients) return print_clients(console, options);
     if (!options.at.empty()) return print_past(console, options);
@@ -237,6 +244,7 @@ int print_instances(const Console& console, const ServicesOptions& options) {
         }
         console.out << format_table(rows);
     }
+    if (!options.json) print_virtual_name(console, std::get<net::HttpReply>(reply));
     if (!options.json) print_gone(console, options);
     if (!instances.empty()) return exit_ok;
     const auto* kind = options.passing ? "no passing instances of " : "no instances of ";

@@ -110,6 +110,7 @@ void AddressStore::take(const std::vector<coord::Change<StoredAddress>>& changes
     }
     if (std::exchange(has_published_, true) && addresses.changes.empty()) return;
     if (cache_.synced()) save_soon();
+    published_at_ = Clock::now();
     subscriber_(std::make_shared<const VirtualAddresses>(std::move(addresses)));
 }
 
@@ -173,7 +174,7 @@ coord::Task<std::optional<bool>> AddressStore::ask(std::string service) {
         const bool is_read = co_await catch_up();
         if (!is_read) co_return std::nullopt;
     }
-    if (published_.contains(service)) co_return true;
+    if (published_.contains(service)) co_return Clock::now() < published_at_ + address_comes_within;
     const auto lack = lacking_.find(service);
     co_return lack != lacking_.end() && !is_overdue(lack->second);
 }

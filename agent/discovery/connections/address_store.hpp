@@ -54,7 +54,7 @@ public:
     void publish(const catalog::Publication& publication);
     [[nodiscard]] Problems problems() const;
 
-    // Returns whether the service has an address or will have one in a moment; nothing if only the
+    // Returns whether the service has just got its address or will in a moment; nothing if only the
     // core could tell. With `follow = "asked"`, the service is followed from now on.
     coord::Task<std::optional<bool>> ask(std::string service);
     [[nodiscard]] bool was_asked(const std::string& service) const {
@@ -99,6 +99,7 @@ private:
     std::map<std::string, net::Ipv4> published_;
     std::map<std::string, Clock::time_point> lacking_;  // living services without an address
     Clock::time_point connected_since_ = Clock::time_point::max();
+    Clock::time_point published_at_;
     bool is_active_ = false;
     bool has_published_ = false;
     bool is_unsaved_ = false;

@@ -87,6 +87,20 @@ std::optional<NameLink> NameLinkTable::put(std::string_view service,
     auto& known = services_[name];
     std::erase_if(known.views, [&](const auto& old) { return old->name == service; });
     if (view) known.views.push_back(std::move(view));
+    return update(name, now);
+}
+
+std::optional<NameLink> NameLinkTable::put_virtual(std::string_view service,
+                                                   std::optional<net::Ipv4> address,
+                                                   Seconds now) {
+    const auto name = std::string(service) + ".virtual." + rules_.domain;
+    if (!net::is_domain(name)) return std::nullopt;
+    services_[name].virtual_address = address;
+    return update(name, now);
+}
+
+std::optional<NameLink> NameLinkTable::update(const std::string& name, Seconds now) {
+    auto& known = services_.at(name);
     const auto addresses = answer_of(known);
     const auto before = std::exchange(known.written, addresses.empty() ? 0 : hash_of(addresses));
     if (std::exchange(known.is_left_out, false)) --left_out_;
@@ -116,6 +130,7 @@ void NameLinkTable::failed(const std::string& name, Seconds now) {
 }
 
 LinkAddresses NameLinkTable::answer_of(const Service& service) const {
+    if (service.virtual_address) return {{net::format_ipv4(*service.virtual_address), 1}};
     std::vector<catalog::Choice> choices;
     for (const auto& view : service.views) catalog::add_choices(*view, rules_.question, choices);
     catalog::select(choices, rules_.question);

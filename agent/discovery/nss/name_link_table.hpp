@@ -13,6 +13,7 @@
 //
 //     web.service.roster.internal -> 5309 10.0.0.112 10.0.0.112 10.0.0.113
 
+#include "agent/base/net/ipv4_range.hpp"
 #include "agent/discovery/catalog/selection.hpp"
 #include "coord/base/deadlines.hpp"
 
@@ -61,6 +62,9 @@ public:
     // written.
     std::optional<NameLink>
     put(std::string_view service, std::shared_ptr<const catalog::ServiceView> view, Seconds now);
+    // Likewise for <service>.virtual; no address: it has no link.
+    std::optional<NameLink>
+    put_virtual(std::string_view service, std::optional<net::Ipv4> address, Seconds now);
     // When a link must be written again; empty if there is no link.
     [[nodiscard]] std::optional<Seconds> next_renewal() const { return due_.next(); }
     // Returns a link that is due to be written again; nothing if none is.
@@ -79,10 +83,12 @@ private:
     struct Service {
         // Names that differ only in case are one DNS name, which answers for all of them.
         std::vector<std::shared_ptr<const catalog::ServiceView>> views = {};
+        std::optional<net::Ipv4> virtual_address = {};  // instead of views
         std::size_t written = 0;  // a hash of the addresses in its link; 0: it has none
         bool is_left_out = false;
     };
 
+    std::optional<NameLink> update(const std::string& name, Seconds now);
     [[nodiscard]] LinkAddresses answer_of(const Service& service) const;
     NameLink write(const std::string& name, const LinkAddresses& addresses, Seconds now);
 

@@ -5,6 +5,7 @@
 #include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <ctime>
 #include <filesystem>
@@ -62,15 +63,53 @@ void NameLinks::start() {
 
 void NameLinks::publish(const catalog::Publication& publication) {
     if (!is_on_) return;
-    const bool is_complete = publication.synced && publication.connected;
-    const bool completes = is_complete && !std::exchange(is_complete_, true);
-    if (publication.services.empty() && !completes) return;
+    is_complete_ = is_complete_ || (publication.synced && publication.connected);
+    Changes more;
+    for (const auto& [before, after] : publication.services)
+        more.services[(after ? after : before)->name] = after;
+    send(std::move(more));
+}
+
+void NameLinks::publish(const connections::VirtualNames& names) {
+    if (!options_.find_virtual) return;
+    if (!virtual_services_) virtual_services_.emplace();
+    std::set<std::string> changed;
+    for (const auto& change : names.changes) {
+        changed.insert(change.service);
+        if (change.after)
+            virtual_services_->insert(change.service);
+        else
+            virtual_services_->erase(change.service);
+    }
+    send_virtual(changed);
+}
+
+// An updated name, or a wildcard, wins over a virtual name.
+void NameLinks::publish(const dns_updates::DynamicPublication& publication) {
+    const auto is_virtual = [](const auto& change) {
+        return change.either().name.ends_with(".virtual");
+    };
+    if (virtual_services_ && std::ranges::any_of(publication.changes, is_virtual))
+        send_virtual(*virtual_services_);
+}
+
+void NameLinks::send_virtual(const std::set<std::string>& services) {
+    if (!is_on_) return;
+    Changes more;
+    for (const auto& service : services) more.virtuals[service] = options_.find_virtual(service);
+    send(std::move(more));
+}
+
+void NameLinks::send(Changes more) {
+    const bool knows_all = is_complete_ && (!options_.find_virtual || virtual_services_);
+    more.completes = knows_all && !std::exchange(has_removed_leftovers_, true);
+    if (more.services.empty() && more.virtuals.empty() && !more.completes) return;
     const std::lock_guard lock(mutex_);
     if (!std::exchange(changes_.are_awaited, true))
         boost::asio::post(thread_, [this] { take_changes(); });
-    for (const auto& [before, after] : publication.services)
-        changes_.services[(after ? after : before)->name] = after;
-    changes_.completes |= completes;
+    for (auto& [name, view] : more.services) changes_.services[name] = std::move(view);
+    for (const auto& [name, address] : more.virtuals) changes_.virtuals[name] = address;
+    changes_.completes |= more.completes;
 }
 
 void NameLinks::stop(host::Ending ending) {
@@ -103,7 +142,8 @@ void NameLinks::switch_on() {
     table_.emplace(options_.rules);
     boost::asio::post(io_, [this] {
         is_on_ = true;
-        is_complete_ = false;
+        is_complete_ = has_removed_leftovers_ = false;
+        if (virtual_services_) send_virtual(*virtual_services_);
         publish_all_();
     });
     coord::logger("agent.names")
@@ -134,7 +174,8 @@ void NameLinks::take_changes() {
     {
         const std::lock_guard lock(mutex_);
         std::swap(changes, changes_);
-        changes_.are_awaited = !changes.services.empty() || changes.completes;
+        changes_.are_awaited =
+            !changes.services.empty() || !changes.virtuals.empty() || changes.completes;
         if (!changes_.are_awaited) return;
     }
     pause_.expires_after(pause_between_changes);
@@ -145,6 +186,9 @@ void NameLinks::take_changes() {
     const auto now = seconds_since_boot();
     for (auto& [name, view] : changes.services) {
         if (const auto link = table_->put(name, std::move(view), now)) write(*link);
+    }
+    for (const auto& [service, address] : changes.virtuals) {
+        if (const auto link = table_->put_virtual(service, address, now)) write(*link);
     }
     if (changes.completes) remove_leftovers();
     count_links();

@@ -2,7 +2,7 @@
 // Maintains the links with which libnss-roster resolves names for unmodified programs, without a
 // DNS query.
 //
-// Fed by:  Agent, with each publication of the catalog.
+// Fed by:  Agent, with each publication of the catalog, and of virtual names.
 // Read by: libnss-roster, through NameLinkFolder.
 // Thread:  agent. The files are written on a separate thread, and nothing waits for it.
 // Holds:   without the module there are no links. Links of an earlier run stay until the catalog is
@@ -12,6 +12,8 @@
 
 #include "agent/base/host/ending.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/connections/virtual_names.hpp"
+#include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/nss/name_link_folder.hpp"
 #include "agent/discovery/nss/name_link_table.hpp"
 #include "coord/base/fault.hpp"
@@ -28,6 +30,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,6 +42,8 @@ struct NameLinkOptions {
     // Where Debian installs the module, for each architecture.
     std::string module = "/usr/lib/*/libnss_roster.so.2";
     std::optional<bool> wanted = {};  // whether to write links; empty: if the module is installed
+    // The address that DNS has for <service>.virtual. Empty: there are no virtual names.
+    std::function<std::optional<net::Ipv4>(const std::string& service)> find_virtual = {};
 };
 
 class NameLinks {
@@ -55,6 +60,9 @@ public:
 
     void start();
     void publish(const catalog::Publication& publication);
+    // DNS must have these two before.
+    void publish(const connections::VirtualNames& names);
+    void publish(const dns_updates::DynamicPublication& publication);
     // Writes nothing afterwards. If the agent is about to start again, let the links stay.
     void stop(host::Ending ending);
     // Callable from any thread.
@@ -63,10 +71,14 @@ public:
 private:
     struct Changes {
         std::map<std::string, std::shared_ptr<const catalog::ServiceView>>
-            services;              // null: it was removed
+            services;                                              // null: it was removed
+        std::map<std::string, std::optional<net::Ipv4>> virtuals;  // by service
         bool completes = false;    // the catalog is complete: other links are leftovers
         bool are_awaited = false;  // the thread will fetch them
     };
+
+    void send(Changes more);
+    void send_virtual(const std::set<std::string>& services);
 
     // These run on the thread.
     void look_for_module();
@@ -85,6 +97,8 @@ private:
     const std::function<void()> publish_all_;
     bool is_on_ = false;
     bool is_complete_ = false;  // the catalog was complete since links were switched on
+    bool has_removed_leftovers_ = false;
+    std::optional<std::set<std::string>> virtual_services_;  // none before the first publication
     std::mutex mutex_;
     Changes changes_;
 

@@ -68,7 +68,7 @@ function summary(service, lines, census, losses) {
 
 const isDnsTag = tag => /^[^._][^.]*$/.test(tag) && tag !== '*' && new TextEncoder().encode(tag).length < 64;
 
-function dnsFacts(name, {HasDnsName}, serviceTags) {
+function dnsFacts(name, {HasDnsName, VirtualAddress}, serviceTags) {
   const {Domain, Dns} = live.agent ?? {};
   if (!Dns) return {'DNS names': live.agent && 'None here: this agent does not answer DNS.'};
   if (!HasDnsName) return {'DNS names': 'None: DNS cannot have this name. HTTP finds the service.'};
@@ -77,6 +77,7 @@ function dnsFacts(name, {HasDnsName}, serviceTags) {
   return {
     'DNS names': [
       named(`${name}.service`, 'all healthy instances'), named(`_${name}._tcp.service`, 'SRV: with their ports'), named(`${name}.one`, 'one of them'),
+      VirtualAddress && named(`${name}.virtual`, `${VirtualAddress}, which never changes; only for programs on this host`),
       serviceTags.filter(isDnsTag).map(tag => named(`${tag}.${name}.service`, 'those with this tag')),
     ],
     'Look it up': copyable(lookup(name, Dns)),

@@ -51,6 +51,15 @@ protected:
                           .links_max = 3}};
 };
 
+TEST_F(NameLinkTableTest, a_virtual_name_has_a_link_for_as_long_as_it_has_an_address) {
+    const std::string name = "web.virtual.roster.internal";
+
+    EXPECT_EQ(table_.put_virtual("web", 0xC612'0001, 100s), (NameLink{name, "700 198.18.0.1"}));
+    EXPECT_EQ(table_.renew(500s), (NameLink{name, "1100 198.18.0.1"}));
+    EXPECT_EQ(table_.put_virtual("web", std::nullopt, 500s), (NameLink{name, ""}));
+    EXPECT_EQ(table_.links(), 0U);
+}
+
 TEST_F(NameLinkTableTest, a_link_has_each_address_as_often_as_its_weight_asks_for) {
     const auto link = put(weighing({50, 0, 100}));
 
