@@ -99,6 +99,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         http_.publish(restored_);
         http_.publish(acl_.table());
         sinks_.publish(*restored_);
+        redirector_.publish(*restored_);
         journal_.restored();
         core_.publish(*restored_);
         jobs_.publish(*restored_);
@@ -156,6 +157,7 @@ void Agent::list_parts() {
         [this](auto name) { return catalog_.find_node(name); },
         config_.node_id.empty() ? [this] { data_.forget_node_id(); } : std::function<void()>());
     parts_.add(name_links_);
+    parts_.add(redirector_);
     parts_.add(addresses_);
     parts_.add(name_waits_);
     if (stands_for_master()) parts_.add(address_keeper_);

@@ -27,6 +27,7 @@
 #include "agent/discovery/checks/reach_watch.hpp"
 #include "agent/discovery/connections/address_keeper.hpp"
 #include "agent/discovery/connections/name_waits.hpp"
+#include "agent/discovery/connections/redirector.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
@@ -212,6 +213,9 @@ private:
     sinks::Sinks sinks_{io_, config_.sinks, sink_options_};
     sinks::PollingSinks polling_sinks_{io_, sink_options_.report};
     nss::NameLinks name_links_{io_, link_options(), [this] { name_links_.publish(everything()); }};
+    connections::RootWork root_work_{io_, {config_.connections, config_.data_dir}};
+    connections::Redirector redirector_{
+        io_, disk_, root_work_, catalog::dns_question(config_.dns, config_.zone)};
     host::AgentStatus status_{io_, status_options()};
     coord::Fault open_access_{"agent", "access_open", coord::Severity::notice};
     repair::Repairer repairer_{client_, gate_, hooks(), config_.repair};

@@ -1,6 +1,7 @@
 // What an agent that was taken over may send to the root helper: read, and put into the files that
 // the helper writes.
 
+#include "agent/discovery/connections/slots.hpp"
 #include "agent/discovery/sinks/haproxy.hpp"
 #include "agent/discovery/sinks/root_request.hpp"
 #include "agent/discovery/sinks/template.hpp"
@@ -14,6 +15,12 @@
 #include <string_view>
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
+    if (const auto all = agent::connections::parse_redirections(fuzz::Input(bytes, size).rest())) {
+        fuzz::expect(agent::connections::parse_redirections(encode(*all)) == all);
+        for (const auto& each : *all)
+            fuzz::expect(make_slots(each.of_host).size() == each.of_host.size());
+    }
+
     const auto request = agent::sinks::parse_root_request(fuzz::Input(bytes, size).rest());
     if (!request || !request->set) return 0;
     const auto again = agent::sinks::parse_root_request(encode(*request));

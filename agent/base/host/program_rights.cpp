@@ -32,10 +32,12 @@ Capabilities read_capabilities() {
     return sets;
 }
 
-bool may_kill_all_users() {
-    const auto sets = read_capabilities();
-    return (sets[CAP_TO_INDEX(CAP_KILL)].effective & CAP_TO_MASK(CAP_KILL)) != 0;
+bool write_capabilities(Capabilities sets) {
+    ::__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+    return ::syscall(SYS_capset, &header, sets.data()) == 0;
 }
+
+bool may_kill_all_users() { return has_capability(CAP_KILL); }
 
 bool is_executable_file(const std::string& file) {
     std::error_code missing;
@@ -117,8 +119,21 @@ int keep_killable() {
     set.effective &= ~dropped;
     set.permitted &= ~dropped;
     set.inheritable &= ~dropped;
-    ::__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
-    return ::syscall(SYS_capset, &header, sets.data()) == 0 ? 0 : errno;
+    return write_capabilities(sets) ? 0 : errno;
+}
+
+bool has_capability(unsigned capability) {
+    return (read_capabilities()[CAP_TO_INDEX(capability)].effective & CAP_TO_MASK(capability)) != 0;
+}
+
+bool withhold_capabilities(std::initializer_list<unsigned> capabilities) {
+    auto sets = read_capabilities();
+    for (const auto capability : capabilities) {
+        // EINVAL: this kernel does not know it.
+        if (::prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) != 0 && errno != EINVAL) return false;
+        sets[CAP_TO_INDEX(capability)].inheritable &= ~CAP_TO_MASK(capability);
+    }
+    return write_capabilities(sets);
 }
 
 std::string find_command_fault(const std::string& table, const std::vector<std::string>& command) {

@@ -9,6 +9,7 @@
 //          will fail; the users of [alerts].
 // Thread:  any.
 
+#include <initializer_list>
 #include <string>
 #include <vector>
 
@@ -29,5 +30,9 @@ bool runs_as_other_user(const std::string& program);
 // Returns a command that needs more rights, such as "sudo", if the words or a script among them seem to
 // call it; else "". It is a guess, for a warning.
 std::string find_limited_command(const std::vector<std::string>& words);
+
+bool has_capability(unsigned capability);
+// This thread keeps them, but no program that it or a later thread runs gets them. Needs CAP_SETPCAP.
+bool withhold_capabilities(std::initializer_list<unsigned> capabilities);
 
 }  // namespace agent::host

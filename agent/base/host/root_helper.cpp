@@ -16,6 +16,7 @@ namespace asio = boost::asio;
 using Client = asio::local::stream_protocol::socket;
 
 constexpr std::size_t request_bytes_max = std::size_t{64} << 20U;
+constexpr std::size_t accepted_clients_max = 256;  // more wait in the socket's queue
 
 // Has the form of the reply to a sink.
 constexpr std::string_view reply_to_strangers =
@@ -26,11 +27,15 @@ constexpr std::string_view reply_to_strangers =
 
 struct RootHelper::State {
     State(asio::io_context& context, Acceptor listening, RootHelperOptions given)
-        : io(context), acceptor(std::move(listening)), options(std::move(given)), idle(io) {}
+        : io(context),
+          acceptor(std::move(listening)),
+          options(std::move(given)),
+          idle(io),
+          vacancy(io, asio::steady_timer::time_point::max()) {}
 
     void start() {
         wait_for_work();
-        for (std::size_t i = 0; i < root_helper_clients_max; ++i)
+        for (std::size_t i = 0; i < accepted_clients_max; ++i)
             coord::spawn(io, "root helper", work());
     }
 
@@ -49,17 +54,37 @@ struct RootHelper::State {
             const auto [error] = co_await acceptor.async_accept(*client, coord::use_tuple);
             if (error) continue;
             ++at_work;
-            co_await serve(client);
+            co_await serve_in_turn(client);
             --at_work;
             wait_for_work();
         }
     }
 
-    coord::Task<void> serve(std::shared_ptr<Client> client) {
+    // Closes the client unless the timer is cancelled in time.
+    asio::steady_timer limit(const std::shared_ptr<Client>& client) {
         asio::steady_timer deadline(io, options.patience);
         deadline.async_wait([client](const auto& cancelled) {
             if (!cancelled) client->close();
         });
+        return deadline;
+    }
+
+    coord::Task<void> serve_in_turn(std::shared_ptr<Client> client) {
+        const auto urgent = options.urgent_duty + " ";
+        std::string begin(urgent.size(), '\0');
+        auto deadline = limit(client);
+        co_await client->async_receive(asio::buffer(begin), Client::message_peek, coord::use_tuple);
+        deadline.cancel();
+        auto& served = begin == urgent ? served_urgently : served_otherwise;
+        while (served >= root_helper_clients_max) co_await vacancy.async_wait(coord::use_tuple);
+        ++served;
+        co_await serve(client);
+        --served;
+        vacancy.cancel();
+    }
+
+    coord::Task<void> serve(std::shared_ptr<Client> client) {
+        auto deadline = limit(client);
         std::string line;
         const auto [error, size] = co_await asio::async_read_until(
             *client, asio::dynamic_buffer(line, request_bytes_max), '\n', coord::use_tuple);
@@ -88,7 +113,10 @@ struct RootHelper::State {
     Acceptor acceptor;
     RootHelperOptions options;
     asio::steady_timer idle;
+    asio::steady_timer vacancy;  // cancelled to wake those who wait for their turn
     std::size_t at_work = 0;
+    std::size_t served_urgently = 0;
+    std::size_t served_otherwise = 0;
     bool is_over = false;
 };
 

@@ -26,7 +26,7 @@ namespace agent::host {
 inline constexpr const char* root_helper_socket = "/run/roster-host.sock";
 inline constexpr const char* invalid_helper_reply =
     "the root helper sent no valid reply: see its log";
-inline constexpr std::size_t root_helper_clients_max = 16;  // more wait in the socket's queue
+inline constexpr std::size_t root_helper_clients_max = 16;  // served at a time; more wait
 
 // Gets the rest of a line that begins with the duty's name and a space. Returns the reply.
 using RootDuty = std::function<coord::Task<std::string>(std::string request)>;
@@ -36,6 +36,8 @@ struct RootHelperOptions {
     std::chrono::seconds idle{60};      // it exits after this time without a request
     std::chrono::seconds patience{10};  // for a whole request
     std::map<std::string, RootDuty, std::less<>> duties = {};  // by name
+    // This duty has as many places again, so that it never waits for slow requests of others.
+    std::string urgent_duty = {};
     // Gets every other line, whole. The request of a sink is JSON alone, without the name of a duty.
     RootDuty default_duty = [](std::string) -> coord::Task<std::string> {
         co_return std::string();

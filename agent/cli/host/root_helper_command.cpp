@@ -1,5 +1,6 @@
 #include "agent/base/host/root_helper.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/discovery/connections/root_duty.hpp"
 #include "agent/discovery/sinks/root_duty.hpp"
 #include "agent/fleet/files/root_install.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
@@ -32,10 +33,12 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
         console.err << "roster root-helper: unknown user " << printable(arguments.user) << "\n";
         return exit_failed;
     }
+    host::RootHelperOptions options{.user = user->pw_uid,
+                                    .urgent_duty = connections::root_duty_name};
+    options.duties[connections::root_duty_name] = connections::make_root_duty(arguments.config);
     asio::io_context io;
     host::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
     asio::thread_pool pool(4);  // for duties that wait for systemd or a disk
-    host::RootHelperOptions options{.user = user->pw_uid};
     options.default_duty = sinks::make_root_duty(io, arguments.config);
     options.duties[jobs::command_duty_name] =
         jobs::make_command_duty(io, pool, arguments.config, arguments.user);

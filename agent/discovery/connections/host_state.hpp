@@ -14,6 +14,9 @@
 
 namespace agent::connections {
 
+// A file in the data directory. It tells an agent without privileges that it has left a hook.
+inline constexpr const char* hook_mark = "hook";
+
 struct HookState {
     bool is_pinned = false;    // there is something to remove
     bool is_attached = false;  // it redirects now

@@ -16,8 +16,9 @@
 //   SystemCallFilter=bpf
 //   ReadWritePaths=-/sys/fs/bpf
 //
-// CAP_SETPCAP lets the helper hide all three from the commands that it runs. roster.service needs
-// nothing. An agent with User=root in that sandbox lacks the capabilities, and asks the helper too.
+// closing.hpp adds to it. CAP_SETPCAP is needed for either switch: with it the helper hides these
+// capabilities from the commands that it runs. roster.service needs nothing. An agent with User=root
+// in that sandbox lacks the capabilities, and asks the helper too.
 
 #include "agent/base/config/settings/connections.hpp"
 #include "agent/base/host/root_helper.hpp"
@@ -33,6 +34,7 @@
 namespace agent::connections {
 
 inline constexpr const char* root_duty_name = "connections";
+inline constexpr const char* setup_command = "roster resolver setup --virtual";
 
 struct DutySettings {
     config::ConnectionsConfig connections;
@@ -57,7 +59,7 @@ public:
 private:
     boost::asio::io_context& io_;
     DutySettings settings_;
-    std::unique_ptr<Duty> own_;  // null: the root helper does the work
+    std::unique_ptr<Duty> own_;  // null: the root helper does the work, or there was none
 };
 
 // Returns the root helper's duty. Call it before the process has a second thread: it hides the

@@ -1,0 +1,51 @@
+#pragma once
+// Keeps one agent's programs attached to its control group, and their map written.
+//
+// Fed by:  the root duty, with the requests of Redirector.
+// Thread:  one at a time; it waits for the kernel.
+// Holds:   the hook outlives this object and its process. The first request replaces the programs
+//          and keeps the map: the new ones are attached before the old ones go.
+// Fails:   if the hook cannot be attached as configured, it is removed: nobody would update it.
+
+#include "agent/base/config/settings/connections.hpp"
+#include "agent/discovery/connections/hook_report.hpp"
+#include "agent/discovery/connections/pins.hpp"
+#include "agent/discovery/connections/slot_map.hpp"
+#include "coord/base/parsed.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace agent::connections {
+
+class Hook {
+public:
+    Hook(config::ConnectionsConfig config, std::filesystem::path data_dir)
+        : config_(std::move(config)), data_dir_(std::move(data_dir)) {}
+
+    // Attaches the programs if they are not, and writes. Refuses an address outside the range.
+    coord::Parsed<HookReport> write(Writing how, const std::vector<Redirection>& redirections);
+
+private:
+    // These throw a std::runtime_error.
+    void keep_attached();
+    void attach(const bpf::Handle& cgroup);
+    void refuse_collision(const bpf::Handle& cgroup) const;
+
+    [[nodiscard]] std::string find_route() const;
+    [[nodiscard]] std::string find_rival() const;
+
+    config::ConnectionsConfig config_;
+    std::filesystem::path data_dir_;
+    PinnedHook pinned_;
+    std::optional<SlotMap> map_;  // while it is attached
+    std::string warning_;
+    std::chrono::steady_clock::time_point warning_until_;
+};
+
+}  // namespace agent::connections

@@ -1,0 +1,100 @@
+#include "agent/discovery/connections/redirection_book.hpp"
+
+namespace agent::connections {
+
+void RedirectionBook::note_change(const std::string& service) {
+    if (auto name = fold_case(service); entries_.contains(name)) changed_.insert(std::move(name));
+}
+
+void RedirectionBook::change_all() {
+    for (auto& [service, entry] : entries_) {
+        entry.written.reset();
+        changed_.insert(service);
+    }
+}
+
+void RedirectionBook::take(const catalog::Publication& publication, TimePoint now) {
+    for (const auto& change : publication.services) {
+        const auto& name = change.either().name;
+        if (change.after)
+            services_[name] = change.after;
+        else
+            services_.erase(name);
+        note_change(name);
+    }
+    if (current_since_ || !publication.synced || !publication.connected) return;
+    current_since_ = now;
+    change_all();
+}
+
+void RedirectionBook::take(const VirtualAddresses& addresses) {
+    has_addresses_ = true;
+    for (const auto& change : addresses.changes) {
+        if (change.before) freed_.insert(*change.before);
+        entries_.erase(change.service);
+        changed_.insert(change.service);
+    }
+    for (const auto& change : addresses.changes) {
+        if (!change.after) continue;
+        entries_[change.service] = {*change.after};
+        freed_.erase(*change.after);
+    }
+}
+
+void RedirectionBook::take(const Unreachable& unreachable) {
+    rules_.unreachable = unreachable;
+    for (const auto& service : unreachable.changed_services) note_change(service);
+}
+
+RedirectionBook::Batch RedirectionBook::make_batch(TimePoint now) {
+    if (map_ == 0 || !has_addresses_) return {};
+    Batch batch{.how = current_since_ ? Writing::changes : Writing::missing, .is_complete = true};
+    if (has_leftovers_ && current_since_ && now >= *current_since_ + leftovers_stay) {
+        has_leftovers_ = false;
+        batch.how = Writing::everything;
+        change_all();
+    }
+    for (const auto address : std::exchange(freed_, {})) batch.redirections.push_back({address});
+    for (const auto& service : std::exchange(changed_, {})) {
+        auto& name = batch.names[service];
+        const auto found = entries_.find(service);
+        if (found == entries_.end()) continue;
+        auto& [address, written] = found->second;
+        name = address;
+        const auto view = catalog::unite(catalog::spellings(services_, service));
+        auto wanted = view ? choose_targets(address, *view, rules_) : Redirection{address};
+        if (wanted != written) batch.redirections.push_back(wanted);
+        written = std::move(wanted);
+    }
+    return batch;
+}
+
+std::optional<VirtualNames> RedirectionBook::settle(const Batch& batch,
+                                                    std::optional<std::uint32_t> map) {
+    const bool is_attached = map.value_or(0) != 0;
+    const bool is_written = is_attached && map == map_;
+    if (!is_written) {
+        map_ = map.value_or(0);
+        has_leftovers_ = true;
+        if (is_attached) change_all();
+        // A change of address that was not written must not be forgotten.
+        for (const auto& [service, address] : batch.names) changed_.insert(service);
+    }
+    VirtualNames published;
+    if (map == 0U)
+        for (const auto& [service, address] : std::exchange(names_, {}))
+            published.changes.push_back({service, address, std::nullopt});
+    for (const auto& [service, after] : batch.names) {
+        if (!is_written) break;
+        const auto known = names_.extract(service);
+        const auto before = known ? std::optional(known.mapped()) : std::nullopt;
+        if (after) names_[service] = *after;
+        if (before != after) published.changes.push_back({service, before, after});
+    }
+    const bool is_first = !has_published_ && (!is_attached || (is_written && batch.is_complete));
+    if (!is_first && published.changes.empty()) return std::nullopt;
+    has_published_ = true;
+    return published;
+}
+
+}  // namespace agent::connections

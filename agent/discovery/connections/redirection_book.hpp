@@ -1,0 +1,74 @@
+#pragma once
+// Decides what to write to the kernel's map next, and which names the kernel redirects.
+//
+// Fed by:  Redirector, with publications and with the hook's reports.
+// Thread:  any one; no I/O.
+// Holds:   only services that have changed are written. Until the catalog has come from the core,
+//          nothing in the map is replaced: an earlier run knew more than the saved catalog.
+
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/connections/hook_report.hpp"
+#include "agent/discovery/connections/targets.hpp"
+#include "agent/discovery/connections/virtual_names.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace agent::connections {
+
+// The addresses may come from the core later than the catalog. So leftovers stay for this long.
+inline constexpr std::chrono::seconds leftovers_stay{5};
+
+class RedirectionBook {
+public:
+    using TimePoint = std::chrono::steady_clock::time_point;
+
+    struct Batch {
+        Writing how = Writing::changes;
+        std::vector<Redirection> redirections = {};
+        std::map<std::string, std::optional<net::Ipv4>> names = {};  // once it is written
+        bool is_complete = false;                                    // no name is missing then
+    };
+
+    explicit RedirectionBook(TargetRules rules) : rules_(std::move(rules)) {}
+
+    void take(const catalog::Publication& publication, TimePoint now);
+    void take(const VirtualAddresses& addresses);
+    void take(const Unreachable& unreachable);
+
+    [[nodiscard]] bool has_changes() const { return map_ != 0 && !changed_.empty(); }
+    // Empty until the hook has reported a map. Call settle() before the next one.
+    Batch make_batch(TimePoint now);
+    // `map`: see HookReport; none: the hook has not replied. Returns what is to be published.
+    std::optional<VirtualNames> settle(const Batch& batch, std::optional<std::uint32_t> map);
+
+private:
+    struct Entry {
+        net::Ipv4 address = 0;
+        std::optional<Redirection> written = {};
+    };
+
+    void change_all();
+    void note_change(const std::string& service);
+
+    TargetRules rules_;
+    catalog::ByAnyCase<std::shared_ptr<const catalog::ServiceView>> services_;
+    std::map<std::string, Entry> entries_;  // by service, in lower case
+    std::set<std::string> changed_;
+    std::set<net::Ipv4> freed_;
+    std::map<std::string, net::Ipv4> names_;  // as published
+    std::optional<TimePoint> current_since_;  // the catalog
+    std::uint32_t map_ = 0;
+    bool has_addresses_ = false;
+    bool has_leftovers_ = true;
+    bool has_published_ = false;
+};
+
+}  // namespace agent::connections

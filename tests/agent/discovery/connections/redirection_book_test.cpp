@@ -1,0 +1,104 @@
+#include "agent/discovery/connections/redirection_book.hpp"
+
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::connections {
+namespace {
+
+class RedirectionBookTest : public ::testing::Test {
+protected:
+    using Changes = std::vector<AddressChange>;
+    using Written = std::vector<Redirection>;
+    static constexpr net::Ipv4Range range{0xC612'0000, 15};
+    static constexpr net::Ipv4 first = range.base + 1;
+    static constexpr net::Ipv4 second = range.base + 2;
+
+    RedirectionBookTest() {
+        book.take(VirtualAddresses{range, {{"api", {}, second}, {"web", {}, first}}});
+        step();  // It learns the map.
+    }
+
+    void serve(const std::string& name, std::uint16_t port, bool is_current = true) {
+        const auto view = support::make_service(name, {{{}, "10.0.0.1", port}});
+        catalog::Publication publication;
+        publication.synced = true;
+        publication.connected = is_current;
+        publication.services.push_back({nullptr, view});
+        book.take(publication, now);
+    }
+    // Returns the changes of names.
+    Changes step(std::optional<std::uint32_t> map = 7) {
+        batch = book.make_batch(now);
+        return book.settle(batch, map).value_or(VirtualNames()).changes;
+    }
+    static Redirection to(net::Ipv4 address, std::uint16_t port) {
+        return {address, {{0x0A00'0001, port}}};
+    }
+
+    RedirectionBook book{{{}, range}};
+    RedirectionBook::Batch batch;
+    RedirectionBook::TimePoint now;
+};
+
+TEST_F(RedirectionBookTest, replaces_nothing_before_the_catalog_is_current) {
+    serve("web", 80, false);
+    EXPECT_EQ(step(), (Changes{{"api", {}, second}, {"web", {}, first}}));
+    EXPECT_EQ(batch.how, Writing::missing);
+
+    serve("api", 90);
+    step();
+    EXPECT_EQ(batch.how, Writing::changes);
+    EXPECT_EQ(batch.redirections, (Written{to(second, 90), to(first, 80)}));
+
+    now += leftovers_stay;
+    step();
+    EXPECT_EQ(batch.how, Writing::everything);
+    EXPECT_EQ(batch.redirections.size(), 2U);
+    step();
+    EXPECT_EQ(batch.how, Writing::changes);
+}
+
+TEST_F(RedirectionBookTest, writes_only_what_has_changed) {
+    serve("Web", 80);
+    step();
+
+    serve("Web", 80);
+    serve("api", 90);
+    serve("nameless", 70);
+
+    EXPECT_EQ(step(), Changes());
+    EXPECT_EQ(batch.redirections, Written{to(second, 90)});
+    EXPECT_FALSE(book.has_changes());
+}
+
+TEST_F(RedirectionBookTest, an_address_can_move_or_go) {
+    serve("new", 80);
+    step();
+
+    book.take(
+        VirtualAddresses{range, {{"api", second, {}}, {"new", {}, first}, {"web", first, {}}}});
+
+    EXPECT_EQ(step(), (Changes{{"api", second, {}}, {"new", {}, first}, {"web", first, {}}}));
+    EXPECT_EQ(batch.redirections, (Written{{second}, to(first, 80)}));
+}
+
+TEST_F(RedirectionBookTest, names_stay_without_a_reply_and_go_with_the_hook) {
+    serve("web", 80);
+    step();
+    serve("web", 81);
+
+    EXPECT_EQ(step(std::nullopt), Changes());
+    EXPECT_FALSE(book.has_changes()) << "it does not ask again at once";
+    step();
+    step();
+    EXPECT_EQ(batch.redirections, (Written{{second}, to(first, 81)}));
+
+    EXPECT_EQ(step(0), (Changes{{"api", second, {}}, {"web", first, {}}}));
+    EXPECT_EQ(step(8), Changes()) << "the new map is still empty";
+    EXPECT_EQ(step(8), (Changes{{"api", {}, second}, {"web", {}, first}}));
+}
+
+}  // namespace
+}  // namespace agent::connections

@@ -1,0 +1,397 @@
+"""The kernel redirects connections to virtual addresses.
+
+The file runs in a control group of its own, which it sees as the root, with its own /sys/fs/bpf, and in a network without a route out.
+"""
+
+import collections
+import contextlib
+import errno
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+import urllib.parse
+
+import cases
+import needs
+from roster import BINARY, PATIENCE, Agent, wait_until
+
+INSIDE = "TEST_OWN_CONTROL_GROUP"
+PREPARE = """
+ip link set lo up
+ip address add 10.9.0.1/32 dev lo
+mount -t tmpfs tmpfs /sys/fs
+mkdir /sys/fs/cgroup /sys/fs/bpf
+mount -t cgroup2 cgroup2 /sys/fs/cgroup
+mount -t bpf -o mode=700 bpf /sys/fs/bpf
+mount -t tmpfs -o mode=755 tmpfs /run
+exec "$@"
+"""
+GROUPS, PINS = pathlib.Path("/sys/fs/cgroup"), pathlib.Path("/sys/fs/bpf/roster")
+HERE = "10.9.0.1"
+FIRST = "198.18.0.1"  # the address of the first service
+REFUSED, UNTOUCHED = errno.ECONNREFUSED, errno.ENETUNREACH
+HELPER_SOCKET = "/run/roster-host.sock"
+# Prints the ports or errors that a hundred connections get.
+PROBE = """
+import socket, sys
+def draw():
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        return udp.connect_ex((sys.argv[1], 80)) or udp.getpeername()[1]
+print(*{draw() for _ in range(100)})
+"""
+
+
+def draw(address=FIRST):
+    """Returns the port that a connection gets, or its error. It sends nothing."""
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as udp:
+        return udp.connect_ex((address, 80)) or udp.getpeername()[1]
+
+
+def draws(address=FIRST, prefix=()):
+    if not prefix:
+        return {draw(address) for _ in range(100)}
+    return set(map(int, subprocess.run([*prefix, sys.executable, "-c", PROBE, address], capture_output=True, check=True).stdout.split()))
+
+
+def leads_to(expected, address=FIRST, prefix=()):
+    wait_until(f"{address} leads to {expected}", lambda: draws(address, prefix) == expected)
+
+
+def register(agent, port, name="web", address=HERE, **more):
+    agent.put("/v1/agent/service/register", {"Name": name, "ID": f"{name}-{port}", "Address": address, "Port": port, **more})
+
+
+def status(agent):
+    command = [*agent.network, BINARY, "status", "--http-addr", f"127.0.0.1:{agent.http_port}"]
+    return " ".join(subprocess.run(command, capture_output=True, text=True).stdout.split())
+
+
+def in_group(name):
+    return ["sh", "-ec", f'echo $$ >{GROUPS / name}/cgroup.procs; exec "$@"', "sh"]
+
+
+@contextlib.contextmanager
+def counted_draws(address=FIRST):
+    """Connects all the time, and counts the results."""
+    counts, done = collections.Counter(), threading.Event()
+
+    def run():
+        while not done.wait(0.0002):
+            counts.update(draw(address) for _ in range(5))
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield counts
+    finally:
+        done.set()
+        thread.join()
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        assert os.environ.get(INSIDE), "this is the real machine: run the file as a program"
+        self.folder = pathlib.Path(tempfile.mkdtemp(dir="/run"))
+        self.folder.chmod(0o755)
+        self.addCleanup(leads_to, {UNTOUCHED})
+        self.addCleanup(shutil.rmtree, PINS, ignore_errors=True)
+
+    def configure(self, connections="virtual = true", name="one", more=""):
+        file = self.folder / name / "roster.toml"
+        file.parent.mkdir(exist_ok=True)
+        file.write_text(f"""node = "{name}"\naddress = "{HERE}"\ndata_dir = "{file.parent}/data"
+[dns]\nlisten = ["127.0.0.1:0"]\n[http]\nlisten = ["127.0.0.1:0"]\n[coord]\nlisten = ["127.0.0.1:0"]
+[connections]\n{connections}\n{more}""")
+        return file
+
+    def start(self, connections="virtual = true", name="one", more="", prefix=(), network=()):
+        file = self.configure(connections, name, more)
+        agent = Agent(config=file, data_dir=file.parent / "data", prefix=[*network, *prefix])
+        agent.network = list(network)
+        self.addCleanup(agent.stop)
+        return agent.start(follow="all")
+
+    def network(self):
+        """Returns the command that enters a new network namespace."""
+        script = f"ip link set lo up; ip address add {HERE}/32 dev lo; echo; exec sleep infinity"
+        holder = self.enterContext(subprocess.Popen(["unshare", "--net", "sh", "-ec", script], stdout=subprocess.PIPE))
+        self.addCleanup(holder.kill)
+        holder.stdout.readline()
+        return ["nsenter", f"--target={holder.pid}", "--net"]
+
+    def reports(self, agent, words):
+        wait_until(f"status has {words!r}", lambda: words in status(agent), every=0.2)
+
+    def has_name(self, agent):
+        return agent.addresses("web.virtual.roster.internal") != []
+
+
+def service(port, name="web", address=HERE):
+    return f'[[service]]\nname = "{name}"\nid = "{name}-{port}"\naddress = "{address}"\nport = {port}\n'
+
+
+class Redirecting(Case):
+    def test_any_port_leads_to_an_instance_by_weight_and_the_rest_is_refused(self):
+        agent = self.start()
+        server = self.enterContext(socket.create_server((HERE, 0)))
+        port = server.getsockname()[1]
+        register(agent, port)
+        leads_to({port})
+        for address in (FIRST, f"::ffff:{FIRST}"):
+            with socket.create_connection((address, 443), PATIENCE) as client:
+                self.assertEqual(client.getpeername()[1], port)
+        wait_until("the name has its address", lambda: agent.addresses("web.virtual.roster.internal") == [FIRST])
+
+        register(agent, 2000, Weights={"Passing": 9, "Warning": 1})
+        register(agent, 3000, address="2001:db8::1")
+        leads_to({port, 2000})
+        self.assertAlmostEqual(sum(draw() == 2000 for _ in range(5000)), 4500, delta=200)
+
+        self.assertEqual([draw("198.19.255.254"), draw("::ffff:198.18.7.7")], [REFUSED, REFUSED])
+        self.assertEqual([draw("198.20.0.1"), draw(HERE), draw("::1")], [UNTOUCHED, 80, 80])
+        with socket.socket(type=socket.SOCK_DGRAM) as udp, self.assertRaises(ConnectionRefusedError):
+            udp.sendto(b"?", (FIRST, 53))
+        for each in (port, 2000):
+            agent.put(f"/v1/agent/service/deregister/web-{each}")
+        leads_to({REFUSED})
+        register(agent, 0)
+        leads_to({80})
+
+    def test_no_connection_fails_while_instances_change_and_the_agent_restarts(self):
+        agent = self.start()
+        register(agent, 1000)
+        leads_to({1000})
+        with counted_draws() as counts:
+            for port in range(1001, 1030):
+                register(agent, port, address=HERE if port % 2 else "127.0.0.1")
+                agent.put(f"/v1/agent/service/deregister/web-{port - 1}")
+            leads_to({1029})
+            agent.kill()
+            self.assertEqual(draws(), {1029})
+            (agent.data_dir / "catalog").unlink(missing_ok=True)
+            agent = self.start()
+            register(agent, 1030)
+            leads_to({1029, 1030})
+        self.assertLessEqual(set(counts), set(range(1000, 1031)))
+
+    def test_a_container_never_gets_its_own_loopback(self):
+        agent, container = self.start(), self.network()
+        register(agent, 1000, address="127.0.0.1")
+        leads_to({1000})
+        self.assertEqual(draws(prefix=container), {REFUSED})
+        register(agent, 2000)
+        leads_to({1000, 2000})
+        self.assertEqual(draws(prefix=container), {2000})
+
+    def test_new_settings_replace_the_hook_and_virtual_false_removes_it(self):
+        (GROUPS / "some").mkdir()
+        agent = self.start(more=service(1000))
+        leads_to({1000})
+        agent.kill()
+        agent = self.start('virtual = true\nrange = "100.99.0.0/16"\ncgroup = "/some"', more=service(1000))
+        leads_to({1000}, "100.99.0.1", in_group("some"))
+        leads_to({UNTOUCHED})
+        self.assertEqual([draws("100.99.0.1"), draws(FIRST, in_group("some"))], [{UNTOUCHED}, {UNTOUCHED}])
+        agent.kill()
+        self.start("virtual = false")
+        wait_until("the pins are gone", lambda: not PINS.exists())
+        self.assertEqual(draws("100.99.0.1", in_group("some")), {UNTOUCHED})
+
+
+class BadInput(Case):
+    def test_a_range_that_overlaps_a_route_is_refused(self):
+        subprocess.run("ip route add 198.19.3.0/24 dev lo".split(), check=True)
+        try:
+            agent = self.start(more=service(1000))
+            self.reports(agent, "198.19.3.0/24")
+            self.assertEqual([draw(), self.has_name(agent), PINS.exists()], [UNTOUCHED, False, False])
+        finally:
+            subprocess.run("ip route del 198.19.3.0/24".split(), check=True)
+        leads_to({1000})
+
+    def test_a_control_group_may_come_later_or_be_made_anew(self):
+        agent = self.start('virtual = true\ncgroup = "/late"', more=service(1000))
+        self.reports(agent, "/sys/fs/cgroup/late")
+        self.assertFalse(self.has_name(agent))
+        for _ in range(2):
+            (GROUPS / "late").mkdir()
+            leads_to({1000}, prefix=in_group("late"))
+            wait_until("the name is back", lambda: self.has_name(agent))
+            (GROUPS / "late").rmdir()
+        wait_until("the name is gone", lambda: not self.has_name(agent))
+
+    def test_a_host_that_cannot_do_it_says_so_and_keeps_plain_dns(self):
+        def hide(folder):
+            return ["unshare", "--mount", "sh", "-ec", f'mount -t tmpfs tmpfs {folder}; exec "$@"', "sh"]
+
+        lacks = {"mount -t bpf": hide("/sys/fs/bpf"), "cgroup2": hide(GROUPS), "CAP_BPF": ["setpriv", "--bounding-set=-bpf,-net_admin,-sys_admin"]}
+        agents = {words: self.start(name=f"host{n}", more=service(1000), prefix=prefix) for n, (words, prefix) in enumerate(lacks.items())}
+        for words, agent in agents.items():
+            self.reports(agent, words)
+            self.assertEqual([agent.addresses("web.service.roster.internal"), self.has_name(agent)], [[HERE], False])
+
+    def test_two_agents_leave_each_other_alone(self):
+        self.start(more=service(1000))
+        leads_to({1000})
+        rival = self.start(name="rival", more=service(2000))
+        self.reports(rival, "already redirects")
+        rival.kill()
+        stranger = self.start(name="stranger", prefix=["unshare", "--mount", "sh", "-ec", 'mount -t bpf bpf /sys/fs/bpf; exec "$@"', "sh"])
+        self.reports(stranger, "another /sys/fs/bpf")
+        stranger.kill()
+
+        elsewhere = self.network()
+        other = self.start(name="other", more=service(3000), network=elsewhere)
+        leads_to({3000}, prefix=elsewhere)
+        self.reports(other, "same control group")
+        self.assertEqual(draws(), {1000})
+        other.kill()
+        self.start("virtual = false", name="other", network=elsewhere)
+        leads_to({1000}, prefix=elsewhere)  # It is a container now.
+        self.assertEqual(draws(), {1000})
+
+
+class RootHelper(Case):
+    """The agent is `nobody`, and the helper has the capabilities of its unit."""
+
+    def setUp(self):
+        super().setUp()
+        self.listener = self.enterContext(socket.socket(socket.AF_UNIX))
+        self.listener.bind(HELPER_SOCKET)
+        self.addCleanup(os.unlink, HELPER_SOCKET)
+        os.chmod(HELPER_SOCKET, 0o666)
+        self.listener.listen(100)
+        self.file = self.configure()
+        (self.file.parent / "data").mkdir(mode=0o700)
+        shutil.chown(self.file.parent / "data", "nobody")
+
+    def start_helper(self, more=",+bpf,+net_admin,+setpcap"):
+        command = [
+            "setpriv",
+            f"--bounding-set=-all,+dac_override,+kill{more}",
+            "--no-new-privs",
+            "sh",
+            "-c",
+            'LISTEN_FDS=1 LISTEN_PID=$$ exec "$@" 3<&0 </dev/null',
+            "sh",
+            BINARY,
+            "root-helper",
+            "--config",
+            self.file,
+            "--user",
+            "nobody",
+        ]
+        helper = self.enterContext(subprocess.Popen(command, stdin=self.listener, stderr=subprocess.DEVNULL))
+        self.addCleanup(helper.kill)
+        return helper
+
+    def start_agent(self, *arguments, **options):
+        # The user cannot open the binary where it is.
+        as_nobody = 'exec 9<"$1"; shift; exec setpriv --reuid=nobody --clear-groups --regid=nogroup /proc/self/fd/9 "$@"'
+        return self.start(*arguments, prefix=["sh", "-c", as_nobody, "sh"], **options)
+
+    def ask(self, request, settings="virtual 198.18.0.0/15 /"):
+        word = urllib.parse.quote(f"{settings} {self.file.parent}/data", safe="")
+        with socket.socket(socket.AF_UNIX) as client:
+            client.settimeout(10 * PATIENCE)
+            client.connect(HELPER_SOCKET)
+            client.sendall(f"connections {word} {request}\n".encode())
+            return client.recv(1000).decode()
+
+    def test_it_needs_the_drop_in_and_the_hook_outlasts_it(self):
+        helper = self.start_helper(more="")
+        agent = self.start_agent(more=service(1000))
+        self.reports(agent, "roster resolver setup --virtual")
+        helper.kill()
+        helper = self.start_helper()
+        leads_to({1000})
+        with counted_draws() as counts:
+            helper.kill()
+            helper.wait()
+            register(agent, 2000)
+            self.assertEqual(draws(), {1000})
+            self.start_helper()
+            leads_to({1000, 2000})
+        self.assertLessEqual(set(counts), {1000, 2000})
+        agent.kill()
+        self.start_agent("virtual = false")
+        wait_until("the pins are gone", lambda: not PINS.exists())
+
+    def test_slow_sinks_delay_no_change_and_their_commands_lack_the_capabilities(self):
+        sinks = "".join(
+            f"""[[sink]]\nname = "s{n}"\nkind = "exec"\nservices = ["web"]\nas_root = true\ntimeout = "60s"
+command = ["sh", "-c", "cd {self.folder}; grep ^Cap /proc/self/status >{n}; mv {n} {n}.caps; exec flock -s lock true"]\n"""
+            for n in range(17)
+        )
+        holder = self.enterContext(
+            subprocess.Popen(["flock", "--no-fork", self.folder / "lock", "sh", "-c", "echo; exec sleep infinity"], stdout=subprocess.PIPE)
+        )
+        self.addCleanup(holder.kill)
+        holder.stdout.readline()
+        self.start_helper()
+        agent = self.start_agent(more=service(1000) + sinks)
+        wait_until("sinks have all places of the helper", lambda: len(list(self.folder.glob("*.caps"))) == 16)
+        register(agent, 2000)
+        leads_to({1000, 2000})
+        hidden = 1 << 39 | 1 << 12 | 1 << 8
+        sets = next(self.folder.glob("*.caps")).read_text().split()[1::2]
+        self.assertEqual([int(each, 16) & hidden for each in sets], [0] * 5)
+
+    def test_only_the_file_sets_the_range_and_10000_services_fit(self):
+        self.start_helper()
+        first, here, outside = (int.from_bytes(socket.inet_aton(each)) for each in (FIRST, HERE, "198.20.0.1"))
+        self.assertEqual(self.ask(f"redirect c{outside} 1 {here} 1000 1 0 ")[0], "-")
+        self.assertEqual(self.ask(f"redirect c{outside} 1 {here} 1000 1 0 ", "virtual 198.20.0.0/15 /")[0], "-")
+        self.assertEqual(self.ask("unhook ")[0], "-")
+        self.assertEqual(self.ask("redirect e" + "".join(f"{first + n} 2 {here} {1000 + n} 1 {here} 999 1 0 " for n in range(10_000)))[0], "+")
+        self.assertEqual([draws("198.18.39.16"), draws("198.20.0.1")], [{999, 10_999}, {UNTOUCHED}])
+
+        self.ask(f"redirect m{first} 1 {here} 500 1 0 ")
+        self.assertEqual(draws(), {999, 1000})
+        self.ask(f"redirect e{first} 1 {here} 500 1 0 ")
+        self.assertEqual([draws(), draws("198.18.39.16")], [{500}, {REFUSED}])
+
+
+def run_in_own_group():
+    groups = GROUPS if (GROUPS / "cgroup.procs").exists() else GROUPS / "unified"
+    if not needs.IS_ROOT or not os.access(groups / "cgroup.procs", os.W_OK) or "bpf" not in pathlib.Path("/proc/filesystems").read_text():
+        cases.skip_all("needs root, BPF and control groups of version 2")
+    group = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-", dir=groups))
+    group.chmod(0o755)
+    try:
+        return subprocess.run(
+            [
+                "sh",
+                "-ec",
+                'echo $$ >"$0/cgroup.procs"; exec "$@"',
+                group,
+                "unshare",
+                "--cgroup",
+                "--mount",
+                "--net",
+                "sh",
+                "-ec",
+                PREPARE,
+                "sh",
+                sys.executable,
+                *sys.argv,
+            ],
+            env={**os.environ, INSIDE: "yes"},
+        ).returncode
+    finally:
+        (group / "cgroup.kill").write_text("1")
+        wait_until("the group is empty", lambda: "populated 0" in (group / "cgroup.events").read_text())
+        for each, _, _ in os.walk(group, topdown=False):
+            os.rmdir(each)
+
+
+if __name__ == "__main__":
+    if not os.environ.get(INSIDE):
+        sys.exit(run_in_own_group())
+    cases.main()
