@@ -8,6 +8,7 @@
 #include "agent/base/net/server_link.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/connections/silence_watch.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
@@ -54,6 +55,13 @@ void warn_of_open_doors(const config::Config& config) {
             "other hosts may use the core without TLS listen={}: 'roster invite' lets them join "
             "with certificates",
             fmt::join(config.coord.listen, ","));
+}
+
+connections::SilenceRules silence_rules(const config::Config& config, const NodeRecord& node) {
+    return {.node = node.name,
+            .question = catalog::dns_question(config.dns, config.zone),
+            .close_dead = config.connections.close_dead,
+            .problem_after = config.coord.session_timeout * 3 / 2};
 }
 
 journal::Entry name_key_end(const consul::Session& session, const keys::KvEntry& entry) {
@@ -158,6 +166,9 @@ void Agent::list_parts() {
         config_.node_id.empty() ? [this] { data_.forget_node_id(); } : std::function<void()>());
     parts_.add(name_links_);
     parts_.add(redirector_);
+    if (config_.connections.is_virtual || config_.connections.close_dead)
+        parts_.make<connections::SilenceWatch>(
+            io_, root_work_, silence_rules(config_, node_), restored_.get());
     parts_.add(addresses_);
     parts_.add(name_waits_);
     if (stands_for_master()) parts_.add(address_keeper_);

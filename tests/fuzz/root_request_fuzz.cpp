@@ -1,6 +1,7 @@
 // What an agent that was taken over may send to the root helper: read, and put into the files that
 // the helper writes.
 
+#include "agent/discovery/connections/close_request.hpp"
 #include "agent/discovery/connections/slots.hpp"
 #include "agent/discovery/sinks/haproxy.hpp"
 #include "agent/discovery/sinks/root_request.hpp"
@@ -19,6 +20,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         fuzz::expect(agent::connections::parse_redirections(encode(*all)) == all);
         for (const auto& each : *all)
             fuzz::expect(make_slots(each.of_host).size() == each.of_host.size());
+    }
+    if (const auto dead =
+            agent::connections::decode_close_request(fuzz::Input(bytes, size).rest())) {
+        const auto read_again = agent::connections::decode_close_request(encode(*dead));
+        fuzz::expect(read_again && read_again->dead.size() <= dead->dead.size());
     }
 
     const auto request = agent::sinks::parse_root_request(fuzz::Input(bytes, size).rest());
