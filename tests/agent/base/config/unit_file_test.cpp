@@ -69,6 +69,13 @@ TEST(UnitFile, zero_is_a_number_to_expect_and_nothing_is_none) {
     EXPECT_FALSE(read("web.service", "[X-Roster]\nExpect=many\n").service);
 }
 
+TEST(UnitFile, reads_and_writes_a_boolean_as_systemd_does) {
+    const auto yes = read("web.service", "[X-Roster]\nEphemeral=on\n").service.value();
+    EXPECT_TRUE(read("web.service", agent::config::write_section(yes)).service.value().ephemeral);
+    EXPECT_FALSE(read("web.service", "[X-Roster]\nEphemeral=no\n").service.value().ephemeral);
+    EXPECT_FALSE(read("web.service", "[X-Roster]\nEphemeral=perhaps\n").service);
+}
+
 TEST(UnitFile, an_empty_section_is_enough) {
     EXPECT_EQ(read("web.service", "[X-Roster]").service.value().name, "web");
 }

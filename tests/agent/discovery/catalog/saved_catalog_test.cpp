@@ -47,6 +47,8 @@ TEST(SavedCatalog, has_no_field_that_the_last_release_cannot_read) {
     auto catalog = small_catalog();
     auto web = *catalog.services.back();
     support::change_record(web.instances.front(), [](auto& record) { record.service.expect = 3; });
+    support::change_record(web.instances.back(),
+                           [](auto& record) { record.service.ephemeral = true; });
     catalog.services.back() = std::make_shared<const ServiceView>(web);
 
     EXPECT_EQ(encode(catalog), encode(small_catalog()));

@@ -56,6 +56,39 @@ TEST_F(RegistrationsTest, the_paths_of_all_services_must_fit_into_the_session) {
     EXPECT_FALSE(is_refused("longer", "web-2"));
 }
 
+TEST_F(RegistrationsTest, a_closed_port_outlasts_a_restart_and_a_registration_but_not_a_move) {
+    ASSERT_FALSE(put(web()));
+    state_.set_seen_port("web-1", {.was_open = true});
+    state_.take_changes();
+    state_.set_seen_port("web-1", {.was_open = true, .closed_ms = 5, .has_just_closed = true});
+    EXPECT_TRUE(state_.take_changes().keys.empty());
+    state_.set_seen_port("web-1", {.was_open = true, .closed_ms = 5});
+
+    Registrations restarted{test_node("host1"), 10, 100};
+    EXPECT_TRUE(restarted.restore(lines()).empty());
+    EXPECT_EQ(restarted.znode(web_path), state_.znode(web_path));
+    ASSERT_FALSE(put(web()));
+    EXPECT_EQ(state_.service_health("web-1"), Health::critical);
+
+    auto moved = web();
+    ++moved.port;
+    ASSERT_FALSE(put(moved));
+    EXPECT_EQ(state_.service_health("web-1"), Health::passing);
+}
+
+TEST_F(RegistrationsTest, an_expired_service_of_a_file_has_no_znode_even_after_a_reload) {
+    auto service = web();
+    service.ephemeral = true;
+    ASSERT_FALSE(state_.apply_config({service}, {}, now_));
+    state_.set_seen_port("web-1", {.has_expired = true});
+
+    ASSERT_FALSE(state_.apply_config({service}, {}, now_));
+
+    EXPECT_FALSE(state_.znode(web_path));
+    state_.set_seen_port("web-1", {.was_open = true});
+    EXPECT_TRUE(state_.znode(web_path));
+}
+
 TEST_F(RegistrationsTest, a_new_service_changes_its_znode_and_its_lines) {
     ASSERT_FALSE(put(web(2)));
 

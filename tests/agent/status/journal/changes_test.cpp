@@ -82,6 +82,29 @@ protected:
     std::shared_ptr<const NodeView> host2_ = host("host2");
 };
 
+TEST_F(ChangesTest, a_closed_port_has_entries_only_if_it_lasts) {
+    const auto open = instance("web-1", host("host9"));
+    const auto closed = [&](std::string_view name) {
+        auto view = failing(open, "closed");
+        change_record(view, [&](auto& record) {
+            record.checks.front().definition.id = std::string(reach_check_prefix) + "web-1";
+            record.checks.front().definition.name = name;
+        });
+        return view;
+    };
+    publish({open});
+
+    for (const auto& view : {closed(just_closed_name), open, closed(just_closed_name)})
+        publish({view});
+    EXPECT_EQ(told(), Lines());
+
+    publish({closed(closed_name)});
+    publish({open});
+    EXPECT_EQ(told(),
+              (Lines{"web-1@host9 passing -> critical: check _service_reachable:web-1: closed",
+                     "web-1@host9 critical -> passing: it listens again"}));
+}
+
 TEST_F(ChangesTest, does_not_count_as_change_what_was_there_at_first) {
     publish({instance("a", host1_)}, {host1_});
 

@@ -13,6 +13,7 @@ protected:
         std::string host;
         std::optional<std::uint16_t> expect = {};
         Health health = Health::passing;
+        bool ephemeral = false;
     };
 
     // Reviews the service with these instances, registered now.
@@ -22,6 +23,7 @@ protected:
             InstanceRecord one;
             one.node = on.host;
             one.service.expect = on.expect;
+            one.service.ephemeral = on.ephemeral;
             one.registered_ms = now_ms;
             view->instances.push_back(
                 {.record = PackedRecord(one), .health = on.health, .since_ms = now_ms});
@@ -56,6 +58,15 @@ protected:
     std::string sink;
     std::optional<expectations::Expectation> record;
 };
+
+TEST_F(ServiceBook, the_loss_of_an_ephemeral_service_is_a_notice_unless_it_has_a_number) {
+    see({{.host = "a", .ephemeral = true}});
+    wait(established_after);
+    end("nothing listened on its port 80");
+    EXPECT_EQ(state(), "notice");
+    command(1);
+    EXPECT_EQ(state(), "missed");
+}
 
 TEST_F(ServiceBook, a_lost_service_is_missed_for_72_hours) {
     see({{"a"}});
