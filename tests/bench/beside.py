@@ -3,7 +3,7 @@
 
 usage: tests/bench/beside.py OTHER [THIS] [--rounds 5] [--seconds 2]      (binaries; THIS is build/release/roster)
 
-Both agents hold the same 1,500 instances. Every round loads one after the other, so that other work on the machine
+Both agents hold the same 2,500 instances. Every round loads one after the other, so that other work on the machine
 affects both alike. Prints medians. Needs the packages dnsperf and wrk, and coord_load in the build directory of THIS.
 """
 
@@ -30,7 +30,7 @@ sys.path.insert(0, str(here.parents[1] / "system"))
 
 import roster  # noqa: E402
 
-SERVICES, INSTANCES = 500, 3
+SERVICES, INSTANCES, LARGE = 500, 3, 1000
 LOAD = arguments.this.resolve().parent / "tests/bench/coord_load"
 
 
@@ -42,8 +42,9 @@ def processor_seconds(pid):
 def start(running, binary):
     roster.BINARY = str(binary.resolve())
     agent = running.enter_context(roster.Agent(session_timeout="30s"))
-    for number in range(SERVICES * INSTANCES):
-        agent.put("/v1/agent/service/register", {"ID": f"i{number}", "Name": f"svc-{number % SERVICES}", "Port": 8000,
+    for number in range(SERVICES * INSTANCES + LARGE):
+        name = f"svc-{number % SERVICES}" if number < SERVICES * INSTANCES else "large"
+        agent.put("/v1/agent/service/register", {"ID": f"i{number}", "Name": name, "Port": 8000,
                                                  "Address": f"10.0.{number >> 8}.{number & 255}", "Tags": ["v1"]})
     return agent
 
@@ -80,6 +81,7 @@ OPERATIONS = {
     "DNS NXDOMAIN": dns("A", "no-{}"),
     "HTTP health/service": http("/v1/health/service/svc-1?passing"),
     "  new connection each": http("/v1/health/service/svc-1?passing", "-H", "Connection: close"),
+    "  1,000 instances": http("/v1/health/service/large?passing"),
     "HTTP catalog/services": http("/v1/catalog/services"),
     "core: create": coord("create"),
     "core: get": coord("get"),

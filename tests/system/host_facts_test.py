@@ -56,8 +56,8 @@ class HostFacts(BareHosts):
         self.connect(first, first.address)
         self.connect(server, "127.0.0.1", first.address, "127.0.0.1")
         self.connect(member, "127.0.0.1", first.address, first.address, first.address, "127.0.0.1")  # Its loopback has no instance.
-        first.roster("register", "web", "--port", "8080")
-        server.roster("register", "web", "--port", "8080", "--address", "127.0.0.1")
+        first.roster("register", "--name", "web", "--port", "8080")
+        server.roster("register", "--name", "web", "--port", "8080", "--address", "127.0.0.1")
         for host in self.hosts:
             wait_until(f"{host.name} lists the clients", lambda host=host: self.clients(host) == [("host2", "root", 2), ("host3", "root", 3)])
         self.assertRegex(member.roster("services", "web", "--clients").stdout, r"host3 .* root +3")

@@ -319,7 +319,7 @@ class OneAgent(PageTest):
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         for _ in range(3):
             self.enterContext(socket.create_connection(listener.getsockname()))
-        self.type_in_shell(f"roster register web --address 127.0.0.1 --port {listener.getsockname()[1]}")
+        self.type_in_shell(f"roster register --name web --address 127.0.0.1 --port {listener.getsockname()[1]}")
 
         browser.open(f"{self.url}#/services/web")
 
