@@ -532,6 +532,11 @@ http::ServerOptions Agent::http_options() {
     options.leave = [this] {
         asio::post(io_, [this] { stop("told to leave", host::Ending::leaves); });
     };
+    options.restart = [this] {
+        asio::post(io_, [this] {
+            if (end_ == End::exit && !stopping_since_) start_again("the configuration has changed");
+        });
+    };
     options.reload = [this]() -> coord::Task<http::Reloaded> {
         auto failure = co_await reload();
         co_return http::Reloaded{std::move(failure), config_files_.awaiting_restart()};

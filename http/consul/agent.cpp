@@ -280,10 +280,15 @@ coord::Task<Response> put_leave(Api& api, const Request&) {
     co_return response;
 }
 
-coord::Task<Response> put_reload(Api& api, const Request&) {
+coord::Task<Response> put_reload(Api& api, const Request& request) {
     if (!api.options.reload) co_return plain(500, "This agent has no configuration to reload");
     const auto done = co_await api.agent.run<Reloaded>(api.options.reload, agent_patience);
     if (!done) co_return refuse_late();
+    if (request.has("restart") && !done->awaiting_restart.empty()) {
+        auto restarting = plain(202, "The agent restarts");
+        restarting.sent = api.options.restart;
+        co_return restarting;
+    }
     if (!done->failure.empty()) co_return plain(500, done->failure);
     std::string keys;
     for (const auto& key : done->awaiting_restart) keys += (keys.empty() ? "" : ", ") + shown(key);

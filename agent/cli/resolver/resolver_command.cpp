@@ -4,6 +4,7 @@
 #include "agent/cli/resolver/resolver_removal.hpp"
 #include "agent/cli/resolver/resolver_setup.hpp"
 #include "agent/cli/resolver/resolver_status.hpp"
+#include "agent/cli/resolver/virtual_setup.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -40,15 +41,21 @@ int tell_status(const Console& console, const ResolverOptions& options) {
         question.after.push_back(judge_engine(
             engine, dns, config->domain, [&](const auto& server) { return knows(server, node); }));
     }
+    question.after.push_back(
+        judge_virtual(config->connections, connections::find_hook(config->data_dir)));
     const auto status = find_status(question, ask_agent, ask_host);
     print_status(console, status, options.json);
     return status.code;
 }
 
-void add_agent_options(CLI::App& command, ResolverOptions& options) {
+void add_config_option(CLI::App& command, ResolverOptions& options) {
     command.add_option("--config,-c", options.config, "The agent's configuration")
         ->type_name("FILE")
         ->default_str("/etc/roster/roster.toml");
+}
+
+void add_agent_options(CLI::App& command, ResolverOptions& options) {
+    add_config_option(command, options);
     command
         .add_option(
             "--domain", options.domain, "Domain to route to the agent (default: as configured)")
@@ -75,6 +82,7 @@ void add_file_options(CLI::App& command, ResolverOptions& options) {
         ->type_name("DIR")
         ->check(CLI::ExistingDirectory)
         ->capture_default_str();
+    add_http_addr(command, options.http_addr);
 }
 
 }  // namespace
@@ -109,6 +117,10 @@ void add_resolver_command(CLI::App& app, Choice& choice) {
         options->write,
         "With --for dnsmasq, unbound, networkmanager or resolv.conf: write the files instead of "
         "printing them");
+    setup->add_flag("--virtual",
+                    options->is_virtual,
+                    "Also turn on NAME.virtual addresses and the closing of dead connections, and "
+                    "test them; this restarts the agent");
     add_agent_options(*setup, *options);
     add_file_options(*setup, *options);
     setup->callback(chosen(set_up_resolver));
@@ -121,6 +133,7 @@ void add_resolver_command(CLI::App& app, Choice& choice) {
     status->callback(chosen(tell_status));
 
     auto* remove = command->add_subcommand("remove", "Undo setup");
+    add_config_option(*remove, *options);
     add_file_options(*remove, *options);
     remove->callback(chosen(remove_resolver_setup));
 }

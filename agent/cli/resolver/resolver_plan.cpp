@@ -387,6 +387,21 @@ ResolverPlan plan_container_link(const HostFacts& host) {
     return plan;
 }
 
+ResolverPlan plan_virtual(const fs::path& settings, bool has_helper) {
+    ResolverPlan plan;
+    plan.files = {file(settings, "[connections]\nvirtual = true\nclose_dead = true\n")};
+    if (!has_helper) return plan;
+    // These lines add to the unit's. See connections/root_duty.hpp and closing.hpp.
+    plan.files.push_back(
+        file(helper_drop_in,
+             "[Service]\n"
+             "CapabilityBoundingSet=CAP_BPF CAP_NET_ADMIN CAP_SETPCAP CAP_SYS_PTRACE\n"
+             "SystemCallFilter=bpf pidfd_getfd\n"
+             "ReadWritePaths=-/sys/fs/bpf\n"));
+    plan.commands = make_removal({helper_drop_in}).after;
+    return plan;
+}
+
 std::string toml_list(const std::vector<std::string>& texts) {
     std::string list;
     for (const auto& text : texts) list += (list.empty() ? "[\"" : ", \"") + text + "\"";
@@ -410,7 +425,8 @@ std::vector<fs::path> planned_files() {
             dnsmasq_file,
             unbound_file,
             manager_file,
-            manager_dnsmasq_file};
+            manager_dnsmasq_file,
+            helper_drop_in};
 }
 
 RemovalPlan make_removal(const std::vector<fs::path>& files) {
@@ -429,6 +445,10 @@ RemovalPlan make_removal(const std::vector<fs::path>& files) {
     if (has(netdev_file)) {
         plan.before.push_back({"networkctl", "delete", "roster0"});
         plan.after.push_back({"networkctl", "reload"});
+    }
+    if (has(helper_drop_in)) {
+        plan.after.push_back({"systemctl", "daemon-reload"});
+        plan.after.push_back({"systemctl", "try-restart", "roster-host.service"});
     }
     if (has(unmanaged_file)) plan.after.push_back({"systemctl", "reload", "NetworkManager"});
     if (has(dnsmasq_file)) plan.told.push_back({"systemctl", "restart", "dnsmasq"});

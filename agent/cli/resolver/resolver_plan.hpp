@@ -28,6 +28,8 @@ inline constexpr const char* link_address = "169.254.53.53";
 
 inline const std::filesystem::path resolv_conf_file = "/etc/resolv.conf";
 inline const std::filesystem::path podman_file = "/etc/containers/containers.conf.d/90-roster.conf";
+inline const std::filesystem::path helper_drop_in =
+    "/etc/systemd/system/roster-host.service.d/virtual.conf";
 
 // The agent as the host's resolver uses it.
 struct AgentDns {
@@ -61,6 +63,9 @@ Parsed<ResolverPlan> make_plan(HostResolver resolver, const AgentDns& agent, con
 // Creates the link with an address that containers can ask.
 ResolverPlan plan_container_link(const HostFacts& host);
 
+// Switches [connections] on in the file `settings`, and gives the root helper its privileges.
+ResolverPlan plan_virtual(const std::filesystem::path& settings, bool has_helper);
+
 // "Set this in …": `lines` of TOML for the agent's configuration.
 std::string ask_to_configure(const std::vector<std::string>& lines);
 // ["a", "b"]
@@ -73,7 +78,7 @@ struct RemovalPlan {
     std::vector<Command> told;  // for the user to run: they affect other programs' services
 };
 
-// Every file that a plan may write, except resolv.conf.
+// Every file that a plan may write, except resolv.conf and the agent's settings.
 std::vector<std::filesystem::path> planned_files();
 RemovalPlan make_removal(const std::vector<std::filesystem::path>& files);
 

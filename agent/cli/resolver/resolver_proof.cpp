@@ -22,11 +22,6 @@ constexpr int refused = 5;
 // Reserved by RFC 2606 §3; public DNS has it.
 constexpr const char* public_name = "example.com";
 
-void wait_a_moment() {
-    boost::asio::io_context io;
-    boost::asio::steady_timer(io, 200ms).wait();
-}
-
 // Hosts without access to public DNS can only look up their search domains. The agent itself denies some
 // names, so only a domain that exists proves that it forwards.
 bool knows_a_domain(const net::HostPort& server, const AgentProof& proof) {
@@ -82,13 +77,18 @@ Lookup ask_host_anew(const std::string& name) {
 }
 
 std::string find_host_fault(const std::string& name, std::chrono::seconds patience) {
+    if (repeat_until(patience, [&] { return !ask_host_anew(name).addresses.empty(); })) return {};
+    return "programs on this host do not find " + name;
+}
+
+bool repeat_until(std::chrono::seconds patience, const std::function<bool()>& is_done) {
     const auto until = std::chrono::steady_clock::now() + patience;
-    while (ask_host_anew(name).addresses.empty()) {
-        if (std::chrono::steady_clock::now() >= until)
-            return "programs on this host do not find " + name;
-        wait_a_moment();
+    boost::asio::io_context io;
+    while (!is_done()) {
+        if (std::chrono::steady_clock::now() >= until) return false;
+        boost::asio::steady_timer(io, 200ms).wait();
     }
-    return {};
+    return true;
 }
 
 }  // namespace agent::cli

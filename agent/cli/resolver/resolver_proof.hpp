@@ -10,6 +10,7 @@
 #include "agent/cli/resolver/resolver_status.hpp"
 
 #include <chrono>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -30,5 +31,8 @@ std::string find_agent_fault(const AgentProof& proof);
 Lookup ask_host_anew(const std::string& name);
 // Repeats that until the name is found, for as long as `patience`.
 std::string find_host_fault(const std::string& name, std::chrono::seconds patience);
+
+// Asks five times a second. Returns false if `patience` has ended first.
+bool repeat_until(std::chrono::seconds patience, const std::function<bool()>& is_done);
 
 }  // namespace agent::cli

@@ -2,6 +2,7 @@
 
 #include "agent/cli/resolver/container_setup.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
+#include "agent/cli/resolver/virtual_setup.hpp"
 
 #include <stdexcept>
 
@@ -96,6 +97,27 @@ void print_removal(const Console& console,
     }
 }
 
+// The agent restarts first, or it would attach the hook again.
+bool switch_virtual_off(const Console& console, const ResolverOptions& options) {
+    const auto restarted = restart_agent(options, false);
+    if (restarted.failed()) fail_resolver(console, "remove", restarted.why());
+    const auto config = read_config(console, options).value_or(config::Config());
+    if (config.connections.is_virtual || config.connections.close_dead)
+        console.out << "note: your own configuration still switches [connections] on\n";
+    const auto removed = connections::remove_hook(config.data_dir);
+    if (removed.failed()) fail_resolver(console, "remove", removed.why());
+    return !restarted.failed() && !removed.failed();
+}
+
+bool has_virtual(const Console& console, const ResolverOptions& options) {
+    if (!is_live(options)) return false;
+    if (is_ours(virtual_settings_file(options))) return true;
+    const auto config = read_config(console, options).value_or(config::Config());
+    return connections::find_hook(config.data_dir)
+        .value.value_or(connections::HookState())
+        .is_pinned;
+}
+
 }  // namespace
 
 int remove_resolver_setup(const Console& console, const ResolverOptions& options) {
@@ -103,21 +125,26 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
     const auto restored = find_restored(options);
     auto plan = make_removal(files);
     if (restored.docker) plan.told.push_back({"systemctl", "restart", "docker"});
-    if (files.empty() && !restored.any()) {
+    const bool is_virtual = has_virtual(console, options);
+    if (files.empty() && !restored.any() && !is_virtual) {
         console.out << "nothing to remove\n";
         return exit_ok;
     }
     if (options.print_only) {
         print_removal(console, options, plan, files, restored);
+        if (is_virtual) console.out << "# the agent restarts, and the hook is detached\n";
         return exit_ok;
     }
     return with_files(console, "remove", [&] {
+        const HeldSignals held;
         const bool runs = is_live(options);
         bool all = !runs || run_all(console, "remove", plan.before);
         for (const auto& path : files) {
             fs::remove(below(options, path));
             console.out << "removed " << below(options, path).string() << "\n";
         }
+        remove_empty_drop_ins(options);
+        if (is_virtual) all = switch_virtual_off(console, options) && all;
         restore(console, options, restored);
         if (runs) all = run_all(console, "remove", plan.after) && all;
         tell_commands(console, plan.told);

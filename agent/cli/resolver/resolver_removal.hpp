@@ -1,5 +1,5 @@
 #pragma once
-// Undoes `roster resolver setup`, for the resolver and for containers.
+// Undoes `roster resolver setup`, for the resolver, for containers and for virtual addresses.
 //
 // Fed by:  resolver_command.
 // Thread:  main's.

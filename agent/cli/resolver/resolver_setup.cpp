@@ -1,6 +1,7 @@
 #include "agent/cli/resolver/resolver_setup.hpp"
 
 #include "agent/cli/resolver/container_setup.hpp"
+#include "agent/cli/resolver/virtual_setup.hpp"
 
 #include <algorithm>
 
@@ -16,7 +17,8 @@ void tell_of_other_setups(const ResolverSetup& setup, const ResolverPlan& plan) 
             std::any_of(plan.files.begin(), plan.files.end(), [&](const HostFile& file) {
                 return file.path == path;
             });
-        // Files for containers do not conflict with any resolver.
+        // Files for containers and virtual addresses do not conflict with any resolver.
+        if (path == helper_drop_in || path == virtual_settings_file(setup.options)) continue;
         if (is_planned || path == podman_file || path.filename() == "roster-link.service") continue;
         setup.console.out << "warning: " << path.string()
                           << " is left from another setup: run 'roster resolver remove' first\n";
@@ -88,9 +90,7 @@ std::optional<ContainerEngine> parse_engine(const std::string& name) {
     return std::nullopt;
 }
 
-}  // namespace
-
-int set_up_resolver(const Console& console, const ResolverOptions& options) {
+int set_up_lookups(const Console& console, const ResolverOptions& options) {
     const auto config = read_config(console, options);
     if (!config) return exit_failed;
     const auto agent = agent_dns(*config);
@@ -102,16 +102,25 @@ int set_up_resolver(const Console& console, const ResolverOptions& options) {
     const auto resolver = parse_host_resolver(options.resolver).value_or(detect(host));
     const auto plan = make_plan(resolver, *agent.value, host);
     if (!plan.value) return fail_resolver(console, "setup", plan.error);
-    const bool may_write =
-        options.write || options.resolver.empty() || resolver == HostResolver::systemd_resolved;
-    if (!options.print_only && may_write) {
+    if (!options.print_only) {
         return with_files(
             console, "setup", [&] { return apply(setup, resolver, *agent.value, *plan.value); });
     }
     print_plan(console, *plan.value);
-    if (!options.print_only)
-        console.err << "Nothing was changed. Use --write to write these files.\n";
     return exit_ok;
+}
+
+}  // namespace
+
+int set_up_resolver(const Console& console, const ResolverOptions& given) {
+    const auto named = parse_host_resolver(given.resolver);
+    auto options = given;
+    if (named && named != HostResolver::systemd_resolved && !given.write) options.print_only = true;
+    auto code = set_up_lookups(console, options);
+    if (code == exit_ok && options.is_virtual) code = set_up_virtual(console, options);
+    if (code == exit_ok && options.print_only && !given.print_only)
+        console.err << "Nothing was changed. Use --write to write these files.\n";
+    return code;
 }
 
 }  // namespace agent::cli

@@ -40,11 +40,23 @@ std::optional<config::Config> read_config(const Console& console, const Resolver
     return std::nullopt;
 }
 
+fs::path config_file(const ResolverOptions& options) {
+    return fs::absolute(options.config.value_or(config::default_config));
+}
+
+fs::path virtual_settings_file(const ResolverOptions& options) {
+    return config_file(options).parent_path() / "roster.d/resolver-virtual.toml";
+}
+
+void remove_empty_drop_ins(const ResolverOptions& options) {
+    std::error_code is_not_empty;
+    fs::remove(below(options, helper_drop_in.parent_path()), is_not_empty);
+}
+
 std::vector<fs::path> our_files(const ResolverOptions& options) {
-    std::vector<fs::path> found;
-    for (const auto& path : planned_files()) {
-        if (is_ours(below(options, path))) found.push_back(path);
-    }
+    auto found = planned_files();
+    found.push_back(virtual_settings_file(options));
+    std::erase_if(found, [&](const fs::path& path) { return !is_ours(below(options, path)); });
     return found;
 }
 

@@ -27,6 +27,8 @@ struct ResolverOptions {
     std::optional<std::string> dns_addr;
     std::string resolver;              // or container engine; empty: detect it
     std::filesystem::path root = "/";  // of the host, or of an image of one
+    std::string http_addr;
+    bool is_virtual = false;
     bool print_only = false;
     bool write = false;
     bool json = false;
@@ -39,6 +41,11 @@ bool has_systemd();                            // it runs this host
 
 // Reads the agent's configuration, or prints its errors.
 std::optional<config::Config> read_config(const Console& console, const ResolverOptions& options);
+std::filesystem::path config_file(const ResolverOptions& options);
+// The file in roster.d that switches [connections] on.
+std::filesystem::path virtual_settings_file(const ResolverOptions& options);
+// Removes the folder of helper_drop_in if it is empty.
+void remove_empty_drop_ins(const ResolverOptions& options);
 bool is_ours(const std::filesystem::path& path);  // setup has written it
 // The files that setup has written, except for resolv.conf and daemon.json.
 std::vector<std::filesystem::path> our_files(const ResolverOptions& options);

@@ -156,8 +156,9 @@ RootWork::~RootWork() = default;
 
 coord::Task<coord::Parsed<std::string>> RootWork::ask(std::string verb, std::string data) {
     // Root in a container has no helper either, and learns from the kernel what it lacks.
-    if (!own_ && (host::has_capability(CAP_NET_ADMIN) ||
-                  (::geteuid() == 0 && ::access(host::root_helper_socket, F_OK) != 0))) {
+    if (!own_ && !uses_helper_ &&
+        (host::has_capability(CAP_NET_ADMIN) ||
+         (::geteuid() == 0 && ::access(host::root_helper_socket, F_OK) != 0))) {
         own_ = std::make_unique<Duty>();
         own_->state = std::make_shared<DutyState>(settings_);
     }

@@ -54,11 +54,15 @@ public:
     // Returns what the verb's function has returned. `data` has no newline.
     coord::Task<coord::Parsed<std::string>> ask(std::string verb, std::string data);
 
+    // Leaves all work to the root helper, even if this process could do it.
+    void use_helper() { uses_helper_ = true; }
+
     [[nodiscard]] const DutySettings& settings() const { return settings_; }
 
 private:
     boost::asio::io_context& io_;
     DutySettings settings_;
+    bool uses_helper_ = false;
     std::unique_ptr<Duty> own_;  // null: the root helper does the work, or there was none
 };
 

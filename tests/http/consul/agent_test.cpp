@@ -116,6 +116,19 @@ TEST(AgentApi, says_why_a_reload_failed_or_what_it_did_not_apply) {
     EXPECT_EQ(bad.body, result.failure);
 }
 
+TEST(AgentApi, restarts_for_a_reload_only_if_asked_and_needed) {
+    Reloaded result;
+    ServerOptions options;
+    options.reload = [&]() -> coord::Task<Reloaded> { co_return result; };
+    options.restart = [] {};
+    const AgentFace face(std::move(options));
+
+    EXPECT_EQ(face.put("/v1/agent/reload?restart").status, 200);
+    result.awaiting_restart = {"connections.virtual"};
+    EXPECT_EQ(face.put("/v1/agent/reload").status, 200);
+    EXPECT_EQ(face.put("/v1/agent/reload?restart").status, 202);
+}
+
 TEST(AgentApi, replies_before_it_leaves) {
     std::atomic<int> left = 0;
     ServerOptions options;
