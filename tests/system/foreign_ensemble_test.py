@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """An agent on three Apache ZooKeeper servers: everything works as with a single server, also while servers restart."""
 
+import json
 import pathlib
 import subprocess
 import tempfile
@@ -116,6 +117,32 @@ class OnThreeServers(EndToEnd, unittest.TestCase):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (directory / "roster.toml").write_text(text)
         return ("--node", "second", "--config", str(directory / "roster.toml")), directory
+
+    def test_three_agents_tell_a_lost_majority_and_its_end(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        told, config = directory / "told", directory / "roster.toml"
+        told.touch()
+        config.write_text(f'[alerts]\ncommand = ["/usr/bin/tee", "-a", "{told}"]\nafter = "1s"\n')
+        agents = [self.enterContext(Agent("--node", name, "--config", str(config), connect=self.connect)) for name in "abcd"]
+        for agent in agents:
+            agent.wait_for_node("d")
+
+        def tellers(state):
+            alerts = map(json.loads, told.read_text().splitlines())
+            return sorted(alert["host"] for alert in alerts if (alert["kind"], alert["state"]) == ("majority_lost", state))
+
+        for server in self.ensemble.servers[:2]:
+            server.kill()
+        try:
+            wait_until("the loss is told", lambda: len(tellers("found")) >= 3, every=0.2)
+        finally:
+            for server in self.ensemble.servers[:2]:
+                server.start()
+            self.ensemble.wait_serving()
+        wait_until("its end is told", lambda: len(tellers("ended")) >= 3, every=0.2)
+        self.assertEqual((tellers("found"), tellers("ended")), (list("abc"), list("abc")))
+        wait_until("every journal has it",
+                   lambda: "majority back" in [entry["Change"] for entry in agents[3].get("/v1/roster/journal").json()], every=0.2)
 
     def test_the_ensemble_survives_an_agent_that_dies_with_a_full_session(self):
         def fill(agent, path, body):

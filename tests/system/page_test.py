@@ -333,6 +333,7 @@ class OneAgent(PageTest):
         browser.wait_for("it is missed", lambda: "0 of 2" in self.cells("billing"))
         browser.wait_text("tbody:has(.mark.notice)", "api.v2")
         self.assertEqual(browser.run(LOST_BARS, "api.v2"), [])
+        self.assertFalse(self.agent.get("/v1/roster/page/instances?service=api.v2&host=host1&id=api").json()["Rows"][0]["Answered"])
 
         browser.open(f"{self.url}#/services")
         browser.wait_texts(NAMES, ["billing", "api.v2"])

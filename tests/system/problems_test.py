@@ -3,12 +3,16 @@
 
 import json
 import shlex
+import shutil
 import subprocess
+
+from kazoo.client import KazooClient
 
 import cases
 import machines
 from bare_hosts import BareHosts
 from roster import BINARY, ROOT, fill_disk, pause, wait_until
+from tls_test import Authority
 
 CONFIGURATION = """
 access_control = "on"
@@ -36,6 +40,32 @@ tags = ["blue"]
 command = ["true"]
 """
 NGINX = "daemon off; user root; pid {folder}/nginx.pid; error_log {folder}/nginx.log; events {{}}"
+NGINX_WITH_UPSTREAM = NGINX + """
+http {{ access_log off; include {folder}/upstreams.conf; server {{ listen 127.0.0.1:8080; location / {{ proxy_pass http://web; }} }} }}
+"""
+OWN_FILES = """
+access_control = "{access}"
+[coord]
+listen = ["0.0.0.0:2181"]
+client_plain = true
+[coord.tls]
+listen = ["127.0.0.1:2281"]
+cert = "{folder}/server.pem"
+key = "{folder}/server.key"
+[coord.backup]
+folder = "{folder}/backups"
+interval = "2s"
+[alerts]
+command = ["{folder}/tell"]
+[[sink]]
+name = "nginx"
+kind = "template"
+services = ["web"]
+template = "{root}/packaging/templates/nginx.mustache"
+into = "{folder}/upstreams.conf"
+reload = "kill -HUP $(cat {folder}/nginx.pid)"
+pid_file = "{folder}/nginx.pid"
+"""
 HAPROXY = "global\n stats socket {folder}/haproxy.sock level admin\ndefaults\n timeout connect 1s\n timeout client 1s\n timeout server 1s\n"
 
 
@@ -49,6 +79,12 @@ def problems(host, section="Wrong"):
 
 class Problems(BareHosts):
     count = 2
+
+    def await_names(self, host, *expected):
+        def names():
+            now = status(host)
+            return sorted(line["Problem"] or line["Name"] for section in ("Wrong", "Soon", "Notices") for line in now[section])
+        wait_until(f"{host.name} has {expected}", lambda: names() == sorted(expected), 10, 0.2)
 
     def launch(self, host, *command):
         process = subprocess.Popen([*host.inside, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -112,6 +148,60 @@ class Problems(BareHosts):
         for program in programs:
             program.terminate()
         self.await_problems(balancers)
+
+    def test_faults_of_its_own_files_come_and_go(self):
+        host = self.hosts[0]
+        folder, config = host.directory, host.directory / "roster.toml"
+        authority = Authority(folder)
+        authority.issue("server", days=100)
+        (folder / "backups").touch()
+        (folder / "data").mkdir()
+        (folder / "data/journal").touch()
+        (folder / "nginx.conf").write_text(NGINX_WITH_UPSTREAM.format(folder=folder))
+        host.configure(OWN_FILES.format(folder=folder, root=ROOT, access="warn"))
+        host.start().roster("register", "--name", "web", "--port", "80")
+        self.assertIn(f"{folder}/tell", host.roster("validate", config).stderr)
+        self.assertIn(f"{folder}/tell", host.refusal("reload"))
+        (folder / "server.pem").write_text("broken")
+        config.write_text("nonsense")
+        host.roster("reload", fails=True)
+
+        self.await_names(host, "access_open", "alerts_command_missing", "backup_failing", "certificate_refused", "configuration_refused",
+                         "journal_failing", "sink_failing")
+
+        (folder / "backups").unlink()
+        (folder / "data/journal").unlink()
+        authority.issue("server", days=100)
+        shutil.copy("/bin/true", folder / "tell")
+        nginx = self.launch(host, "nginx", "-c", folder / "nginx.conf")
+        config.write_text(OWN_FILES.format(folder=folder, root=ROOT, access="on"))
+        host.roster("reload")
+        self.await_names(host)
+
+        nginx.terminate()
+        self.await_names(host, "sink_failing")
+
+    def test_faults_of_the_tree_are_listed_once(self):
+        server, member = self.hosts
+        server.configure('access_control = "off"\n[coord]\nlisten = ["0.0.0.0:2181"]\n')
+        server.start()
+        member.start().roster("join", server.invite())
+        client = KazooClient(f"{server.address}:2181")
+        client.start(60)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        server.roster("register", "--name", "web", "--port", "80", "--tag", "too long for DNS" * 5)
+        znodes = {"/services/web/one": b"{", "/services/web/two": b"{", "/services/listed": b"10.0.0.1:80,10.0.0.2:8O",
+                  "/services/many": ",".join(f"10.1.{i // 250}.{i % 250}:80" for i in range(2000)).encode(),
+                  "/roster/acl/policy-1": json.dumps({"ID": "1", "Name": "old", "Rules": "service {"}).encode()}
+        for path, data in znodes.items():
+            client.create(path, data, makepath=True)
+        for host in self.hosts:
+            self.await_names(host, "access_open", "znode_skipped", "list_faulty", "dns_incomplete", "policy_invalid")
+
+        for path in znodes:
+            client.delete(path)
+        self.await_names(member, "access_open")
 
 
 class EndedWrites(BareHosts):

@@ -23,7 +23,7 @@ command = ["/bin/sh", "-c", "cat >/dev/null"]
 name = "intranet"
 kind = "exec"
 services = ["wiki"]
-command = ["/bin/sh", "-c", "cat >/dev/null; test ! -e {directory}/broken || {{ echo host not found in upstream >&2; exit 1; }}"]
+command = ["/bin/sh", "-c", "cat >/dev/null; test ! -e {directory}/broken || {{ echo host not found in upstream >&2; exit 1; }}", "reload"]
 """
 ORDERS = """
 [[command]]
