@@ -75,6 +75,8 @@ struct Witness::State : std::enable_shared_from_this<State> {
         std::optional<Sighting> saw;
         bool is_running = false;
         Clock::time_point next{};
+        Clock::time_point last{};
+        std::string check;  // the complaint about a patient of this host
     };
 
     State(coord::Client& client, const IllList& all_ill, WitnessOptions given)
@@ -120,6 +122,13 @@ struct Witness::State : std::enable_shared_from_this<State> {
             std::erase_if(looks, [&](const auto& look) { return !wanted.contains(look.first); });
         if (gone > 0) write_soon();
         for (auto& [patient, at] : wanted) looks[patient].at = std::move(at);
+        // A new complaint outdates the sighting: a process that had ended may run again.
+        for (const auto& [patient, illness] : ill.all()) {
+            auto& look = looks[patient];
+            if (patient.host != options.node || look.check == illness.check) continue;
+            look.check = illness.check;
+            look.next = std::min(look.next, look.last + written_every);
+        }
         look_at_due();
     }
 
@@ -137,6 +146,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
         for (auto& [patient, look] : looks) {
             if (running >= looks_max) break;
             if (look.is_running || look.next > now) continue;
+            look.last = now;
             look.next = now + examine_every;
             if (!is_mine(patient, look.at)) {
                 if (std::exchange(look.saw, std::nullopt)) write_soon();

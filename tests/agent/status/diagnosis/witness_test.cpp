@@ -65,11 +65,12 @@ TEST(Witness, reports_what_it_sees_of_its_own_host) {
     tcp::acceptor stopped(io, on_loopback());
     const auto port = stopped.local_endpoint().port();
     IllList ill;
+    auto process = Process::runs;
     Witness witness(client,
                     ill,
                     {.node = "host1",
                      .address = "127.0.0.1",
-                     .look_at_process = [](const auto&, auto& saw) { saw.process = Process::runs; },
+                     .look_at_process = [&](const auto&, auto& saw) { saw.process = process; },
                      .find_full_disk = []() -> coord::Task<std::string> { co_return "full"; }});
     client.on_state([&](auto state) { witness.on_session_state(state); });
     client.start();
@@ -97,6 +98,18 @@ TEST(Witness, reports_what_it_sees_of_its_own_host) {
     const Sighting expected{
         "web", "web-1", "host1", Port::open, Process::runs, "", "full", true, false, port};
     EXPECT_EQ(report->saw, std::vector{expected});
+
+    process = Process::ended;
+    support::change_record(service.instances[0],
+                           [](auto& record) { record.checks[0].status.output = "refused"; });
+    step.services = {
+        {step.services[0].after, std::make_shared<const catalog::ServiceView>(service)}};
+    const auto changed = std::chrono::steady_clock::now();
+    ill.publish(step);
+    witness.publish(step);
+    EXPECT_TRUE(run_until(io, [&] { return read().value().saw.at(0).process == process; }));
+    EXPECT_LT(std::chrono::steady_clock::now() - changed, std::chrono::seconds(8))
+        << "a new complaint does not wait for the next round";
 
     step.services = {{step.services[0].after, nullptr}};
     ill.publish(step);
