@@ -530,4 +530,8 @@ std::vector<std::uint16_t> Server::ports() const {
 
 std::vector<coord::Metric> Server::own_metrics() const { return parts_->metrics(); }
 
+std::vector<coord::Metric> Server::tls_metrics() const {
+    return parts_->tls ? parts_->tls->metrics() : std::vector<coord::Metric>();
+}
+
 }  // namespace http

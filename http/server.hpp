@@ -70,6 +70,8 @@ public:
     [[nodiscard]] std::vector<std::uint16_t> ports() const;
     // Without the metrics in ServerOptions, which /metrics shows as well.
     [[nodiscard]] std::vector<coord::Metric> own_metrics() const;
+    // Those of its certificate. Callable from any thread until stop().
+    [[nodiscard]] std::vector<coord::Metric> tls_metrics() const;
 
 private:
     struct Parts;

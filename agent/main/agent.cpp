@@ -437,7 +437,12 @@ Surroundings Agent::surroundings() {
             [this](overview::OwnState own) {
                 http_.publish(std::make_shared<const overview::OwnState>(std::move(own)));
             },
-            [this] { return parts_.problems(master_.is_elected()); }};
+            [this] { return parts_.problems(master_.is_elected()); },
+            [this] {
+                auto metrics = http_.tls_metrics();
+                if (dns_) append(metrics, dns_->metrics());
+                return metrics;
+            }};
 }
 
 jobs::JobEngineOptions Agent::job_engine_options() {

@@ -103,6 +103,7 @@ overview::HostWatchOptions Observation::host_options() {
             [this] {
                 auto metrics = around_.core.metrics();
                 append(metrics, around_.client.metrics());
+                append(metrics, around_.face_metrics());
                 return metrics;
             },
         .problems = around_.problems,

@@ -45,9 +45,10 @@ struct Surroundings {
     const checks::CheckRunner& runner;
     sources::DeclaredServices& declared;
     const repair::Repairer& repairer;
-    std::function<void()> step_down;               // as the master
-    std::function<void(overview::OwnState)> show;  // in the overview
-    std::function<Problems()> problems;            // of all parts
+    std::function<void()> step_down;                           // as the master
+    std::function<void(overview::OwnState)> show;              // in the overview
+    std::function<Problems()> problems;                        // of all parts
+    std::function<std::vector<coord::Metric>()> face_metrics;  // of HTTP and DNS
 };
 
 class Observation {

@@ -45,13 +45,10 @@ http {{ access_log off; include {folder}/upstreams.conf; server {{ listen 127.0.
 """
 OWN_FILES = """
 access_control = "{access}"
-[coord]
-listen = ["0.0.0.0:2181"]
-client_plain = true
-[coord.tls]
-listen = ["127.0.0.1:2281"]
-cert = "{folder}/server.pem"
-key = "{folder}/server.key"
+[http]
+tls_listen = ["0.0.0.0:8501"]
+tls_certificate = "{folder}/server.pem"
+tls_key = "{folder}/server.key"
 [coord.backup]
 folder = "{folder}/backups"
 interval = "2s"
@@ -153,7 +150,7 @@ class Problems(BareHosts):
         host = self.hosts[0]
         folder, config = host.directory, host.directory / "roster.toml"
         authority = Authority(folder)
-        authority.issue("server", days=100)
+        authority.issue("server", days=2)
         (folder / "backups").touch()
         (folder / "data").mkdir()
         (folder / "data/journal").touch()
@@ -166,8 +163,8 @@ class Problems(BareHosts):
         config.write_text("nonsense")
         host.roster("reload", fails=True)
 
-        self.await_names(host, "access_open", "alerts_command_missing", "backup_failing", "certificate_refused", "configuration_refused",
-                         "journal_failing", "sink_failing")
+        self.await_names(host, "access_open", "alerts_command_missing", "backup_failing", "certificate_ending", "certificate_refused",
+                         "configuration_refused", "journal_failing", "sink_failing")
 
         (folder / "backups").unlink()
         (folder / "data/journal").unlink()

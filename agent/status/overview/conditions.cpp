@@ -65,7 +65,9 @@ void note_certificates(const HostNotes& notes, Conditions& to) {
         const bool is_end = metric.name.ends_with("_certificate_expiry_seconds");
         if (!is_end || metric.value <= 0 || (first != 0 && metric.value >= first)) continue;
         first = metric.value;
-        use = metric.name.starts_with("roster_http_") ? "HTTPS" : "the core";
+        use = metric.name.starts_with("roster_http_")  ? "HTTPS"
+              : metric.name.starts_with("roster_dns_") ? "DNS"
+                                                       : "the core";
     }
     const auto now = static_cast<double>(notes.now_ms) / second_ms;
     if (first == 0 || first - now > static_cast<double>(notice.count())) return;
