@@ -119,7 +119,7 @@ constexpr Inputs a_server{.values = "id address"};
 constexpr Inputs a_relay{.values = "server"};
 constexpr Inputs a_host{.values = "node"};
 constexpr Inputs a_drain{.values = "node reason until", .flags = "now if_safe"};
-constexpr Inputs a_restart{.values = "reason", .flags = "force renew", .lists = "after"};
+constexpr Inputs a_restart{.values = "failed reason", .flags = "force renew", .lists = "after"};
 constexpr Inputs a_replacement{.flags = "replace"};
 constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
 constexpr Inputs a_join{.flags = "discard", .has_body = true};

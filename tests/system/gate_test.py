@@ -81,6 +81,7 @@ class Gate(BareHosts):
         ran = self.console.roster("jobs", "run", "hasty", "--on", "service=web", "--batch", "1", "--stop-on-failure", fails=True)
         self.assertEqual(list(self.states(3).items()), [("host2", "done"), ("host3", "done"), ("host1", "failed")])
         self.assertIn("host1: waiting: web", ran.stdout)
+        self.assertNotIn("host1: running", ran.stdout)
         self.assertIn("host2: warning: no instance of web", ran.stdout)
 
         (self.directory / "a.conf").write_text("new")
@@ -94,6 +95,13 @@ class Gate(BareHosts):
         self.assertEqual(self.events.read_text(), "")
         wait_until("a forced push goes on", lambda: self.console.roster(*push, "--force", fails=None).returncode == 0)
 
+        (self.console.directory / "up").unlink()
+        self.await_serving(0)
+        turns = self.order("hasty", "--batch", "1", "--stop-on-failure")["Turns"]
+        self.assertEqual([turn["State"] for turn in turns], ["done", "done", "failed"], "it has mended nothing")
+        (self.console.directory / "up").touch()
+        self.await_serving(1)
+
         for words in (["restart"], ["restart", "--batch", "1", "--force"], ["stop", "--batch", "1"]):
             self.assertIn("host1: warning: web", self.console.roster("jobs", "run", *words, "--on", "host1").stdout)
         self.await_serving(0)
@@ -103,6 +111,9 @@ class Gate(BareHosts):
         self.await_serving(3)
         self.console.roster("expect", "web", "5")
         number = self.order("restart", "--batch", "1", "--wait", "0s", on="host1")["ID"]
+        self.await_gate(number)
+        self.console.stop()
+        self.console.start()
         self.await_gate(number)
         self.assertEqual(self.states(number), {"host1": "waiting"})
         self.console.roster("expect", "web", "2")

@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 """`roster run --env` gives a program the values of keys, and restarts it or sends a signal when they change."""
 
+import json
+import os
 import pathlib
 import subprocess
 import tempfile
 import signal
 import unittest
+
+from kazoo.client import KazooClient
 
 import cases
 from roster import BINARY, PATIENCE, Agent, wait_until
@@ -78,11 +82,11 @@ class OneAtATime(unittest.TestCase):
         self.runners = [self.start(agent, port) for agent, port in ((self.near, 81), (far, 82), (far, 83))]
         wait_until("all serve", lambda: self.near.healthy_ports("app") == [81, 82, 83] and len(self.starts("blue")) == 3)
 
-    def start(self, agent, port):
+    def start(self, agent, port, *flags):
         program = f'echo "$COLOR $(date +%s.%N)" >>{self.folder}/starts; test "$COLOR" != bad || exit 3; exec sleep 600'
         with open(self.folder / "said", "a") as said:
             runner = subprocess.Popen([BINARY, "run", "--http-addr", f"127.0.0.1:{agent.http_port}", "--name", "app", "--port", str(port),
-                                       "--env", "COLOR=color", "--", "sh", "-c", program], stderr=said)
+                                       "--env", "COLOR=color", *flags, "--", "sh", "-c", program], stderr=said)
         self.addCleanup(runner.wait)
         self.addCleanup(runner.terminate)
         return runner
@@ -110,6 +114,32 @@ class OneAtATime(unittest.TestCase):
         self.set("green")
         first, second = wait_until("the others have restarted", lambda: len(starts := self.starts("green")) == 2 and starts, 30)
         self.assertGreater(second - first, 2.5)
+
+    def test_the_survivor_of_a_failure_stays_and_its_restart_fails_until_the_next_change(self):
+        def failures():
+            return [line["Name"] for line in self.near.get("/v1/roster/overview").json()["Wrong"] if line.get("Problem") == "restart_failed"]
+
+        survivor = self.start(self.near, 84, "--restart-wait", "1s")
+        wait_until("four serve", lambda: len(self.near.healthy_ports("app")) == 4 and len(self.starts("blue")) == 4)
+        for runner in self.runners[:2]:
+            runner.terminate()
+        wait_until("two serve", lambda: self.near.healthy_ports("app") == [83, 84])
+        pid = self.runners[2].pid
+        os.kill(int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text()), signal.SIGKILL)
+        tree = KazooClient(self.near.coord)
+        tree.start()
+        self.addCleanup(tree.stop)
+        wait_until("the master has seen the loss", lambda: tree.exists("/roster/expected/app") and json.loads(
+            tree.get("/roster/expected/app")[0]).get("lostOn") == "far")
+
+        self.set("green")
+        wait_until("the restart has failed", lambda: failures() == ["app"])
+        self.start(self.near, 85, "--force")
+        wait_until("another serves", lambda: self.near.healthy_ports("app") == [84, 85] and self.starts("green"))
+        self.assertEqual((survivor.poll(), failures(), len(self.starts("green"))), (None, ["app"], 1))
+
+        self.set("red")
+        wait_until("the failure is over", lambda: not failures())
 
     def test_a_program_is_drained_before_it_stops_and_serves_again(self):
         self.set("green")
