@@ -89,7 +89,7 @@ class Strangers(BareHosts):
         member.roster("register", "--name", "api", "--port", "81")
         own, tls = "127.0.0.1:2181", f"{first.address}:2281"
         made = ["/services/web/5f3c", "/services/web/1@router", "/roster/nodes/router", "/roster/locks/backup", "/kafka",
-                "/roster/queues/jobs", "/roster/barriers/start",
+                "/roster/queues/jobs", "/roster/barriers/start", "/roster/virtual/web",
                 "/roster/drained/host9", "/roster/consul/sessions", "/zookeeper/quota/roster",
                 "/roster/journal/host2-0000000099"]
         self.assertEqual(self.send(first, own, [("make", path) for path in made]), [""] * len(made), "root may")
@@ -100,7 +100,7 @@ class Strangers(BareHosts):
                  "/roster/drained/host9", "/roster/journal", "/roster/journal/host2-0000000099", "/roster/acl",
                  "/roster/consul/sessions", "/roster/renewals", "/roster/master",
                  "/roster/authority", "/roster/findings/hosts", "/roster/hosts/host2", "/roster/expected/web",
-                 "/roster/locks", "/roster/locks/backup",
+                 "/roster/virtual/web", "/roster/locks", "/roster/locks/backup",
                  "/roster/queues/jobs", "/roster/barriers/start",
                  "/zookeeper/quota/roster"]
         wait_until("all znodes exist", lambda: not any(self.send(first, own, [("read", path) for path in paths])))

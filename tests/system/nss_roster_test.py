@@ -249,6 +249,10 @@ class Programs(OneHost):
 class Dns(OneHost):
     """Lookups that the module leaves to DNS."""
 
+    def test_dns_resolves_a_virtual_name_only_if_it_has_no_link(self):
+        link(f"web.virtual.{DOMAIN}", LINK)
+        self.assertEqual([getent(f"{name}.virtual.{DOMAIN}") for name in ("web", "db")], [[LINK], [DNS]])
+
     def test_dns_resolves_all_other_names(self):
         link("other.service.else.example", LINK)
         for name in (f"missing.service.{DOMAIN}", f"host1.node.{DOMAIN}", "other.service.else.example", "world.example"):
