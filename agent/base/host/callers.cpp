@@ -66,12 +66,6 @@ std::string as_text(const boost::asio::ip::address& address) {
 
 // ---- control groups
 
-std::string root_of_groups() {
-    for (const std::string root : {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"})
-        if (::access((root + "/cgroup.controllers").c_str(), F_OK) == 0) return root;
-    return {};
-}
-
 // Calls `is_it` with each control group and its number, until it returns true. Returns that group.
 std::optional<std::string>
 find_group(const std::string& root,

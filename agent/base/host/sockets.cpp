@@ -261,14 +261,13 @@ std::optional<SocketRow> parse_socket_row(const std::string& line) {
     return row;
 }
 
-// Empty: there is no hierarchy of version 2.
+}  // namespace
+
 std::string root_of_groups() {
     for (std::string root : {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"})
         if (::access((root + "/cgroup.controllers").c_str(), F_OK) == 0) return root;
     return {};
 }
-
-}  // namespace
 
 coord::Result<void> count_connections(ConnectionCounts& counts) {
     const auto listed = list(counts, false);

@@ -99,4 +99,7 @@ std::set<std::uint64_t> ids_of_groups(const std::string& control_group);
 
 inline constexpr std::size_t connections_max = 100'000;  // of each address family
 
+// Returns where the control groups of version 2 are mounted; empty: nowhere.
+std::string root_of_groups();
+
 }  // namespace agent::host
