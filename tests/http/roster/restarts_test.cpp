@@ -52,6 +52,14 @@ TEST_F(RestartsApi, keeps_the_last_serving_instance_but_not_a_broken_one) {
     EXPECT_TRUE(is_granted("b?after=gone@host1"));
 }
 
+TEST_F(RestartsApi, a_restart_that_has_failed_goes_only_if_its_instance_does_not_serve) {
+    add("a");
+    EXPECT_FALSE(is_granted("a?failed=late"));
+
+    ASSERT_EQ(face.put("/v1/agent/check/fail/service:a").status, 200);
+    EXPECT_TRUE(is_granted("a?failed=late"));
+}
+
 TEST_F(RestartsApi, holds_up_a_careful_drain_and_waits_for_a_drained_instance) {
     for (const auto* id : {"a", "b"}) add(id);
 
