@@ -57,9 +57,7 @@ class ProofGroup {
 public:
     explicit ProofGroup(const std::string& cgroup) {
         if (cgroup == "/") return;
-        const bool is_unified = ::access("/sys/fs/cgroup/cgroup.procs", F_OK) == 0;
-        path_ = (is_unified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified") + cgroup + "/" +
-                proof_service;
+        path_ = host::root_of_groups() + cgroup + "/" + proof_service;
         std::error_code told_by_the_client;
         std::filesystem::create_directory(path_, told_by_the_client);
     }
