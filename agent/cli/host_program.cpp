@@ -2,6 +2,8 @@
 
 #include "agent/base/host/child_process.hpp"
 
+#include <csignal>
+
 namespace agent::cli {
 
 std::string line_of(const Command& command) {
@@ -12,7 +14,14 @@ std::string line_of(const Command& command) {
 
 CommandEnd run_to_end(const Command& command) {
     boost::asio::io_context io;
-    host::ChildProcess child(io, {.args = command, .capture = true, .output_bytes_max = 65536});
+    // If the caller holds Ctrl-C back, the terminal must not send it to the command either.
+    ::sigset_t held{};
+    ::pthread_sigmask(SIG_BLOCK, nullptr, &held);
+    host::ChildProcess child(io,
+                             {.args = command,
+                              .own_group = sigismember(&held, SIGINT) == 1,
+                              .capture = true,
+                              .output_bytes_max = 65536});
     if (const auto started = child.start(); started.failed())
         return {line_of(command) + ": " + started.why(), {}};
     host::ChildEnd end;

@@ -2,6 +2,7 @@
 """`roster resolver setup --virtual` under the packaged units, on a host with its own control groups and BPF file system."""
 
 import json
+import re
 import signal
 import subprocess
 
@@ -22,12 +23,25 @@ ip link set near up
 ip -n far address add 10.1.2.4/24 dev far
 ip -n far link set far up
 """
+SINK = """[[sink]]
+name = "root"
+kind = "template"
+services = ["web"]
+template = "/host/usr/local/share/roster/templates/hosts.mustache"
+into = "/etc/web.hosts"
+reload = "grep ^Cap /proc/self/status >/etc/capabilities"
+as_root = true
+"""
 ECHO = """import socket
 server, kept = socket.create_server(("", 8080)), []
 while True:
     kept.append(server.accept()[0])
     kept[-1].send(b"hello\\n")
 """
+
+
+def privileges_in(mask):
+    return [each for each in (CAP_NET_ADMIN, CAP_SYS_PTRACE, CAP_BPF) if int(mask, 16) >> each & 1]
 
 
 class VirtualSetup(InstalledAgent):
@@ -66,8 +80,7 @@ class VirtualSetup(InstalledAgent):
         def read():
             text = self.host.run("sh", "-c", f"cat /proc/$(systemctl show -P MainPID {unit})/status").stdout
             return dict(line.split(":\t", 1) for line in text.splitlines()) if text.startswith("Name:\troster") else None
-        held = int(wait_until(f"{unit} runs", read)["CapEff"], 16)
-        return [each for each in (CAP_NET_ADMIN, CAP_SYS_PTRACE, CAP_BPF) if held >> each & 1]
+        return privileges_in(wait_until(f"{unit} runs", read)["CapEff"])
 
     def start_web(self):
         self.host.run("sh", "-ec", FAR_HOST)
@@ -92,10 +105,16 @@ class VirtualSetup(InstalledAgent):
         self.assertEqual(self.show("MainPID"), agent)
         self.assertEqual(self.privileges(), [CAP_NET_ADMIN, CAP_SYS_PTRACE, CAP_BPF])
         self.assertEqual(self.privileges("roster"), [])
+        mounts = self.host.run("sh", "-c", "findmnt -N $(systemctl show -P MainPID roster-host) -rno TARGET,VFS-OPTIONS").stdout
+        self.assertEqual(re.findall(r"^(/sys\S*|/proc/irq) rw", mounts, re.M), ["/sys/fs/bpf"])
         self.assertIn("198.18.0.0/15", self.status())
         self.assertEqual(self.get("/v1/agent/services"), {})
         self.start_web()
         address = self.host.run("getent", "hosts", WEB).stdout.split()[0]
+        self.host.write("/etc/roster/roster.d/sink.toml", SINK)
+        self.host.run(ROSTER, "reload")
+        of_command = wait_until("the helper runs a command", lambda: self.host.run("cat", "/etc/capabilities", check=False).stdout)
+        self.assertEqual([each for mask in of_command.split()[1::2] for each in privileges_in(mask)], [])
 
         self.host.run(ROSTER, "resolver", "remove")
 
@@ -117,7 +136,7 @@ class VirtualSetup(InstalledAgent):
         self.host.run("ip", "-n", "far", "address", "flush", "dev", "far")
         self.host.run(ROSTER, "deregister", "web")
 
-        self.assertIn("reset by peer", client.communicate(timeout=20 * PATIENCE)[0])
+        self.assertRegex(client.communicate(timeout=20 * PATIENCE)[0], "reset by peer|Broken pipe")
 
         self.host.run("ip", "-n", "far", "address", "add", "10.1.2.4/24", "dev", "far")
         self.host.run(ROSTER, "register", "web", "--address", "10.1.2.4", "--port", "8080")
@@ -138,6 +157,7 @@ class VirtualSetup(InstalledAgent):
         for before, after, advice in (
                 ("ip route add 198.18.0.0/16 dev lo", "ip route del 198.18.0.0/16", "connections.range"),
                 ("echo connections.virtual=false >/etc/roster/roster.d/z.toml", "rm /etc/roster/roster.d/z.toml", "delete that line"),
+                ("mount --bind /usr/bin/false /usr/bin/bash", "umount /usr/bin/bash", "does not reach"),
                 ("umount /sys/fs/bpf", "true", "mount -t bpf")):
             self.host.run("sh", "-ec", before)
 

@@ -397,6 +397,11 @@ ResolverPlan plan_virtual(const fs::path& settings, bool has_helper) {
              "[Service]\n"
              "CapabilityBoundingSet=CAP_BPF CAP_NET_ADMIN CAP_SETPCAP CAP_SYS_PTRACE\n"
              "SystemCallFilter=bpf pidfd_getfd\n"
+             "# ProtectKernelTunables= allows no exception for /sys/fs/bpf.\n"
+             "ProtectKernelTunables=no\n"
+             "ReadOnlyPaths=/sys /proc/sys -/proc/sysrq-trigger -/proc/acpi -/proc/asound\n"
+             "ReadOnlyPaths=-/proc/bus -/proc/fs -/proc/irq -/proc/latency_stats -/proc/mtrr "
+             "-/proc/scsi\n"
              "ReadWritePaths=-/sys/fs/bpf\n"));
     plan.commands = make_removal({helper_drop_in}).after;
     return plan;

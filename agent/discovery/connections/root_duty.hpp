@@ -14,6 +14,7 @@
 //   [Service]
 //   CapabilityBoundingSet=CAP_BPF CAP_NET_ADMIN CAP_SETPCAP
 //   SystemCallFilter=bpf
+//   ProtectKernelTunables=no       it wins over the next line; use ReadOnlyPaths= instead
 //   ReadWritePaths=-/sys/fs/bpf
 //
 // closing.hpp adds to it. CAP_SETPCAP is needed for either switch: with it the helper hides these
