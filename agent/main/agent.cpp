@@ -169,7 +169,6 @@ void Agent::list_parts() {
     if (config_.connections.is_virtual || config_.connections.close_dead)
         parts_.make<connections::SilenceWatch>(
             io_, root_work_, silence_rules(config_, node_), restored_.get());
-    parts_.add(addresses_);
     parts_.add(name_waits_);
     if (stands_for_master()) parts_.add(address_keeper_);
 
@@ -187,6 +186,7 @@ void Agent::list_parts() {
     // These write, so they stop before the session ends.
     parts_.add(clock_);
     parts_.add(keeper_);
+    parts_.add(addresses_);
     parts_.add(journal_, of_faces);
     parts_.add(registrar_);
     parts_.add(runner_);

@@ -40,6 +40,7 @@ class Cluster(virtual_test.Case):
 
     def setUp(self):
         super().setUp()
+        run("ip", "address", "replace", f"{HERE}/32", "dev", "lo")
         self.core = f"127.0.0.1:{free_port()}"
         self.server = self.agent("server", f'[coord]\nlisten = ["{self.core}"]')
 
@@ -98,6 +99,7 @@ class Addresses(Cluster):
         tree.set("/roster/virtual/db", b"damaged")
         wait_until("the record is mended", lambda: tree.get("/roster/virtual/db")[0] == record)
 
+        tree.stop()
         client.terminate()
         self.server.kill()
         port = free_port()
