@@ -7,6 +7,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace agent::cli {
@@ -67,6 +68,12 @@ coord::Task<bool> RestartPermit::take(std::uint64_t change) {
                             "no permit: " + failure->message,
                             after_};
     auto& answer = std::get<PermitAnswer>(read);
+    // A large service may need longer than the deadline for all its turns.
+    const auto is_back = [&](const auto& one) {
+        return std::ranges::count(answer.after, one) == 0;
+    };
+    if (std::ranges::any_of(after_, is_back))
+        deadline_ = std::chrono::steady_clock::now() + patience_;
     after_ = std::move(answer.after);
     should_drain_ = answer.should_drain && !is_forced_;
     if (!answer.is_granted && !failure_.empty()) co_return false;

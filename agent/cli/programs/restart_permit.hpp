@@ -23,7 +23,8 @@ public:
         std::string http_addr;
         std::string service_id;
         bool is_forced = false;
-        std::chrono::milliseconds patience{};  // for each change
+        std::chrono::milliseconds
+            patience{};  // from the change, or from the last instance that came back
     };
     RestartPermit(boost::asio::io_context& io, const Console& console, Options options);
 
