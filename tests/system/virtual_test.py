@@ -24,7 +24,6 @@ from roster import BINARY, PATIENCE, Agent, wait_until
 INSIDE = "TEST_OWN_CONTROL_GROUP"
 PREPARE = """
 ip link set lo up
-ip address add 10.9.0.1/32 dev lo
 mount -t tmpfs tmpfs /sys/fs
 mkdir /sys/fs/cgroup /sys/fs/bpf
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
@@ -34,7 +33,7 @@ exec "$@"
 """
 GROUPS, PINS = pathlib.Path("/sys/fs/cgroup"), pathlib.Path("/sys/fs/bpf/roster")
 HERE = "10.9.0.1"
-FIRST = "198.18.0.1"  # the address of the first service
+WEB = "198.18.0.2"  # The service `consul` comes first.
 REFUSED, UNTOUCHED = errno.ECONNREFUSED, errno.ENETUNREACH
 HELPER_SOCKET = "/run/roster-host.sock"
 # Prints the ports or errors that a hundred connections get.
@@ -47,19 +46,19 @@ print(*{draw() for _ in range(100)})
 """
 
 
-def draw(address=FIRST):
+def draw(address=WEB):
     """Returns the port that a connection gets, or its error. It sends nothing."""
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as udp:
         return udp.connect_ex((address, 80)) or udp.getpeername()[1]
 
 
-def draws(address=FIRST, prefix=()):
+def draws(address=WEB, prefix=()):
     if not prefix:
         return {draw(address) for _ in range(100)}
     return set(map(int, subprocess.run([*prefix, sys.executable, "-c", PROBE, address], capture_output=True, check=True).stdout.split()))
 
 
-def leads_to(expected, address=FIRST, prefix=()):
+def leads_to(expected, address=WEB, prefix=()):
     wait_until(f"{address} leads to {expected}", lambda: draws(address, prefix) == expected)
 
 
@@ -77,7 +76,7 @@ def in_group(name):
 
 
 @contextlib.contextmanager
-def counted_draws(address=FIRST):
+def counted_draws(address=WEB):
     """Connects all the time, and counts the results."""
     counts, done = collections.Counter(), threading.Event()
 
@@ -143,10 +142,10 @@ class Redirecting(Case):
         port = server.getsockname()[1]
         register(agent, port)
         leads_to({port})
-        for address in (FIRST, f"::ffff:{FIRST}"):
+        for address in (WEB, f"::ffff:{WEB}"):
             with socket.create_connection((address, 443), PATIENCE) as client:
                 self.assertEqual(client.getpeername()[1], port)
-        wait_until("the name has its address", lambda: agent.addresses("web.virtual.roster.internal") == [FIRST])
+        wait_until("the name has its address", lambda: agent.addresses("web.virtual.roster.internal") == [WEB])
 
         register(agent, 2000, Weights={"Passing": 9, "Warning": 1})
         register(agent, 3000, address="2001:db8::1")
@@ -156,7 +155,7 @@ class Redirecting(Case):
         self.assertEqual([draw("198.19.255.254"), draw("::ffff:198.18.7.7")], [REFUSED, REFUSED])
         self.assertEqual([draw("198.20.0.1"), draw(HERE), draw("::1")], [UNTOUCHED, 80, 80])
         with socket.socket(type=socket.SOCK_DGRAM) as udp, self.assertRaises(ConnectionRefusedError):
-            udp.sendto(b"?", (FIRST, 53))
+            udp.sendto(b"?", (WEB, 53))
         for each in (port, 2000):
             agent.put(f"/v1/agent/service/deregister/web-{each}")
         leads_to({REFUSED})
@@ -195,13 +194,13 @@ class Redirecting(Case):
         leads_to({1000})
         agent.kill()
         agent = self.start('virtual = true\nrange = "100.99.0.0/16"\ncgroup = "/some"', more=service(1000))
-        leads_to({1000}, "100.99.0.1", in_group("some"))
+        leads_to({1000}, "100.99.0.2", in_group("some"))
         leads_to({UNTOUCHED})
-        self.assertEqual([draws("100.99.0.1"), draws(FIRST, in_group("some"))], [{UNTOUCHED}, {UNTOUCHED}])
+        self.assertEqual([draws("100.99.0.2"), draws(WEB, in_group("some"))], [{UNTOUCHED}, {UNTOUCHED}])
         agent.kill()
         self.start("virtual = false")
         wait_until("the pins are gone", lambda: not PINS.exists())
-        self.assertEqual(draws("100.99.0.1", in_group("some")), {UNTOUCHED})
+        self.assertEqual(draws("100.99.0.2", in_group("some")), {UNTOUCHED})
 
 
 class BadInput(Case):
@@ -345,17 +344,17 @@ command = ["sh", "-c", "cd {self.folder}; grep ^Cap /proc/self/status >{n}; mv {
 
     def test_only_the_file_sets_the_range_and_10000_services_fit(self):
         self.start_helper()
-        first, here, outside = (int.from_bytes(socket.inet_aton(each)) for each in (FIRST, HERE, "198.20.0.1"))
+        first, here, outside = (int.from_bytes(socket.inet_aton(each)) for each in (WEB, HERE, "198.20.0.1"))
         self.assertEqual(self.ask(f"redirect c{outside} 1 {here} 1000 1 0 ")[0], "-")
         self.assertEqual(self.ask(f"redirect c{outside} 1 {here} 1000 1 0 ", "virtual 198.20.0.0/15 /")[0], "-")
         self.assertEqual(self.ask("unhook ")[0], "-")
         self.assertEqual(self.ask("redirect e" + "".join(f"{first + n} 2 {here} {1000 + n} 1 {here} 999 1 0 " for n in range(10_000)))[0], "+")
-        self.assertEqual([draws("198.18.39.16"), draws("198.20.0.1")], [{999, 10_999}, {UNTOUCHED}])
+        self.assertEqual([draws("198.18.39.17"), draws("198.20.0.1")], [{999, 10_999}, {UNTOUCHED}])
 
         self.ask(f"redirect m{first} 1 {here} 500 1 0 ")
         self.assertEqual(draws(), {999, 1000})
         self.ask(f"redirect e{first} 1 {here} 500 1 0 ")
-        self.assertEqual([draws(), draws("198.18.39.16")], [{500}, {REFUSED}])
+        self.assertEqual([draws(), draws("198.18.39.17")], [{500}, {REFUSED}])
 
 
 def run_in_own_group():
@@ -394,4 +393,5 @@ def run_in_own_group():
 if __name__ == "__main__":
     if not os.environ.get(INSIDE):
         sys.exit(run_in_own_group())
+    subprocess.run(["ip", "address", "add", f"{HERE}/32", "dev", "lo"], check=True)
     cases.main()
