@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import select
+import signal
 import subprocess
 import sys
 
@@ -14,7 +15,7 @@ import needs
 from bare_hosts import BareHosts
 from roster import PATIENCE, wait_until
 
-ECHO = """import signal, socket, threading
+ECHO = """import socket, threading
 def echo(connection):
     while data := connection.recv(100):
         connection.send(data)
@@ -64,10 +65,14 @@ class CloseDead(BareHosts):
         self.here, self.there, self.spare = self.hosts
         self.group = self.make_group()
         self.here.inside += ["sh", "-c", WITH_GROUPS, "sh"]
-        self.here.configure(f'[coord]\nlisten = ["0.0.0.0:2181"]\nsession_timeout = "1s"\n'
-                            f'[connections]\nclose_dead = true\ncgroup = "/{self.group.name}"\n')
+        self.enter_group = ["sh", "-c", f'echo 0 >{self.group}/below/cgroup.procs && exec "$@"', "sh"]
+        self.addCleanup(lambda: [host.kill() for host in self.hosts])  # before the group is removed
         self.server = self.start(self.there.inside, ECHO)
         self.start(self.spare.inside, ECHO)
+
+    def start_here(self, coord='listen = ["0.0.0.0:2181"]\nsession_timeout = "1s"'):
+        self.here.configure(f'[coord]\n{coord}\n[connections]\nclose_dead = true\ncgroup = "/{self.group.name}"\n')
+        self.here.start()
 
     def make_group(self):
         root = pathlib.Path("/run/groups")
@@ -87,13 +92,13 @@ class CloseDead(BareHosts):
         return process
 
     def client(self, mode, count=1, is_in_group=True, inside=None):
-        enter = ["sh", "-c", f'echo 0 >{self.group}/below/cgroup.procs && exec "$@"', "sh"] if is_in_group else []
+        enter = self.enter_group if is_in_group else []
         return self.start([*enter, *(inside or self.here.inside)], CLIENT, self.there.address, mode, str(count))
 
-    def register(self, *hosts):
+    def register(self, *hosts, port=8080):
         """Registers the instances at the first host, so that they stay in the answers whatever happens."""
         for host in hosts:
-            entry = {"Node": f"of-{host.name}", "Address": host.address, "Service": {"Service": "web", "Port": 8080}}
+            entry = {"Node": f"of-{host.name}", "Address": host.address, "Service": {"Service": "web", "Port": port}}
             self.here.run("curl", "-sf", "-XPUT", "-d", json.dumps(entry), "localhost:8500/v1/catalog/register", check=True)
         wait_until("they are answered", lambda: {host.address for host in hosts} <= set(self.here.addresses("web")))
 
@@ -109,7 +114,7 @@ class CloseDead(BareHosts):
 
     def test_a_silent_instance_costs_little_and_every_host_tells(self):
         self.spare.configure(f'[coord]\nconnect = "{self.here.address}:2181"\n')
-        self.here.start(), self.spare.start()
+        self.start_here(), self.spare.start()
         self.register(self.there, self.spare)
         busy, idle, of_another_group = self.client("busy"), self.client("idle"), self.client("idle", is_in_group=False)
 
@@ -125,17 +130,17 @@ class CloseDead(BareHosts):
 
     def test_only_the_death_of_the_host_closes_connections_to_an_instance_that_went(self):
         self.there.configure(f'[coord]\nconnect = "{self.here.address}:2181"\nsession_timeout = "1s"\n')
-        self.here.start(), self.there.start()
+        self.start_here(), self.there.start()
         self.there.roster("register", "--name", "web", "--port", "8080")
-        for _ in range(3):  # The guard would hold half of a service.
-            self.here.roster("register", "--name", "web", "--id", f"web-{_}", "--port", str(81 + _))
+        for port in ("81", "82", "83"):  # The guard would hold half of a service.
+            self.here.roster("register", "--name", "web", "--id", port, "--port", port)
         wait_until("it is answered", lambda: self.there.address in self.here.addresses("web"))
         idle = self.client("idle")
 
         self.there.kill()
         wait_until("it has gone", lambda: self.there.address not in self.here.addresses("web"))
         self.assertIsNone(said(idle, 1))
-        self.server.send_signal(2)  # It closes its port, and keeps its connections.
+        self.server.send_signal(signal.SIGINT)  # It closes its port, and keeps its connections.
         self.assertEqual(said(self.server, 10), "")
         self.assertIsNone(said(idle, 3))
         self.unplug()
@@ -143,9 +148,9 @@ class CloseDead(BareHosts):
         self.assertIn(said(idle, 10), RESET)
 
     def test_the_last_instance_keeps_its_connections_until_it_goes_also_those_of_containers(self):
-        self.here.start()
+        self.start_here()
         self.register(self.there)
-        machines.run("ip", "-n", self.here.machine.namespace, "link", "add", "veth0", "type", "veth")
+        machines.run("ip", "-n", self.here.machine.namespace, "link", "add", "veth8", "type", "veth", "peer", "name", "veth9")
         busy, contained = self.client("busy"), self.client("idle", inside=self.spare.inside)
 
         self.unplug()
@@ -156,15 +161,30 @@ class CloseDead(BareHosts):
 
         self.assertIn(said(contained, 10), RESET)
 
+    def test_the_agent_keeps_its_connection_to_the_core_and_aborts_what_it_may_not_borrow(self):
+        self.server.kill(), self.server.wait()
+        self.there.configure('[coord]\nlisten = ["0.0.0.0:8080"]\n')
+        self.there.start()
+        idle = self.client("idle")
+        self.here.inside = [*self.enter_group, *self.here.inside, "setpriv", "--bounding-set=-sys_ptrace"]
+        self.start_here(f'connect = "{self.there.address}:8080"\nsession_timeout = "30s"')
+        self.register(self.there, self.spare)
+
+        self.unplug()
+        self.here.run("curl", "-m1", "-XPUT", "localhost:8500/v1/kv/key")  # The agent retransmits.
+
+        self.assertEqual(said(idle, 5), "ECONNABORTED")
+        wait_until("it has closed only that", lambda: "reset=0 aborted=1" in self.here.log())
+
     def test_loss_and_delay_close_nothing(self):
-        self.here.start()
+        self.start_here()
         self.register(self.there, self.spare)
         busy = self.client("busy", 20)
 
         self.there.machine.delay(0.2)
         self.there.machine.lose(5), self.here.machine.lose(5)
 
-        self.assertIsNone(said(busy, float(os.environ.get("TEST_LOSS_SECONDS", 4))))
+        self.assertIsNone(said(busy, float(os.environ.get("TEST_LOSS_SECONDS", "4"))))
         self.assertNotIn("silent instances changed", self.here.log())
 
 
