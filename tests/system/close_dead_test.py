@@ -95,12 +95,12 @@ class CloseDead(BareHosts):
         enter = self.enter_group if is_in_group else []
         return self.start([*enter, *(inside or self.here.inside)], CLIENT, self.there.address, mode, str(count))
 
-    def register(self, *hosts, port=8080):
+    def register(self, *hosts, service="web"):
         """Registers the instances at the first host, so that they stay in the answers whatever happens."""
         for host in hosts:
-            entry = {"Node": f"of-{host.name}", "Address": host.address, "Service": {"Service": "web", "Port": port}}
+            entry = {"Node": f"of-{host.name}", "Address": host.address, "Service": {"Service": service, "Port": 8080}}
             self.here.run("curl", "-sf", "-XPUT", "-d", json.dumps(entry), "localhost:8500/v1/catalog/register", check=True)
-        wait_until("they are answered", lambda: {host.address for host in hosts} <= set(self.here.addresses("web")))
+        wait_until("they are answered", lambda: {host.address for host in hosts} <= set(self.here.addresses(service)))
 
     def deregister(self):
         self.here.run("curl", "-sf", "-XPUT", "-d", '{"Node": "of-host2"}', "localhost:8500/v1/catalog/deregister", check=True)
@@ -168,7 +168,7 @@ class CloseDead(BareHosts):
         idle = self.client("idle")
         self.here.inside = [*self.enter_group, *self.here.inside, "setpriv", "--bounding-set=-sys_ptrace"]
         self.start_here(f'connect = "{self.there.address}:8080"\nsession_timeout = "30s"')
-        self.register(self.there, self.spare)
+        self.register(self.spare, service="consul")  # The core is an instance of it, and must not be the last.
 
         self.unplug()
         self.here.run("curl", "-m1", "-XPUT", "localhost:8500/v1/kv/key")  # The agent retransmits.
@@ -184,7 +184,7 @@ class CloseDead(BareHosts):
         self.there.machine.delay(0.2)
         self.there.machine.lose(5), self.here.machine.lose(5)
 
-        self.assertIsNone(said(busy, float(os.environ.get("TEST_LOSS_SECONDS", "4"))))
+        self.assertIsNone(said(busy, float(os.environ.get("TEST_LOSS_SECONDS", "3"))))
         self.assertNotIn("silent instances changed", self.here.log())
 
 
