@@ -29,19 +29,21 @@ except KeyboardInterrupt:
     print(flush=True)
 """
 # Says when it has begun, and the name of the error that ends it. A "busy" one asks ten times a second on each connection.
-CLIENT = """import errno, socket, sys, time
+CLIENT = """import errno, select, socket, sys, time
 address, mode, count = sys.argv[1:]
 try:
     if mode == "connecting":
         print(flush=True)
     connections = [socket.create_connection((address, 8080)) for _ in range(int(count))]
     print(flush=True)
-    while True:
-        for connection in connections * (mode == "busy"):
-            connection.send(b"?")
+    while mode == "busy":
         for connection in connections:
-            connection.recv(100)
-        time.sleep(0.1)
+            connection.send(b"?")
+        for _ in range(10):
+            for connection in select.select(connections, [], [], 0)[0]:
+                connection.recv(100)
+            time.sleep(0.01)
+    connections[0].recv(100)
 except OSError as error:
     print(errno.errorcode[error.errno], flush=True)
 """
