@@ -2,6 +2,7 @@
 
 #include "agent/base/net/endpoint.hpp"
 #include "agent/status/overview/picture.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 #include "http/consul/event.hpp"
 #include "http/page/site.hpp"
@@ -232,6 +233,7 @@ struct Server::Parts {
     std::optional<TlsSessions> tls;  // for http.tls_listen
     ClientMemory memory;
     ConnectionCounters counters;
+    coord::Fault not_accepting{"http.server", "accept_failing", coord::Severity::problem};
     std::unordered_set<std::shared_ptr<Connection>> connections;
     std::unordered_map<std::string, std::size_t> per_account;  // open connections
     std::vector<Listener> listeners;
@@ -257,8 +259,8 @@ coord::Task<void> Server::Parts::accept(Listener& listener) {
         if (stopping) break;
         if (failed) {
             // Usually out of file descriptors: wait until other connections close.
-            coord::logger("http.server")
-                .warn("accept failed listen={} error={}", listener.where, failed.message());
+            not_accepting.raise("HTTP cannot accept connections: " + failed.message(),
+                                std::chrono::seconds(10));
             asio::steady_timer pause(*io, std::chrono::milliseconds(100));
             co_await pause.async_wait(coord::use_tuple);
             continue;

@@ -132,11 +132,10 @@ Task<void> TreeCache::State::begin_full(std::uint64_t mine) {
     }
     if (!current(mine)) co_return;
     if (!done && !is_excused(done.error())) co_return give_up(done.error());
-    if (!done)
-        logger("coord.recipe")
-            .warn("tree cannot be read, and counts as empty root={} error={}",
-                  root,
-                  done.error().message());
+    if (done)
+        forbidden.clear();
+    else
+        forbidden.raise("the ACL of " + root + " forbids reading it, so it counts as empty");
     pump();
 }
 
@@ -327,7 +326,10 @@ void TreeCache::State::give_up(const Error& error) {
         ask_for_less();
         return begin_soon();
     }
-    logger("coord.recipe").warn("tree cannot be read root={} error={}", root, error.message());
+    if (error == Errc::no_auth)
+        forbidden.raise("the ACL of " + root + " forbids reading it", 5 * retry_after);
+    else
+        logger("coord.recipe").warn("tree cannot be read root={} error={}", root, error.message());
     put_off(retry_after);
 }
 

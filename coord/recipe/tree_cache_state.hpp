@@ -21,6 +21,7 @@
 // look at the stat of each znode instead would cost Apache ZooKeeper nine times as much CPU time.
 
 #include "coord/base/awaited.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/client/subscription.hpp"
 #include "coord/recipe/chosen_children.hpp"
 #include "coord/recipe/tree_cache.hpp"
@@ -204,6 +205,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     std::minstd_rand random{std::random_device{}()};
     std::list<std::shared_ptr<Waiter>> waiters;
     bool may_be_forbidden = false;  // the root
+    Fault forbidden{"coord.recipe", "tree_forbidden", Severity::problem};
 };
 
 }  // namespace coord

@@ -1,6 +1,6 @@
 #include "coord/server/quota_figures.hpp"
 
-#include "coord/base/log.hpp"
+#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -33,15 +33,16 @@ void QuotaFigures::add(const QuotaExcess& excess, bool is_refused, Time now) {
         return;
     }
     next_line_ = now + between_lines;
-    logger("coord.quota")
-        .warn("quota exceeded path={} {}={} limit={} kind={} refused={} unlogged={}",
-              excess.path,
-              excess.what,
-              excess.would_be,
-              excess.limit,
-              excess.is_hard ? "hard" : "soft",
-              is_refused,
-              std::exchange(unlogged_, 0));
+    const auto text =
+        fmt::format("quota exceeded path={} {}={} limit={} kind={} refused={} unlogged={}",
+                    excess.path,
+                    excess.what,
+                    excess.would_be,
+                    excess.limit,
+                    excess.is_hard ? "hard" : "soft",
+                    is_refused,
+                    std::exchange(unlogged_, 0));
+    exceeded_.raise(text, std::chrono::minutes(10));
 }
 
 void QuotaFigures::set(const std::vector<QuotaView>& quotas) {

@@ -10,6 +10,7 @@
 //          logged.
 // Source:  ZooKeeper 3.8 QuotaMetricsUtils, ServerMetrics.
 
+#include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/tree/outcome.hpp"
 
@@ -53,6 +54,7 @@ private:
     std::map<std::string, Excesses> excesses_;
     Time next_line_{};
     std::uint64_t unlogged_ = 0;
+    Fault exceeded_{"coord.quota", "quota_exceeded", Severity::notice};
 };
 
 }  // namespace coord

@@ -37,7 +37,8 @@ void Server::Parts::accept(Listener& listener) {
             }
             // Usually, there are no file descriptors left. Retrying at once would busy-loop.
             self->counters.accept_failures.add();
-            logger("coord.server").warn("accept failed error={}", error.message());
+            self->not_accepting.raise("the core cannot accept connections: " + error.message(),
+                                      std::chrono::seconds(10));
             listener.retry.expires_after(accept_retry);
             listener.retry.async_wait([weak, &listener](const Error& cancelled) {
                 const auto again = weak.lock();

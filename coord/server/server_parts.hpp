@@ -4,6 +4,7 @@
 // Fed by:  server.cpp, which connects them; server_connections.cpp, which admits clients.
 // Thread:  coord. Only `status` is read by others.
 
+#include "coord/base/fault.hpp"
 #include "coord/raft/node.hpp"
 #include "coord/server/admitted_hosts.hpp"
 #include "coord/server/connection.hpp"
@@ -73,6 +74,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     const bool is_new = !std::filesystem::exists(options.data_dir / "raft");
     std::string secret = options.hosts ? options.hosts->secret : "";  // see HostAdmission
     ServerCounters counters;
+    Fault not_accepting{"coord.server", "accept_failing", Severity::problem};
     const std::vector<std::unique_ptr<FanOutThread>> fan_out = start_fan_out();
     ServerCore core;
     RequestProcessor& processor = core.processor();

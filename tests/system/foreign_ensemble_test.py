@@ -191,7 +191,7 @@ class OnThreeServers(EndToEnd, unittest.TestCase):
         client.ensure_path("/roster/dns")
         client.set_acls("/roster/dns", [make_acl("world", "anyone", admin=True)])
         with Agent("--node", "second", connect=self.connect) as agent:
-            self.assertIn("root=/roster/dns", agent.log())
+            wait_until("it is a problem", lambda: "tree_forbidden" in [line["Problem"] for line in agent.get("/v1/roster/overview").json()["Wrong"]])
             self.assertEqual(agent.dig("nothing.service.roster.internal")[0], "NXDOMAIN")
 
     def test_the_status_lists_the_servers_and_the_leader(self):

@@ -2,6 +2,7 @@
 """An agent's problems are in `roster status` on every host, and go when they are mended."""
 
 import json
+import resource
 import shlex
 import shutil
 import subprocess
@@ -177,6 +178,17 @@ class Problems(BareHosts):
 
         nginx.terminate()
         self.await_names(host, "sink_failing")
+
+    def test_an_agent_without_file_descriptors_says_so_afterwards(self):
+        host = self.hosts[0].start()
+        limits = resource.prlimit(host.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(host.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+        self.assertNotEqual(host.run("curl", "-m", "0.5", "http://127.0.0.1:8500/v1/agent/self", check=False).returncode, 0)
+        wait_until("it has tried", lambda: "cannot accept" in (host.directory / "log").read_text())
+
+        resource.prlimit(host.process.pid, resource.RLIMIT_NOFILE, limits)
+
+        wait_until("it is a problem", lambda: ("host1", "accept_failing", "") in problems(host))
 
     def test_faults_of_the_tree_are_listed_once(self):
         server, member = self.hosts

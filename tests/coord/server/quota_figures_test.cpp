@@ -41,6 +41,15 @@ TEST(QuotaFigures, mntr_counts_only_hard_limits_and_metrics_count_both) {
     EXPECT_EQ(metrics[1].value, 2);
 }
 
+TEST(QuotaFigures, an_excess_is_a_notice) {
+    QuotaFigures figures;
+
+    figures.add({"/app", "znodes", true, 6, 5}, true, {});
+
+    const auto faults = list_faults();
+    EXPECT_EQ(std::ranges::count(faults, "quota_exceeded", &RaisedFault::name), 1);
+}
+
 TEST(QuotaFigures, a_removed_quota_has_no_figures) {
     QuotaFigures figures;
     figures.set({{"/app", 5, -1, 2, 30}});
