@@ -175,6 +175,7 @@ class Site:
             yield
         finally:
             host.machine.rule("delete table inet unplugged")
+        wait_until(f"{host.name} reaches the core", lambda: host.roster("kv", "put", "plugged", "in", fails=None).returncode == 0, 30, every=0.25)
 
     def logs(self) -> str:
         return "".join(f"--- log of {host.name} ---\n{host.log()}" for host in [self.client, *self.others] if host.process)
