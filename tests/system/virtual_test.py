@@ -192,6 +192,11 @@ class Redirecting(Case):
         (GROUPS / "some").mkdir()
         agent = self.start(more=service(1000))
         leads_to({1000})
+        with counted_draws() as counts:
+            agent.kill()
+            agent = self.start('virtual = true\nrange = "198.18.0.0/16"', more=service(1000))
+            leads_to({UNTOUCHED}, "198.19.0.1")
+        self.assertEqual(set(counts), {1000})
         agent.kill()
         agent = self.start('virtual = true\nrange = "100.99.0.0/16"\ncgroup = "/some"', more=service(1000))
         leads_to({1000}, "100.99.0.2", in_group("some"))
@@ -212,6 +217,13 @@ class BadInput(Case):
             self.assertEqual([draw(), self.has_name(agent), PINS.exists()], [UNTOUCHED, False, False])
         finally:
             subprocess.run("ip route del 198.19.3.0/24".split(), check=True)
+        leads_to({1000})
+        subprocess.run("ip route add unreachable 198.18.0.0/15".split(), check=True)
+        self.addCleanup(subprocess.run, "ip route del 198.18.0.0/15".split(), check=True)
+        agent.kill()
+        shutil.rmtree(PINS, ignore_errors=True)
+        leads_to({errno.EHOSTUNREACH})
+        self.start(more=service(1000))
         leads_to({1000})
 
     def test_a_control_group_may_come_later_or_be_made_anew(self):
@@ -270,7 +282,7 @@ class RootHelper(Case):
         (self.file.parent / "data").mkdir(mode=0o700)
         shutil.chown(self.file.parent / "data", "nobody")
 
-    def start_helper(self, more=",+bpf,+net_admin,+setpcap"):
+    def start_helper(self, more=",+bpf,+net_admin,+sys_ptrace,+setpcap"):
         command = [
             "setpriv",
             f"--bounding-set=-all,+dac_override,+kill{more}",
@@ -338,7 +350,7 @@ command = ["sh", "-c", "cd {self.folder}; grep ^Cap /proc/self/status >{n}; mv {
         wait_until("sinks have all places of the helper", lambda: len(list(self.folder.glob("*.caps"))) == 16)
         register(agent, 2000)
         leads_to({1000, 2000})
-        hidden = 1 << 39 | 1 << 12 | 1 << 8
+        hidden = 1 << 39 | 1 << 19 | 1 << 12 | 1 << 8  # BPF, SYS_PTRACE, NET_ADMIN, SETPCAP
         sets = next(self.folder.glob("*.caps")).read_text().split()[1::2]
         self.assertEqual([int(each, 16) & hidden for each in sets], [0] * 5)
 
@@ -361,6 +373,8 @@ def run_in_own_group():
     groups = GROUPS if (GROUPS / "cgroup.procs").exists() else GROUPS / "unified"
     if not needs.IS_ROOT or not os.access(groups / "cgroup.procs", os.W_OK) or "bpf" not in pathlib.Path("/proc/filesystems").read_text():
         cases.skip_all("needs root, BPF and control groups of version 2")
+    if why := needs.missing("iproute2"):
+        cases.skip_all(why)
     group = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-", dir=groups))
     group.chmod(0o755)
     try:

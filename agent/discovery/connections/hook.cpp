@@ -31,9 +31,12 @@ bpf::Handle open_hooked_cgroup(const std::string& cgroup) {
         if (!is_mounted(root, CGROUP2_SUPER_MAGIC)) continue;
         bpf::Handle found(::open((root + cgroup).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
         if (found.is_open()) return found;
-        throw std::runtime_error("cannot open the control group " + root + cgroup + ": " +
-                                 std::generic_category().message(errno) +
-                                 "; start its unit, or change connections.cgroup");
+        const std::error_code error(errno, std::generic_category());
+        const auto named = "the control group " + root + cgroup;
+        if (error != std::errc::no_such_file_or_directory)
+            throw std::system_error(error, "cannot open " + named);
+        throw std::runtime_error(named +
+                                 " does not exist; start its unit, or change connections.cgroup");
     }
     throw std::runtime_error(
         "no cgroup2 file system is mounted at /sys/fs/cgroup or /sys/fs/cgroup/unified");
@@ -85,6 +88,7 @@ coord::Parsed<HookReport> Hook::write(Writing how, const std::vector<Redirection
                       " services and instances, and leaves out the others";
         return {HookReport{bpf::map_id(map_->handle()), trouble.empty() ? warning_ : trouble}, {}};
     } catch (const std::system_error& error) {
+        if (map_) return {{}, error.what()};
         trouble = error.what() + advise(error);
     } catch (const std::runtime_error& error) {
         trouble = error.what();
@@ -109,6 +113,7 @@ void Hook::keep_attached() {
 }
 
 void Hook::attach(const bpf::Handle& cgroup) {
+    map_.reset();
     pinned_ = place_hook(data_dir_);
     pinned_.range = config_.range;
     pinned_.cgroup = config_.cgroup;

@@ -5,7 +5,8 @@
 // Thread:  one at a time; it waits for the kernel.
 // Holds:   the hook outlives this object and its process. The first request replaces the programs
 //          and keeps the map: the new ones are attached before the old ones go.
-// Fails:   if the hook cannot be attached as configured, it is removed: nobody would update it.
+// Fails:   a hook that cannot be attached as configured is removed, or its instances would go stale.
+//          One that is attached stays if a system call fails, such as for lack of memory.
 
 #include "agent/base/config/settings/connections.hpp"
 #include "agent/discovery/connections/hook_report.hpp"

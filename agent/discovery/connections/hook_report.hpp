@@ -1,5 +1,5 @@
 #pragma once
-// What Redirector asks of the hook, and what the hook replies.
+// Redirector's requests to the hook, and the hook's reply.
 //
 // Thread:  any; values and pure functions.
 

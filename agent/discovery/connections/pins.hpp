@@ -9,7 +9,7 @@
 //
 // Fed by:  Hook.
 // Read by: Hook, host_state.
-// Thread:  any. Whoever changes them holds lock_pins(), which also excludes other processes.
+// Thread:  any. Hold lock_pins() to change them: it also excludes other processes.
 // Fails:   throws a std::runtime_error.
 
 #include "agent/base/bpf/kernel.hpp"

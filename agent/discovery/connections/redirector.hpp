@@ -4,7 +4,7 @@
 // Fed by:  the catalog, VirtualAddresses and Unreachable, through main::Parts.
 // Read by: dns and NameLinks, through VirtualNames.
 // Thread:  agent.
-// Holds:   one request is under way at a time; changes meanwhile go with the next. Without changes
+// Holds:   one request is in progress at a time; changes meanwhile go with the next. Without changes
 //          it asks every second, so a hook that was lost is attached again. stop() leaves the hook.
 //          With `virtual = false` it only removes the hook of an earlier run.
 // Fails:   each failure is a problem, and is retried.

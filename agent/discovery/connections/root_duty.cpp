@@ -25,7 +25,6 @@ using DutyReply = coord::Parsed<std::string>;
 
 constexpr std::chrono::seconds duty_patience{10};
 
-// What the functions of the verbs work with.
 struct DutyState {
     explicit DutyState(DutySettings given)
         : settings(std::move(given)), hook(settings.connections, settings.data_dir) {}
@@ -36,7 +35,7 @@ struct DutyState {
 
 DutyReply do_redirect(DutyState& state, std::string_view data) {
     if (!state.settings.connections.is_virtual) return {{}, "connections.virtual is off"};
-    const auto how = static_cast<Writing>(data.empty() ? 0 : data.front());
+    const auto how = static_cast<Writing>(data.empty() ? ' ' : data.front());
     const bool is_known =
         how == Writing::changes || how == Writing::missing || how == Writing::everything;
     const auto redirections = is_known ? parse_redirections(data.substr(1)) : std::nullopt;
