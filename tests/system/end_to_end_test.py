@@ -44,7 +44,7 @@ class EndToEnd:
             self.register("web", Port=port)
             self.assertEqual(self.agent.healthy_ports("web"), [port])
 
-    def test_a_killed_process_disappears_because_its_check_fails(self):
+    def test_a_killed_process_disappears_and_its_check_fails(self):
         with Sample() as sample:
             self.agent.put("/v1/agent/service/register", {
                 "Name": "hello", "Port": sample.port, "Check": {"TCP": f"127.0.0.1:{sample.port}", "Interval": "1s"}})
@@ -55,8 +55,9 @@ class EndToEnd:
 
             wait_until("hello is out of DNS", lambda: self.agent.dig(name) == ("NOERROR", []))
             self.assertEqual(self.agent.healthy_ports("hello"), [])
-            check, = self.agent.get("/v1/health/checks/hello").json()
-            self.assertEqual(check["Status"], "critical")
+            check, = wait_until("its own check fails too", lambda: [
+                check for check in self.agent.get("/v1/health/checks/hello").json()
+                if (check["CheckID"], check["Status"]) == ("service:hello", "critical")])
             self.assertIn("refused", check["Output"])
 
     def test_a_service_follows_its_http_check(self):

@@ -148,15 +148,19 @@ class Units(InstalledAgent):
 
         wait_until("it passes", lambda: self.failing() == {}, 5)
 
-    def test_a_unit_that_closes_its_port_is_out(self):
+    def test_a_unit_that_closes_its_port_is_out_and_is_not_repaired(self):
         self.host.write("/etc/systemd/system/web.service", "[Service]\nExecStart=/bin/sh -c 'python3 -m http.server --bind 127.0.0.1 8080 & "
-                        "echo $$! >/run/child; exec sleep inf'\n[X-Roster]\nPort=8080\n")
+                        "echo $$! >/run/child; exec sleep inf'\n[X-Roster]\nPort=8080\nEphemeral=yes\nRepair=restart\n")
         self.host.run("systemctl", "start", "roster", "web")
         wait_until("it passes", lambda: self.failing() == {})
 
         self.host.run("sh", "-c", "kill $(cat /run/child)")
 
-        self.expect_out("nothing listens on port 8080")
+        self.expect_out("nothing listens on port 8080 since")
+        # A restart of the unit would have opened the port.
+        wait_until("it has left the catalog", lambda: self.failing() is None)
+        self.host.run("systemd-run", "python3", "-m", "http.server", "--bind", "127.0.0.1", "8080")
+        wait_until("it is back", lambda: self.failing() == {})
 
 
 if __name__ == "__main__":

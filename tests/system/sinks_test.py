@@ -32,6 +32,7 @@ ENVOY = pathlib.Path("/usr/local/lib/roster-tests/envoy/envoy/_bin/envoy")
 # docs/balancers.md recommends these lines for HAProxy's backends.
 REPEAT_GET = ["retry-on conn-failure empty-response response-timeout", "http-request disable-l7-retry unless METH_GET"]
 HELD_SECONDS = 60  # A held request must outlast a reload and a drain, also on a busy machine.
+UNWATCHED = {"check-listener": "false"}  # Only the balancer notices that such an instance has ended.
 AGENT = """
 data_dir = "{folder}/data"
 http.listen = ["127.0.0.1:0"]
@@ -139,10 +140,10 @@ class SinkTest(unittest.TestCase):
         self.agent.start()
         return self.agent
 
-    def register(self, *instances, service="web"):
+    def register(self, *instances, service="web", **more):
         for instance in instances:
             self.agent.put("/v1/agent/service/register",
-                           {"Name": service, "ID": f"{service}-{instance.port}", "Address": "127.0.0.1", "Port": instance.port})
+                           {"Name": service, "ID": f"{service}-{instance.port}", "Address": "127.0.0.1", "Port": instance.port, **more})
 
     def deregister(self, *instances):
         for instance in instances:
@@ -721,7 +722,8 @@ frontend web
         self.agent.stop()
         self.start_agent(self.sink_table(server=None))
         process, port = self.run_instance()
-        self.agent.put("/v1/agent/service/register", {"Name": "web", "ID": f"web-{port}", "Address": "127.0.0.1", "Port": port})
+        self.agent.put("/v1/agent/service/register", {"Name": "web", "ID": f"web-{port}", "Address": "127.0.0.1", "Port": port,
+                                                      "Meta": UNWATCHED})
         wait_until("it answers", lambda: self.answering() == {str(port)})
 
         process.kill()
@@ -930,7 +932,7 @@ frontend web
         worker = self.worker()
         first, second = (Instance(tls=tls) for _ in range(2))
         self.addCleanup(second.stop)
-        self.register(first, second)
+        self.register(first, second, Meta=UNWATCHED)
         self.expect_answers(first, second)
 
         first.stop()
@@ -965,7 +967,7 @@ frontend web
 
     def test_all_standby_instances_are_used_if_the_others_fail(self):
         process, port = self.run_instance()
-        self.agent.put("/v1/agent/service/register", {"Name": "web", "ID": "first", "Address": "127.0.0.1", "Port": port})
+        self.agent.put("/v1/agent/service/register", {"Name": "web", "ID": "first", "Address": "127.0.0.1", "Port": port, "Meta": UNWATCHED})
         second, third = self.instances(2)
         for instance in second, third:
             self.agent.put("/v1/agent/service/register", {"Name": "web", "ID": f"web-{instance.port}", "Address": "127.0.0.1",
