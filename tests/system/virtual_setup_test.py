@@ -85,6 +85,9 @@ class VirtualSetup(InstalledAgent):
     def start_web(self):
         self.host.run("sh", "-ec", FAR_HOST)
         self.host.run("systemd-run", "-p", "NetworkNamespacePath=/run/netns/far", "python3", "-c", ECHO)
+        self.register_web()
+
+    def register_web(self):
         self.host.run("curl", "-sf", "-X", "PUT", "localhost:8500/v1/agent/service/register", "-d",
                       json.dumps({"Name": "web", "Address": "10.1.2.4", "Port": 8080}))
         wait_until("web answers", lambda: self.reaches(WEB))
@@ -139,8 +142,7 @@ class VirtualSetup(InstalledAgent):
         self.assertRegex(client.communicate(timeout=20 * PATIENCE)[0], "reset by peer|Broken pipe")
 
         self.host.run("ip", "-n", "far", "address", "add", "10.1.2.4/24", "dev", "far")
-        self.host.run(ROSTER, "register", "web", "--address", "10.1.2.4", "--port", "8080")
-        wait_until("web answers", lambda: self.reaches(address))
+        self.register_web()
         self.host.write("/run/systemd/system/roster.service.d/dead.conf", "[Service]\nRestart=no\n")
         self.host.run("sh", "-ec", "systemctl daemon-reload; systemctl kill -s KILL roster; systemctl stop roster-host")
 
@@ -157,6 +159,7 @@ class VirtualSetup(InstalledAgent):
         for before, after, advice in (
                 ("ip route add 198.18.0.0/16 dev lo", "ip route del 198.18.0.0/16", "connections.range"),
                 ("echo connections.virtual=false >/etc/roster/roster.d/z.toml", "rm /etc/roster/roster.d/z.toml", "delete that line"),
+                ("systemctl stop roster-host.socket", "systemctl start roster-host.socket", "enable --now"),
                 ("mount --bind /usr/bin/false /usr/bin/bash", "umount /usr/bin/bash", "does not reach"),
                 ("umount /sys/fs/bpf", "true", "mount -t bpf")):
             self.host.run("sh", "-ec", before)
@@ -165,9 +168,10 @@ class VirtualSetup(InstalledAgent):
 
             self.assertEqual(done.returncode, 1, done.stdout)
             self.assertIn(advice, done.stderr)
-            self.assertEqual((self.traces(), self.privileges()), ([], []))
+            self.assertEqual(self.traces(), [])
             self.assertTrue(self.succeeds("getent", "hosts", "host1.node.roster.internal"))
             self.host.run("sh", "-ec", after)
+            self.assertEqual(self.privileges(), [])
 
     def test_it_ends_its_work_after_ctrl_c_and_works_after_a_reboot(self):
         self.host.run("systemctl", "add-wants", "test.target", "roster-host.socket", "roster.service")

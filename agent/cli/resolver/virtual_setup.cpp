@@ -3,14 +3,21 @@
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/resolver/virtual_proof.hpp"
 
+#include <sys/stat.h>
+
 namespace agent::cli {
 namespace {
 
 // Finds what would fail, before anything is changed.
-coord::Fallible check_host(const ResolverOptions& options) {
+coord::Fallible
+check_host(const ResolverOptions& options, const config::Config& config, bool has_helper) {
     if (!std::filesystem::exists(config_file(options)))
         return coord::failure("there is no " + config_file(options).string() +
                               ": create it, even empty, and start the agent with it");
+    struct ::stat data {};
+    if (!has_helper && ::stat(config.data_dir.c_str(), &data) == 0 && data.st_uid != 0)
+        return coord::failure("an agent that does not run as root needs the root helper: run "
+                              "'systemctl enable --now roster-host.socket'");
     const auto self = ApiClient(options.http_addr).get("/v1/agent/self");
     const auto* failure = std::get_if<ApiFailure>(&self);
     return failure == nullptr ? coord::Fallible() : coord::failure(failure->message);
@@ -63,7 +70,8 @@ int set_up_virtual(const Console& console, const ResolverOptions& options) {
         console.out << "# the agent restarts\n";
         return exit_ok;
     }
-    if (const auto checked = is_live(options) ? check_host(options) : coord::Fallible();
+    if (const auto checked =
+            is_live(options) ? check_host(options, *config, has_helper) : coord::Fallible();
         checked.failed())
         return fail_resolver(console, "setup", "--virtual: " + checked.why());
     const HostFacts host;
