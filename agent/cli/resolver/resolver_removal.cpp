@@ -97,7 +97,7 @@ void print_removal(const Console& console,
     }
 }
 
-// The agent restarts first, or it would attach the hook again.
+// The hook goes last: an agent that has not restarted, or a privileged helper, would attach it again.
 bool switch_virtual_off(const Console& console, const ResolverOptions& options) {
     const auto restarted = restart_agent(options, false);
     if (restarted.failed()) fail_resolver(console, "remove", restarted.why());
@@ -144,9 +144,9 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
             console.out << "removed " << below(options, path).string() << "\n";
         }
         remove_empty_drop_ins(options);
-        if (is_virtual) all = switch_virtual_off(console, options) && all;
         restore(console, options, restored);
         if (runs) all = run_all(console, "remove", plan.after) && all;
+        if (is_virtual) all = switch_virtual_off(console, options) && all;
         tell_commands(console, plan.told);
         return static_cast<int>(all ? exit_ok : exit_failed);
     });
