@@ -82,7 +82,9 @@ class RealClients(unittest.TestCase):
         self.assertEqual(self.errors, {})
 
     def test_the_clients_own_agent_is_killed(self):
-        self.scene.gather()
+        if not self.scene.clients:
+            self.scene.gather()
+        self.scene.wait_until_served(list(self.site.instances.values()))
         begin = time.monotonic()
         self.site.client.kill()
         self.addCleanup(self.site.client.start)
