@@ -142,7 +142,7 @@ void Silence::conclude(const host::Endpoint& to, Suspect& suspect, const Look& l
         suspect.node = answered_.node_at(to);
         set_silent(to, true);
     }
-    // What remains after a request may not be closed, so further requests become rare.
+    // Sockets that survive a request are spared ones, so further requests become rare.
     const bool is_worth_asking = peer.retransmits || std::has_single_bit(suspect.deaths);
     if (rules_.close_dead && is_worth_asking && (peer.is_connected || look.has_containers))
         steps.to_close[to] = suspect.tested;

@@ -28,7 +28,7 @@ struct SilenceRules {
     std::string node = {};            // this host
     catalog::Question question = {};  // as dns_question()
     bool close_dead = false;
-    // A lost host has left the answers by then, so its instances are no problem of this host.
+    // A lost host has left the answers by then, so this host does not report it too.
     std::chrono::milliseconds problem_after{15'000};
 };
 
