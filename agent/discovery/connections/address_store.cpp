@@ -183,7 +183,7 @@ coord::Task<std::optional<bool>> AddressStore::ask(std::string service) {
 
 void AddressStore::note_lack(const std::string& service) {
     const bool is_wanted = options_.config.is_virtual && (!options_.follow || was_asked(service));
-    // Nobody has registered the core's own service, so a problem must not name it.
+    // No user has registered the core's own service, so a problem must not name it.
     if (is_wanted && service != servers_service && is_living(service) &&
         !published_.contains(service))
         lacking_.try_emplace(service, Clock::now());

@@ -1,5 +1,5 @@
 #pragma once
-// Lets a query for a virtual name wait until the name is there: after a start, for a new service,
+// Lets a query for a virtual name wait until the name exists: after a start, for a new service,
 // and for one that this host does not follow yet.
 //
 // Fed by:  dns, with the services whose names it lacks; Redirector's publications, after dns.

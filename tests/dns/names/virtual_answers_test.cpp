@@ -1,6 +1,5 @@
 #include "dns/names/virtual_answers.hpp"
 
-#include "dns/update/zone_lookup.hpp"
 #include "tests/support/dns_face.hpp"
 #include "tests/support/dns_updates.hpp"
 
@@ -70,8 +69,9 @@ TEST_F(VirtualAnswersTest, an_updated_name_and_its_own_wildcard_win_but_not_that
 }
 
 TEST_F(VirtualAnswersTest, updates_do_not_see_the_name) {
-    EXPECT_TRUE(
-        records_at(face_.responder, *parse_name("web.virtual.roster.internal"), rr::a).empty());
+    face_.udp.has_virtual_names = false;
+
+    EXPECT_EQ(ask("web.virtual").rcode, support::number(Rcode::name_error));
 }
 
 TEST_F(VirtualAnswersTest, only_this_host_and_the_bridges_of_containers_are_here) {
