@@ -21,7 +21,7 @@ class ClosedPorts {
 public:
     using Time = std::chrono::steady_clock::time_point;
 
-    static constexpr std::chrono::milliseconds confirmed_after{60};
+    static constexpr std::chrono::milliseconds confirmed_after{25};
     static constexpr std::chrono::seconds reload_lasts_max{2};
     static constexpr std::chrono::seconds expires_after{10};
     static constexpr std::chrono::minutes first_listener_within{5};

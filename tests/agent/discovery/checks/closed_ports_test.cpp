@@ -44,9 +44,9 @@ protected:
 TEST_F(ClosedPortsTest, a_port_is_closed_by_the_second_list_and_opens_by_the_first) {
     listen_and_close_at(100);
     EXPECT_EQ(seen(), open);
-    EXPECT_EQ(ports.due(), time_at(160));
+    EXPECT_EQ(ports.due(), time_at(125));
 
-    EXPECT_EQ(review_at(160), (SeenPort{true, begin_ms + 100, true}));
+    EXPECT_EQ(review_at(125), (SeenPort{true, begin_ms + 100, true}));
     EXPECT_EQ(ports.due(), time_at(2'100));
     EXPECT_EQ(review_at(2'100), (SeenPort{true, begin_ms + 100, false}));
     EXPECT_EQ(ports.due(), ClosedPorts::Time::max());
