@@ -16,8 +16,7 @@ ClosedPorts::review(const std::map<std::string, registry::LocalService>& service
     for (const auto& [id, service] : services) {
         const auto& known = service.seen_port;
         const auto found = find_socket(service.definition, node_address, network);
-        const bool is_missed =
-            found == Socket::none || (known.was_open && found == Socket::udp_only);
+        const bool is_missed = found == Socket::none || (known.was_open && found == Socket::other);
         registry::SeenPort seen{.was_open = found == Socket::tcp};
         if (is_missed && (known.was_open || service.definition.ephemeral)) {
             absences_.insert(earlier.extract(id));

@@ -96,7 +96,8 @@ Socket find_socket(const ServiceDefinition& service,
     if (service.port == 0 || is_exempt_from_reach(service)) return Socket::not_judged;
     const auto listeners = network.listeners.find(service.port);
     if (listeners == network.listeners.end()) return Socket::none;
-    const auto name = published_at(service, node_address).host;
+    const auto at = published_at(service, node_address);
+    const auto& name = at.host;
     boost::system::error_code is_no_address;
     const auto address = boost::asio::ip::make_address(name, is_no_address);
     const bool is_here =
@@ -108,11 +109,11 @@ Socket find_socket(const ServiceDefinition& service,
         // A host behind NAT does not have its own address.
         return name == node_address ? !own.is_loopback() : !is_no_address && own == address;
     };
-    auto found = Socket::none;
+    auto found = !is_here && may_be_forwarded_here(at, network) ? Socket::other : Socket::none;
     for (const auto& listener : listeners->second) {
         if (!serves(listener)) continue;
         if (listener.is_tcp) return Socket::tcp;
-        found = Socket::udp_only;
+        found = Socket::other;
     }
     return found;
 }

@@ -45,8 +45,9 @@ Reach judge_reach(const ServiceDefinition& service,
                   const std::string& node_address,
                   const HostNetwork& network);
 
-enum class Socket { tcp, udp_only, none, not_judged };
-// What listens on this host at the service's very address and port.
+enum class Socket { tcp, other, none, not_judged };
+// What listens on this host at the service's very address and port. `other`: only a UDP socket, or
+// one that a name or a public address may lead to.
 Socket find_socket(const ServiceDefinition& service,
                    const std::string& node_address,
                    const HostNetwork& network);

@@ -132,5 +132,23 @@ TEST_F(ClosedPortsTest, an_ephemeral_udp_service_stays_while_it_has_its_socket) 
     EXPECT_TRUE(review_at(800'000).has_expired);
 }
 
+TEST_F(ClosedPortsTest, an_ephemeral_service_stays_while_its_address_may_lead_to_a_listener) {
+    web().ephemeral = true;
+    listen("0.0.0.0");
+    std::int64_t ms = 0;
+    const auto expires_at = [&](const char* address) {
+        web().address = address;
+        review_at(ms);
+        return review_at(ms += 300'000).has_expired;
+    };
+
+    EXPECT_FALSE(expires_at("host1.example.com"));
+    EXPECT_FALSE(expires_at("203.0.113.5"));
+    EXPECT_TRUE(expires_at("10.0.0.6")) << "a neighbour";
+    EXPECT_FALSE(expires_at("host1.example.com"));
+    network.listeners.clear();
+    EXPECT_TRUE(expires_at("host1.example.com"));
+}
+
 }  // namespace
 }  // namespace agent::checks
