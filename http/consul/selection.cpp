@@ -48,10 +48,11 @@ Answer list_instances(Api& api, const Request& request, const Selection& wanted,
     using agent::rights::Resource;
     const auto index = api.catalog.service_index(request.parameter);
     const auto view = api.catalog.find_service(request.parameter);
-    if (!view || wanted.hides(Resource::service, view->name))
-        return {index, reply(request, json::array())};
-    // Callers share a list only if nothing in it is hidden from any of them.
-    const bool sees_all = !wanted.principal || wanted.principal->sees_all(Resource::node);
+    if (!view) return {index, reply(request, json::array())};
+    // Callers share a list only if nothing in it is hidden from any of them. A view of several
+    // spellings is made anew for each request, so its lists are never shared.
+    const bool sees_all = !wanted.hides(Resource::service, view->name) &&
+                          (!wanted.principal || wanted.principal->sees_all(Resource::node));
     auto name = sees_all ? name_of_query(request, {}) : std::string();
     auto list = api.lists.find(view, name);
     if (!list) {
