@@ -110,7 +110,7 @@ private:
     // Whether none of the services that the job is for serves here, so that it can only mend them.
     [[nodiscard]] bool is_recovery() const {
         if (task_.services.empty() || command_.reboots) return false;
-        const auto serving = options_.find_serving(std::nullopt).instances;
+        const auto serving = options_.find_serving(std::nullopt, {}).instances;
         return std::none_of(serving.begin(), serving.end(), [this](const auto& one) {
             return std::count(task_.services.begin(), task_.services.end(), fold_case(one.first)) >
                    0;
@@ -140,7 +140,7 @@ private:
         if (status.soft_reboots)
             task_.memo[soft_reboots_key] = std::to_string(*status.soft_reboots);
         if (command_.reboots) task_.patience_ms = (command_.timeout + command_.recovery).count();
-        before_ = options_.find_serving(std::nullopt);
+        before_ = options_.find_serving(std::nullopt, {});
         if (command_.recovery.count() == 0) return note_stops();
         std::size_t bytes = 0;
         for (const auto& [name, instances] : before_.instances) {
@@ -212,7 +212,7 @@ private:
         auto stable_since = begun;
         const bool has_services = !find_missing({}).empty();
         for (;;) {
-            const auto now = has_services ? options_.find_serving(begun) : before_;
+            const auto now = has_services ? options_.find_serving(begun, {}) : before_;
             auto missing = needs_boot && !has_rebooted_ ? "the reboot" : find_missing(now);
             if (!missing.empty()) stable_since = Clock::now();
             const bool is_untouched = now.since_ms == before_.since_ms;
@@ -243,7 +243,7 @@ private:
     [[nodiscard]] bool leaves_none() const {
         if (!task_.is_last || task_.is_forced || command_.recovery.count() == 0 || !is_recovery())
             return false;
-        const auto elsewhere = options_.find_serving(std::nullopt).elsewhere;
+        const auto elsewhere = options_.find_serving(std::nullopt, task_.services).elsewhere;
         return std::none_of(task_.services.begin(), task_.services.end(), [&](const auto& name) {
             const auto stopped = stopped_.find(name);
             return elsewhere.contains(name) ||

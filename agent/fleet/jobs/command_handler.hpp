@@ -27,7 +27,9 @@ namespace agent::jobs {
 
 struct CommandHandlerOptions {
     const std::vector<config::CommandConfig>& commands;  // the owner may change them
-    std::function<Serving(std::optional<std::chrono::steady_clock::time_point> since)> find_serving;
+    std::function<Serving(std::optional<std::chrono::steady_clock::time_point> since,
+                          const std::vector<std::string>& also)>
+        find_serving;
     // Services that were out must serve this long, so that balancers and resolvers have them again.
     std::chrono::milliseconds settling{2000};
     // How long services may take to come back after a command that has failed.

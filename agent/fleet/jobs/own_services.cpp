@@ -5,11 +5,12 @@
 
 namespace agent::jobs {
 
-Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_point> since) const {
+Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_point> since,
+                                const std::vector<std::string>& also) const {
     std::set<std::string> unconfirmed;  // ids; empty for the host itself
     for (const auto& [id, check] : registrar.checks())
         if (since && !runner.confirm(id, *since)) unconfirmed.insert(check.definition.service_id);
-    std::set<std::string> names;
+    std::set<std::string> names(also.begin(), also.end());
     for (const auto& [id, service] : registrar.services()) names.insert(service.definition.name);
     Serving serving;
     if (unconfirmed.contains("")) return serving;

@@ -16,15 +16,15 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace agent::jobs {
 
 struct Serving {
     // By service. Ids may change with a restart, so only the number counts.
     std::map<std::string, std::size_t> instances = {};
-    std::int64_t since_ms = 0;  // when the last of them began to serve
-    std::set<std::string> elsewhere =
-        {};  // this host's services that serve on another, in lower case
+    std::int64_t since_ms = 0;             // when the last of them began to serve
+    std::set<std::string> elsewhere = {};  // services that serve on another host, in lower case
 
     bool operator==(const Serving&) const = default;
 };
@@ -36,8 +36,9 @@ struct OwnServices {
     const catalog::Catalog& catalog;
 
     // With `since`, an instance also needs a good result of each check from that time on. Checks
-    // that lack one are run.
-    Serving operator()(std::optional<std::chrono::steady_clock::time_point> since) const;
+    // that lack one are run. `also`: further services to look for elsewhere.
+    Serving operator()(std::optional<std::chrono::steady_clock::time_point> since,
+                       const std::vector<std::string>& also = {}) const;
 };
 
 }  // namespace agent::jobs

@@ -59,7 +59,7 @@ protected:
                            launcher,
                            gate,
                            {commands,
-                            [this](auto since) { return since ? after : before; },
+                            [this](auto since, const auto&) { return since ? after : before; },
                             milliseconds(20),
                             milliseconds(20)}};
     std::shared_ptr<NotedTask> claimed = std::make_shared<NotedTask>();

@@ -39,5 +39,18 @@ TEST_F(OwnServicesTest, counts_what_others_can_use_and_with_a_time_only_what_was
     EXPECT_EQ(find(since).instances.at("web"), 1U);
 }
 
+TEST_F(OwnServicesTest, finds_a_named_service_elsewhere_though_it_is_not_registered_here) {
+    RunningAgent agent(io, {address_of(core)});
+    agent.start();
+    ASSERT_TRUE(agent.await_settled());
+    ASSERT_FALSE(agent.add(test_service("web", "well")));
+    ASSERT_TRUE(await([&] { return agent.catalog().find_service("web") != nullptr; }));
+    RunningAgent empty(io, {address_of(core)});
+    checks::CheckRunner runner(io, {}, {[](const auto&, auto) {}, {}});
+    const OwnServices find{"host2", empty.registrar(), runner, agent.catalog()};
+
+    EXPECT_EQ(find(std::nullopt, {"db", "web"}).elsewhere, std::set<std::string>{"web"});
+}
+
 }  // namespace
 }  // namespace agent::jobs
