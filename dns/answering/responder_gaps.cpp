@@ -29,9 +29,10 @@ bool Responder::is_virtual_gap(Trail& trail) const {
     const auto& client = *trail.client;
     const bool local = is_local(client, *trail.transport);
     const bool is_here = local || virtuals.is_here(client.address);
-    trail.answers = is_here ? virtuals.find(trail.place.key) : nullptr;
-    const bool is_sure =
-        trail.answers != nullptr && (local || virtuals.knows_interfaces(client.now));
+    const auto* address = is_here ? virtuals.find(trail.place.key) : nullptr;
+    // Without an address, the name still exists if it is the parent of others (RFC 8020).
+    trail.answers = address != nullptr ? address : table_.find(Space::forward, trail.place.key);
+    const bool is_sure = address != nullptr && (local || virtuals.knows_interfaces(client.now));
     trail.has_gap = !is_sure && trail.hops >= trail.filled;
     return trail.has_gap;
 }

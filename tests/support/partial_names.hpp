@@ -48,7 +48,7 @@ public:
     const std::shared_ptr<const agent::catalog::NodeView> host1 = make_node("host1", "10.0.0.1");
     agent::following::Coverage coverage;
     dns::Gaps gaps{coverage};
-    DnsFace face{{.gaps = &gaps}};
+    DnsFace face{{.gaps = &gaps, .has_virtual_names = true}};
     std::vector<DnsReply> replies;
 };
 

@@ -1,5 +1,6 @@
 // How the responder handles names that the agent does not follow.
 
+#include "tests/support/dns_updates.hpp"
 #include "tests/support/partial_names.hpp"
 
 #include <gmock/gmock.h>
@@ -20,6 +21,19 @@ protected:
 
     const support::Message for_db = support::question("dB.service.roster.internal", rr::a);
 };
+
+TEST_F(HeldQueries, find_a_virtual_name_without_an_address_if_it_is_the_parent_of_another) {
+    const auto held = hold(support::question("eu.virtual.roster.internal", rr::a)).value();
+    EXPECT_EQ(resume(held, true).rcode, support::number(Rcode::name_error));
+
+    const agent::dns_updates::DynamicName below{"db.eu.virtual",
+                                                {{rr::a, 60, support::address(9)}}};
+    agent::dns_updates::DynamicPublication step;
+    step.changes = {{nullptr, std::make_shared<const agent::dns_updates::DynamicName>(below)}};
+    face.compiler.apply(step);
+
+    EXPECT_EQ(resume(held, true).rcode, support::number(Rcode::no_error));
+}
 
 TEST_F(HeldQueries, get_the_reply_of_an_agent_that_follows_all) {
     const auto held = hold(for_db).value();
