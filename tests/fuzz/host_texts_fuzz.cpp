@@ -4,6 +4,7 @@
 // The first octet selects the kind of text: see `host_text_readers`.
 
 #include "agent/base/host/callers.hpp"
+#include "agent/base/host/sockets.hpp"
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/base/net/moment.hpp"
@@ -91,6 +92,10 @@ void try_kernel_files(const std::string& text) {
     agent::host::place_in(text, "/", [] { return true; });
     agent::host::place_in(text, text.substr(0, text.size() / 2), [] { return false; });
     agent::cli::unit_of_group(text);
+    std::istringstream udp(text);
+    for (const auto& listener : agent::host::parse_udp_table(udp)) expect(!listener.is_tcp);
+    std::istringstream tcp(text);
+    agent::host::parse_tcp_table(tcp);
 }
 
 void try_words(const std::string& text) {
