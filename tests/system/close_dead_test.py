@@ -47,6 +47,13 @@ try:
 except OSError as error:
     print(errno.errorcode[error.errno], flush=True)
 """
+FILL_QUEUE = """import socket
+try:
+    while True:
+        socket.create_connection(("127.0.0.1", 8080), timeout=0.2)
+except TimeoutError:
+    print(flush=True)
+"""
 RESET = ("ECONNRESET", "EPIPE")
 # `ip netns exec` hides the control groups.
 WITH_GROUPS = 'mount --bind /run/groups /sys/fs/cgroup && exec "$@"'
@@ -177,6 +184,18 @@ class CloseDead(BareHosts):
 
         self.assertEqual(said(idle, 5), "ECONNABORTED")
         wait_until("it has closed only that", lambda: "reset=0 aborted=1" in self.here.log())
+
+    def test_a_paused_server_with_a_full_accept_queue_keeps_its_connections(self):
+        self.start_here()
+        self.register(self.there, self.spare)
+        waiting = self.client("idle")
+        self.server.send_signal(signal.SIGSTOP)
+
+        self.start(self.there.inside, FILL_QUEUE)
+
+        self.assertIn(said(self.client("connecting"), 10), RESET)
+        self.assertIsNone(said(waiting, 2))
+        wait_until("its options are as before", lambda: "keepalive" not in self.here.run("ss", "-Htno", "dport", "8080").stdout)
 
     def test_loss_and_delay_close_nothing(self):
         self.start_here()

@@ -4,6 +4,8 @@
 
 #include "agent/base/net/decimal.hpp"
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,6 +14,8 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -61,6 +65,47 @@ bool borrow_socket(const SocketHolder& holder, std::uint64_t inode, Use use) {
     return is_used;
 }
 
+constexpr std::size_t probed_per_peer = 4;
+constexpr int probe_rounds = 2;
+// A peer answers two probes a second at most, and none is sent before a second of silence.
+constexpr std::chrono::milliseconds probe_round{600};
+
+struct Keepalive {
+    int is_on = 1;
+    int idle_seconds = 1;
+};
+
+struct ProbedSocket {
+    SocketHolder holder;
+    TcpConnection connection;
+    Keepalive of_program = {};
+
+    bool save_keepalive() {
+        return borrow_socket(holder, connection.inode, [this](int socket) {
+            auto& [is_on, idle] = of_program;
+            ::socklen_t size = sizeof(int);
+            return ::getsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &is_on, &size) == 0 &&
+                   ::getsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &idle, &size) == 0;
+        });
+    }
+
+    // The second option sends a probe at once if the connection has been idle for so long.
+    void set_keepalive(Keepalive to) const {
+        borrow_socket(holder, connection.inode, [&to](int socket) {
+            ::setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &to.is_on, sizeof(int));
+            ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &to.idle_seconds, sizeof(int));
+            return true;
+        });
+    }
+
+    [[nodiscard]] bool is_unanswered() const {
+        constexpr std::chrono::milliseconds rounding{100};
+        auto now = connection;
+        return read_held_times(holder, now) && now.retransmits &&
+               now.heard < connection.heard + rounding;
+    }
+};
+
 }  // namespace
 
 GroupProcesses list_group_processes(const std::string& control_group) {
@@ -105,6 +150,32 @@ bool read_held_times(const SocketHolder& holder, TcpConnection& connection) {
     return borrow_socket(holder, connection.inode, [&](int socket) {
         return read_times(socket, connection).has_value();
     });
+}
+
+// It keeps no copy while it waits: epoll would go on reporting a socket that its program has closed.
+std::set<Endpoint> probe_held(const SocketHolders& holders,
+                              const std::vector<TcpConnection>& connections) {
+    std::vector<ProbedSocket> probed;
+    ConnectionCounts counts;
+    for (const auto& connection : connections) {
+        const auto holder = holders.find(connection.inode);
+        if (holder == holders.end() || counts[connection.peer] == probed_per_peer) continue;
+        ProbedSocket socket{holder->second, connection};
+        if (!socket.save_keepalive()) continue;
+        probed.push_back(socket);
+        ++counts[connection.peer];
+    }
+    for (int round = 0; round < probe_rounds && !probed.empty(); ++round) {
+        for (const auto& socket : probed) socket.set_keepalive({});
+        boost::asio::io_context io;
+        boost::asio::steady_timer(io, probe_round).wait();
+    }
+    std::set<Endpoint> living;
+    for (const auto& socket : probed) {
+        if (!socket.is_unanswered()) living.insert(socket.connection.peer);
+        socket.set_keepalive(socket.of_program);
+    }
+    return living;
 }
 
 bool reset_held(const SocketHolder& holder, std::uint64_t inode) {

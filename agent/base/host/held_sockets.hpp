@@ -7,7 +7,7 @@
 // Holds:   only sockets that the caller has named are borrowed, and only for a moment.
 // Fails:   without CAP_SYS_PTRACE and pidfd_getfd() (Linux 5.6), it finds and resets nothing of
 //          other processes.
-// Source:  pidfd_getfd(2); connect(2) on AF_UNSPEC; proc(5).
+// Source:  pidfd_getfd(2); connect(2) on AF_UNSPEC; tcp(7); proc(5).
 
 #include "agent/base/host/sockets.hpp"
 
@@ -41,6 +41,11 @@ SocketHolders find_holders(const std::vector<::pid_t>& processes,
 std::vector<TcpConnection> list_connections_of(::pid_t process);
 // As read_times(). Returns false if the socket cannot be reached.
 bool read_held_times(const SocketHolder& holder, TcpConnection& connection);
+// Has the kernel send keepalive probes on a few of the connections to each peer, waits 1.2 s, and
+// restores their options. The peer's kernel answers these whatever its program does. Returns the
+// peers that may live: a probe was answered, or the kernel held it back behind a full window.
+std::set<Endpoint> probe_held(const SocketHolders& holders,
+                              const std::vector<TcpConnection>& connections);
 // Ends the connection so that its program gets ECONNRESET, or EPIPE from a call that is blocked.
 // Unread data is lost. Returns false if the socket cannot be reached.
 bool reset_held(const SocketHolder& holder, std::uint64_t inode);

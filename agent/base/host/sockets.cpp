@@ -217,8 +217,20 @@ coord::Result<void> dump_connections(bool with_times,
     return {};
 }
 
-void take_times(const ::tcp_info& state, TcpConnection& connection) {
+// The kernel's tcp_info up to tcpi_bytes_acked and tcpi_bytes_received, which glibc's lacks.
+using TcpInfoWords = std::array<std::uint64_t, 17>;
+
+::tcp_info begin_of(const TcpInfoWords& words) {
+    ::tcp_info state{};
+    std::memcpy(&state, words.data(), std::min(sizeof state, sizeof words));
+    return state;
+}
+
+void take_times(const TcpInfoWords& words, TcpConnection& connection) {
+    const auto state = begin_of(words);
     if (state.tcpi_state == TCP_SYN_SENT) return;
+    const bool has_carried_data = words[15] > 1 || words[16] > 0;  // The SYN counts as a byte.
+    connection.has_stalled = has_carried_data && state.tcpi_retransmits != 0;
     const std::chrono::milliseconds ago(
         std::min(state.tcpi_last_data_recv, state.tcpi_last_ack_recv));
     connection.heard = std::chrono::steady_clock::now() - ago;
@@ -290,7 +302,7 @@ coord::Result<void> visit_connections(const std::function<void(const TcpConnecti
                                  .control_group = group_of(message),
                                  .retransmits = socket.idiag_retrans != 0,
                                  .has_unread_data = socket.idiag_rqueue != 0};
-        if (const auto state = attribute_of<::tcp_info>(message, INET_DIAG_INFO))
+        if (const auto state = attribute_of<TcpInfoWords>(message, INET_DIAG_INFO))
             take_times(*state, connection);
         visit(connection);
     });
@@ -310,10 +322,11 @@ coord::Result<std::size_t> abort_connections(const std::set<std::uint64_t>& inod
 }
 
 coord::Result<void> read_times(int socket, TcpConnection& connection) {
-    ::tcp_info state{};
+    TcpInfoWords state{};
     ::socklen_t size = sizeof state;
-    if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &state, &size) != 0) return last_error();
+    if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, state.data(), &size) != 0) return last_error();
     take_times(state, connection);
+    connection.retransmits = begin_of(state).tcpi_retransmits + begin_of(state).tcpi_probes > 0;
     return {};
 }
 

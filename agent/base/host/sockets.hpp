@@ -39,7 +39,8 @@ struct TcpConnection {
     std::uint64_t inode = 0;  // 0: its program has closed it
     std::uint32_t user = 0;
     std::uint64_t control_group = 0;  // 0: the kernel does not say
-    bool retransmits = false;
+    bool retransmits = false;         // or waits for the answer to a probe
+    bool has_stalled = false;  // it retransmits data, and the peer has once taken or sent some
     bool has_unread_data = false;
     // When its last segment came, if only an acknowledgment.
     std::chrono::steady_clock::time_point heard = std::chrono::steady_clock::time_point::min();
@@ -50,7 +51,7 @@ coord::Result<void> visit_connections(const std::function<void(const TcpConnecti
 std::vector<TcpConnection> parse_tcp_table(std::istream& table);
 // Closes these sockets with SOCK_DESTROY: their programs get ECONNABORTED. Returns their number.
 coord::Result<std::size_t> abort_connections(const std::set<std::uint64_t>& inodes);
-// Sets `heard` and `round_trip` of the connection, from a descriptor of its socket.
+// Sets `retransmits`, `has_stalled`, `heard` and `round_trip`, from a descriptor of the socket.
 coord::Result<void> read_times(int socket, TcpConnection& connection);
 // How often a retransmission timer has expired in this network namespace. This is cheap to ask.
 std::optional<std::uint64_t> count_tcp_timeouts();

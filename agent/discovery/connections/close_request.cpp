@@ -60,4 +60,19 @@ std::set<std::uint64_t> choose_sockets(const CloseRequest& request,
     return inodes;
 }
 
+std::vector<host::TcpConnection> find_quiet(const std::set<std::uint64_t>& chosen,
+                                            const std::vector<host::TcpConnection>& connections) {
+    std::set<host::Endpoint> stalled;
+    for (const auto& connection : connections)
+        if (connection.has_stalled) stalled.insert(connection.peer);
+    std::vector<host::TcpConnection> quiet;
+    for (const auto& connection : connections) {
+        const bool is_stuck = connection.retransmits ||
+                              connection.heard == std::chrono::steady_clock::time_point::min();
+        if (chosen.contains(connection.inode) && !is_stuck && !stalled.contains(connection.peer))
+            quiet.push_back(connection);
+    }
+    return quiet;
+}
+
 }  // namespace agent::connections

@@ -40,5 +40,9 @@ std::optional<CloseRequest> decode_close_request(std::string_view line);
 // Returns the inodes of those of `connections` that the request means.
 std::set<std::uint64_t> choose_sockets(const CloseRequest& request,
                                        const std::vector<host::TcpConnection>& connections);
+// Returns those of the `chosen` that may be healthy although the tests have failed: a full accept
+// queue or a firewall stops only new connections. None is if one to its instance has stalled.
+std::vector<host::TcpConnection> find_quiet(const std::set<std::uint64_t>& chosen,
+                                            const std::vector<host::TcpConnection>& connections);
 
 }  // namespace agent::connections

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include <utility>
 #include <vector>
 
 namespace agent::connections {
@@ -34,6 +35,32 @@ host::SocketHolders add_contained(const std::vector<::pid_t>& processes,
     return holders;
 }
 
+struct SocketCloser {
+    host::SocketHolders holders;
+    std::set<std::uint64_t> unread;  // After SOCK_DESTROY, a program can still read these.
+    std::size_t reset = 0;
+    std::size_t aborted = 0;
+    std::string error;
+
+    void close(std::set<std::uint64_t> inodes) {
+        reset += std::erase_if(inodes, [this](auto inode) {
+            const auto holder = holders.find(inode);
+            return holder != holders.end() && !unread.contains(inode) &&
+                   host::reset_held(holder->second, inode);
+        });
+        if (const auto count = host::abort_connections(inodes))
+            aborted += *count;
+        else
+            error = net::sentence(count.error());
+    }
+
+    [[nodiscard]] coord::Parsed<std::string> report() const {
+        if (!error.empty()) return {{}, "the kernel closes no socket: " + error};
+        if (reset + aborted == 0) return {nothing_closed, {}};
+        return {fmt::format("reset={} aborted={}", reset, aborted), {}};
+    }
+};
+
 }  // namespace
 
 coord::Parsed<std::string> close_dead(const config::ConnectionsConfig& config,
@@ -48,35 +75,34 @@ coord::Parsed<std::string> close_dead(const config::ConnectionsConfig& config,
 
     std::vector<host::TcpConnection> connections;
     std::set<std::uint64_t> of_others;
-    std::set<std::uint64_t> unread;
+    SocketCloser closer;
     const auto listed = host::visit_connections([&](const auto& connection) {
         if (!request->dead.contains(connection.peer)) return;
         connections.push_back(connection);
         if (!is_for_all && !groups.contains(connection.control_group))
             of_others.insert(connection.inode);
-        if (connection.has_unread_data) unread.insert(connection.inode);
+        if (connection.has_unread_data) closer.unread.insert(connection.inode);
     });
     if (!listed) return {{}, "cannot list sockets: " + net::sentence(listed.error())};
     const auto processes = host::list_group_processes(config.cgroup);
-    host::SocketHolders holders;
     for (const auto& [network, contained] : processes.elsewhere)
-        holders.merge(add_contained(contained, request->dead, connections));
+        closer.holders.merge(add_contained(contained, request->dead, connections));
 
     auto inodes = choose_sockets(*request, connections);
     const auto own = host::find_holders({request->spared_process}, inodes);
     std::erase_if(inodes, [&](auto one) { return own.contains(one) || of_others.contains(one); });
-    // After SOCK_DESTROY, a program can still read what has arrived.
     auto to_find = inodes;
-    std::erase_if(to_find, [&](auto one) { return holders.contains(one) || unread.contains(one); });
-    holders.merge(host::find_holders(processes.here, to_find));
-    const auto reset = std::erase_if(inodes, [&](auto inode) {
-        const auto holder = holders.find(inode);
-        return holder != holders.end() && host::reset_held(holder->second, inode);
-    });
-    const auto aborted = host::abort_connections(inodes);
-    if (!aborted) return {{}, "the kernel closes no socket: " + net::sentence(aborted.error())};
-    if (reset + *aborted == 0) return {nothing_closed, {}};
-    return {fmt::format("reset={} aborted={}", reset, *aborted), {}};
+    std::erase_if(to_find, [&](auto one) { return closer.holders.contains(one); });
+    closer.holders.merge(host::find_holders(processes.here, to_find));
+
+    const auto quiet = find_quiet(inodes, connections);
+    for (const auto& connection : quiet) inodes.erase(connection.inode);
+    closer.close(std::exchange(inodes, {}));
+    const auto living = host::probe_held(closer.holders, quiet);
+    for (const auto& connection : quiet)
+        if (!living.contains(connection.peer)) inodes.insert(connection.inode);
+    closer.close(std::move(inodes));
+    return closer.report();
 }
 
 }  // namespace agent::connections

@@ -5,7 +5,8 @@
 // Thread:  that of the root duty.
 // Holds:   it closes only sockets of `[connections] cgroup`, and none of the agent. A program gets
 //          an ordinary reset if its socket can be borrowed, and otherwise ECONNABORTED. Sockets in
-//          other network namespaces are closed only if they can be borrowed.
+//          other network namespaces are closed only if they can be borrowed. A quiet connection
+//          is probed first if it can be borrowed, so a request may take 1.2 s.
 // Fails:   if `close_dead` is off, or the kernel refuses.
 //
 // With `close_dead`, roster-host.service needs these lines in its drop-in:

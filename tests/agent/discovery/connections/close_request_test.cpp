@@ -49,5 +49,20 @@ TEST(CloseRequest, one_socket_that_has_heard_saves_all_to_its_instance) {
     EXPECT_EQ(choose_sockets(two_dead, all), std::set<std::uint64_t>{3});
 }
 
+TEST(CloseRequest, an_open_connection_is_quiet_unless_one_to_its_instance_has_stalled) {
+    const std::vector<host::TcpConnection> all{
+        {.peer = dead_v4, .inode = 1},  // It is being opened.
+        {.peer = dead_v4, .inode = 6, .retransmits = true, .heard = tests_began},
+        {.peer = dead_v4, .inode = 2, .heard = tests_began},
+        {.peer = dead_v4, .inode = 3, .heard = tests_began},
+        {.peer = dead_v6, .inode = 4, .heard = tests_began},
+        {.peer = dead_v6, .inode = 5, .has_stalled = true, .heard = tests_began}};
+
+    const auto quiet = find_quiet({1, 2, 4, 6}, all);
+
+    ASSERT_EQ(quiet.size(), 1U);
+    EXPECT_EQ(quiet.front().inode, 2U);
+}
+
 }  // namespace
 }  // namespace agent::connections
