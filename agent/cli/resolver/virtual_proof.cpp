@@ -11,6 +11,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 
+#include <linux/filter.h>
 #include <tuple>
 #include <unistd.h>
 
@@ -71,6 +72,13 @@ private:
     std::string path_;
 };
 
+// Drops every packet that comes, as a dead host would: a connection that answers is not closed.
+void fall_silent(boost::asio::ip::tcp::socket& accepted) {
+    ::sock_filter drop{BPF_RET | BPF_K, 0, 0, 0};
+    const ::sock_fprog filter{1, &drop};
+    ::setsockopt(accepted.native_handle(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
+}
+
 coord::Fallible close_own(const VirtualProof& proof, const host::Endpoint& listener) {
     // A socket that has heard from its peer since this time would be spared.
     const auto since = std::chrono::steady_clock::now() + 1s;
@@ -106,6 +114,7 @@ coord::Fallible connect_and_close(const VirtualProof& proof,
     coord::Fallible result;
     if (run_until([&] { return accepted.is_open(); })) {
         proof.console.out << "a program has reached a listener at " << name << "\n";
+        fall_silent(accepted);
         result = close_own(proof, listener.local_endpoint());
         if (!result.failed() && !run_until([&] { return end.has_value(); }))
             result = coord::failure("a connection that was to be closed stays open");
