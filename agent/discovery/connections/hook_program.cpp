@@ -1,9 +1,9 @@
-// Tested by: tests/system/virtual_test.py
 #include "agent/discovery/connections/hook_program.hpp"
 
 #include "agent/base/bpf/assembler.hpp"
 
 #include <arpa/inet.h>
+#include <bit>
 #include <cerrno>
 #include <cstddef>
 
@@ -20,11 +20,10 @@ constexpr Register context = r6;
 constexpr Register is_host = r7;
 constexpr Register drawn = r8;  // the target
 
-// On the stack:
+// On the stack, all of 8 bytes: without CAP_PERFMON, Linux 6.1 refuses a second narrower write.
 constexpr Memory whole_key{frame, -8, Width::double_word};
-constexpr Memory key_number{frame, -8};
-constexpr Memory key_index{frame, -4};
 constexpr Memory cookie{frame, -16, Width::double_word};
+constexpr Memory key_number{frame, -24, Width::double_word};
 
 constexpr Memory port_asked{context, offsetof(::bpf_sock_addr, user_port)};
 constexpr Memory ipv4_asked{context, offsetof(::bpf_sock_addr, user_ip4)};
@@ -38,6 +37,14 @@ void look_up(Assembler& a, int map, Memory key) {
     a.set(r2, frame);
     a.compute(BPF_ADD, r2, static_cast<std::int32_t>(key.offset));
     a.call(BPF_FUNC_map_lookup_elem);
+}
+
+// Makes an EntryKey of key_number and the index in r0.
+void set_key(Assembler& a) {
+    a.load(r1, key_number);
+    a.compute(BPF_LSH, std::endian::native == std::endian::little ? r0 : r1, 32);
+    a.compute(BPF_OR, r0, r1);
+    a.store(whole_key, r0);
 }
 
 void retry_if_reused(Assembler& a) {
@@ -79,12 +86,12 @@ void pass_if_of_other_agent(Assembler& a, const ProgramOptions& options) {
     a.label("ours");
 }
 
-// Sets key_index to one of the slots that the head counts.
+// Sets whole_key to one of the slots that the head counts.
 void draw_slot(Assembler& a, int map) {
     constexpr Register count = r8;
     constexpr Register first_index = r9;
-    a.set(r1, head_index);
-    a.store(key_index, r1);
+    a.set(r0, head_index);
+    set_key(a);
     look_up(a, map, whole_key);
     a.jump_if(r0, BPF_JEQ, 0, "retry");
     a.load(count, {r0, offsetof(MapEntry, host_slots)});
@@ -99,7 +106,7 @@ void draw_slot(Assembler& a, int map) {
     a.call(BPF_FUNC_get_prandom_u32);
     a.compute(BPF_MOD, r0, count);
     a.compute(BPF_ADD, r0, first_index);
-    a.store(key_index, r0);
+    set_key(a);
 }
 
 // Sets `drawn` to one of the slot's two targets.

@@ -40,7 +40,7 @@ struct ProgramOptions {
     std::uint64_t network = 0;  // the cookie of the agent's network namespace
     int slots = -1;             // the descriptor of the map of MapEntry
     int networks = -1;          // that of the map whose keys are the cookies of all agents
-    bool sets_errno = true;     // needs Linux 5.18; otherwise a refusal is EPERM
+    bool sets_errno = true;     // needs Linux 6.1; otherwise a refusal is EPERM
 };
 
 // `call` is BPF_CGROUP_INET4_CONNECT, BPF_CGROUP_INET6_CONNECT or BPF_CGROUP_UDP4_SENDMSG. The last
