@@ -95,6 +95,7 @@ coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
         verdict = note_failed_restart(api, wanted.permit, request.query("failed"));
     else
         verdict = co_await api.stores.gate.take(std::move(wanted));
+    if (verdict.may_go()) api.stores.registrar.expect_restart(id);
     const bool should_drain = !is_down && has_other_serving(api, restart->service, id);
     json::array after;
     for (const auto& instance : restart->earlier) after.emplace_back(text(instance));

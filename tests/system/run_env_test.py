@@ -7,6 +7,7 @@ import pathlib
 import subprocess
 import tempfile
 import signal
+import socket
 import unittest
 
 from kazoo.client import KazooClient
@@ -54,6 +55,21 @@ class RunWithKeys(unittest.TestCase):
         self.runner.terminate()
         self.assertEqual(self.runner.wait(15 * PATIENCE), -signal.SIGTERM)
         self.assertEqual(self.agent.healthy_ports("app"), [])
+
+    def test_a_program_that_listened_is_out_until_it_listens_again(self):
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            port = listener.getsockname()[1]
+            self.start("--name", "app", "--port", str(port))
+            wait_until("it serves", lambda: self.agent.healthy_ports("app") == [port])
+        wait_until("its port was seen to close", lambda: not self.agent.healthy_ports("app"))
+
+        self.agent.put("/v1/kv/app/size", "2")
+        self.expect("blue 1", "blue 2")
+
+        wait_until("it is registered", lambda: self.agent.get("/v1/catalog/service/app").json())
+        self.assertEqual(self.agent.healthy_ports("app"), [])
+        with socket.create_server(("127.0.0.1", port)):
+            wait_until("it serves again", lambda: self.agent.healthy_ports("app") == [port])
 
     def test_a_key_that_is_deleted_keeps_its_value(self):
         self.start()

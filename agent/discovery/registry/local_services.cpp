@@ -60,6 +60,10 @@ Check failed_check(std::string_view prefix,
     return check;
 }
 
+std::string address_and_port(const ServiceDefinition& service) {
+    return fmt::format("{} {}", service.address, service.port);
+}
+
 Check closed_port_check(const LocalService& service) {
     const auto& seen = service.seen_port;
     return failed_check(reach_check_prefix,
@@ -185,7 +189,12 @@ void Registrations::renew(LocalService& local,
                           const ServiceDefinition& service,
                           std::int64_t now_ms) {
     const auto& before = local.definition;
-    if (before.address != service.address || before.port != service.port) local.seen_port = {};
+    if (before.address != service.address || before.port != service.port) {
+        const auto restart = restarting_.extract(service.id);
+        local.seen_port = {};
+        if (restart && restart.mapped() == address_and_port(service))
+            local.seen_port = {.was_open = true, .closed_ms = now_ms, .has_just_closed = true};
+    }
     local.seen_port.has_expired = false;
     local.seen_port.renewed_ms = service.ephemeral ? now_ms : 0;
     if (service.ephemeral) changes_.keys.insert(to_key(service_key, service.id));
@@ -455,6 +464,13 @@ void Registrations::set_unreachable(const std::string& id,
     else
         unreachable_[id] = std::move(check);
     touch_owner(id);
+}
+
+void Registrations::expect_restart(const std::string& id) {
+    const auto found = services_.find(id);
+    if (found == services_.end() || !found->second.seen_port.was_open) return;
+    if (restarting_.size() >= services_max_) restarting_.clear();
+    restarting_[id] = address_and_port(found->second.definition);
 }
 
 void Registrations::set_seen_port(const std::string& id, SeenPort seen) {

@@ -105,6 +105,9 @@ public:
     // While its port is closed, the service has a critical check, unless set_unreachable() has given
     // it one. A new address or port starts with nothing seen.
     void set_seen_port(const std::string& id, SeenPort seen);
+    // The service's program is about to be deregistered and started again. If it has listened, its
+    // next registration begins with a closed port.
+    void expect_restart(const std::string& id);
     // Replaces the host's former address in the services and checks that the API has registered.
     void move_from(const std::string& former);
     // Replaces everything that files declared before. A rejected entry stays as it was; the others
@@ -190,7 +193,8 @@ private:
     bool has_recent_drains_ = false;  // lines that the line with all drains does not include
     std::optional<Drain> shutdown_;
     std::map<std::string, std::string> awaiting_files_;
-    std::map<std::string, Check> unreachable_;  // by service id
+    std::map<std::string, Check> unreachable_;       // by service id
+    std::map<std::string, std::string> restarting_;  // address and port, by service id
     std::size_t services_max_;
     std::size_t checks_max_;
     coord::EphemeralRoom room_;

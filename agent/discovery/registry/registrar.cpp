@@ -639,6 +639,8 @@ void Registrar::set_seen_port(const std::string& id, SeenPort seen) {
     state_->apply();
 }
 
+void Registrar::expect_restart(const std::string& id) { state_->registrations.expect_restart(id); }
+
 void Registrar::on_registered(std::function<void()> told) { state_->registered = std::move(told); }
 
 std::set<std::string> Registrar::checks_of(const std::string& service_id) const {

@@ -128,6 +128,7 @@ public:
     // The service must be registered. One that has expired is deregistered, but keeps its drain. If
     // a file or a unit declares it, only its znode is removed.
     void set_seen_port(const std::string& id, SeenPort seen);
+    void expect_restart(const std::string& id);  // see Registrations
 
     // Called when services have been registered.
     void on_registered(std::function<void()> told);

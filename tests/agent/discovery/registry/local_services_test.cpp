@@ -76,6 +76,23 @@ TEST_F(RegistrationsTest, a_closed_port_outlasts_a_restart_and_a_registration_bu
     EXPECT_EQ(state_.service_health("web-1"), Health::passing);
 }
 
+TEST_F(RegistrationsTest, a_program_that_has_listened_is_out_after_its_planned_restart) {
+    const auto register_anew = [&] {
+        EXPECT_FALSE(state_.remove_service("web-1"));
+        EXPECT_FALSE(put(web()));
+        return state_.service_health("web-1");
+    };
+    ASSERT_FALSE(put(web()));
+    state_.expect_restart("web-1");
+    EXPECT_EQ(register_anew(), Health::passing);
+
+    state_.set_seen_port("web-1", {.was_open = true});
+    state_.expect_restart("web-1");
+
+    EXPECT_EQ(register_anew(), Health::critical);
+    EXPECT_EQ(register_anew(), Health::passing);
+}
+
 TEST_F(RegistrationsTest, an_expired_service_of_a_file_has_no_znode_even_after_a_reload) {
     auto service = web();
     service.ephemeral = true;
