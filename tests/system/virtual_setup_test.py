@@ -100,7 +100,7 @@ class VirtualSetup(InstalledAgent):
         self.host.run(ROSTER, "resolver", "setup")
         self.assertEqual((self.privileges(), self.status()), ([], "off"))
 
-        self.set_up()
+        self.host.run("sh", "-ec", f"{ROSTER} resolver setup --virtual & {ROSTER} resolver setup --virtual; wait $!")  # two at once
         agent = self.show("MainPID")
         self.set_up()
         self.host.run(ROSTER, "resolver", "setup")

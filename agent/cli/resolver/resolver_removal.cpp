@@ -121,6 +121,7 @@ bool has_virtual(const Console& console, const ResolverOptions& options) {
 }  // namespace
 
 int remove_resolver_setup(const Console& console, const ResolverOptions& options) {
+    const auto lock = lock_host(console, options);
     const auto files = our_files(options);
     const auto restored = find_restored(options);
     auto plan = make_removal(files);

@@ -116,6 +116,7 @@ int set_up_resolver(const Console& console, const ResolverOptions& given) {
     const auto named = parse_host_resolver(given.resolver);
     auto options = given;
     if (named && named != HostResolver::systemd_resolved && !given.write) options.print_only = true;
+    const auto lock = lock_host(console, options);
     auto code = set_up_lookups(console, options);
     if (code == exit_ok && options.is_virtual) code = set_up_virtual(console, options);
     if (code == exit_ok && options.print_only && !given.print_only)

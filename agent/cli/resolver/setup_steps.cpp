@@ -4,8 +4,10 @@
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
 
+#include <fcntl.h>
 #include <sstream>
 #include <stdexcept>
+#include <sys/file.h>
 
 namespace agent::cli {
 namespace {
@@ -66,6 +68,17 @@ int fail_resolver(const Console& console, const char* verb, const std::string& m
 }
 
 bool is_live(const ResolverOptions& options) { return options.root == "/"; }
+
+// Only root can open the file, so no user can hold up the command. Others change nothing anyway.
+bpf::Handle lock_host(const Console& console, const ResolverOptions& options) {
+    if (!is_live(options) || options.print_only) return bpf::Handle();
+    bpf::Handle lock(::open("/run/resolver-of-roster.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    if (lock.is_open() && ::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+        console.err << "waiting for another 'roster resolver' to end" << std::endl;
+        ::flock(lock.get(), LOCK_EX);
+    }
+    return lock;
+}
 
 // sd_booted(3)
 bool has_systemd() { return fs::is_directory("/run/systemd/system"); }

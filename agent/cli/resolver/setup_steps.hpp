@@ -5,6 +5,7 @@
 // Thread:  main's.
 // Fails:   a file error throws std::runtime_error. with_files() prints it, with what to do.
 
+#include "agent/base/bpf/kernel.hpp"
 #include "agent/base/config/config.hpp"
 #include "agent/cli/console.hpp"
 #include "agent/cli/resolver/host_change.hpp"
@@ -49,6 +50,9 @@ void remove_empty_drop_ins(const ResolverOptions& options);
 bool is_ours(const std::filesystem::path& path);  // setup has written it
 // The files that setup has written, except for resolv.conf and daemon.json.
 std::vector<std::filesystem::path> our_files(const ResolverOptions& options);
+
+// Waits until no other setup or remove changes this host. Others wait while the result lives.
+[[nodiscard]] bpf::Handle lock_host(const Console& console, const ResolverOptions& options);
 
 int fail_resolver(const Console& console, const char* verb, const std::string& message);
 int with_files(const Console& console, const char* verb, const std::function<int()>& work);

@@ -48,11 +48,14 @@ int take_virtual_back(ResolverSetup& setup, const ResolverPlan& plan, const std:
         if (removed.failed()) undone = std::move(removed);
     }
     for (const auto& command : plan.commands) run_to_end(command);
-    return fail_resolver(setup.console,
-                         "setup",
-                         "--virtual: " + why +
-                             (undone.failed() ? ". Its files are as before, but: " + undone.why()
-                                              : ". It is undone; other names work as before"));
+    const std::string as_before = setup.config.connections.is_virtual
+                                      ? ". Virtual addresses stay on, as before"
+                                      : ". It is undone; other names work as before";
+    return fail_resolver(
+        setup.console,
+        "setup",
+        "--virtual: " + why +
+            (undone.failed() ? ". Its files are as before, but: " + undone.why() : as_before));
 }
 
 }  // namespace
