@@ -34,7 +34,7 @@ void Silence::publish(const catalog::Publication& publication, Time now) {
             if (!rules_.close_dead || suspects_.size() >= suspects_max) continue;
             auto& suspect = suspects_[gone];
             suspect.has_just_gone = true;
-            suspect.deaths = 0;
+            suspect.deaths = suspect.survivals = 0;
             suspect.next = now;
         }
     }
@@ -85,7 +85,10 @@ bool Silence::follow(const host::Endpoint& to, Suspect& suspect, const Look& loo
         const bool may_be_used = suspect.has_just_gone && look.has_containers;
         if (!rules_.close_dead || !(peer.is_connected || may_be_used)) return false;
         // Traffic proves that it lives, and so does not need a test.
-        if (!peer.retransmits && peer.heard > look.at - timeout_min) {
+        const bool is_heard = peer.heard > look.at - timeout_min;
+        const bool rests = suspect.survivals >= frequent_tests_max &&
+                           look.at < suspect.tested + pause_while_it_lives;
+        if (!peer.retransmits && (is_heard || rests)) {
             pause(to, suspect, look.at);
             return true;
         }
@@ -117,10 +120,12 @@ void Silence::report(const host::Endpoint& to,
     --tests_;
     if (outcome == Outcome::timed_out) {
         suspect.phase = Phase::timed_out;
+        suspect.survivals = 0;
         suspect.next = now;
         return;
     }
     suspect.deaths = 0;
+    ++suspect.survivals;
     pause(to, suspect, now);
     if (outcome != Outcome::accepted) return;
     if (round_trips_.size() >= suspects_max) round_trips_.clear();

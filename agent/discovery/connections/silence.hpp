@@ -40,6 +40,9 @@ public:
     static constexpr std::chrono::milliseconds timeout_max{10'000};
     static constexpr std::chrono::milliseconds pause_in_answers{500};  // between two tests
     static constexpr std::chrono::milliseconds pause_when_gone{2'000};
+    // A drained instance may keep idle connections for days, and every client's host tests it.
+    static constexpr unsigned frequent_tests_max = 10;
+    static constexpr std::chrono::seconds pause_while_it_lives{30};
     static constexpr std::size_t suspects_max = 100'000;
     static constexpr std::size_t tests_max = 256;            // at once
     static constexpr std::size_t unreachable_hosts_max = 4;  // in problems()
@@ -92,6 +95,7 @@ private:
         Time next = {};              // only a look that begins then or later counts
         Time tested = {};            // when its last test began
         unsigned deaths = 0;         // tests in a row that have found it dead
+        unsigned survivals = 0;      // tests that it has answered since it left the answers
         bool has_just_gone = false;  // from the answers, and was not tested since
         Time silent_since = {};      // these two: only while it is silent
         std::string node = {};

@@ -120,6 +120,23 @@ TEST_F(SilenceTest, follows_an_instance_that_went_while_connections_remain) {
     EXPECT_EQ(silence.suspects(), Endpoints{});
 }
 
+TEST_F(SilenceTest, seldom_tests_an_instance_that_went_and_lives_on_unless_a_socket_retransmits) {
+    peers[on(7)] = idle;
+    serve({8});
+    std::size_t tests = 0;
+    for (unsigned i = 0; i < 2 * Silence::frequent_tests_max; ++i) {
+        test(Outcome::accepted);
+        tests += tested;
+    }
+    EXPECT_EQ(tests, Silence::frequent_tests_max);
+
+    now += Silence::pause_while_it_lives;
+    test(Outcome::accepted);
+    EXPECT_EQ(tested, 1U);
+    peers[on(7)] = stuck;
+    EXPECT_EQ(test(Outcome::timed_out), Endpoints{on(7)});
+}
+
 TEST_F(SilenceTest, a_look_from_before_an_instance_went_does_not_count) {
     serve({8});
 
