@@ -197,6 +197,24 @@ class CloseDead(BareHosts):
         self.assertIsNone(said(waiting, 2))
         wait_until("its options are as before", lambda: "keepalive" not in self.here.run("ss", "-Htno", "dport", "8080").stdout)
 
+    def test_a_second_outage_is_noticed_as_soon_as_the_first(self):
+        self.start_here()
+        self.register(self.there, self.spare)
+        self.there.machine.deafen(self.here.machine)
+        self.assertIn(said(self.client("connecting"), 10), RESET)
+        # The first connection that succeeds is one that has retransmitted, which takes a second.
+        self.there.machine.rule("""add set inet faults tried { type inet_service; flags dynamic; }
+            add set inet faults back { type ipv4_addr; flags dynamic; }
+            flush chain inet faults in
+            add rule inet faults in tcp dport 8080 tcp sport @tried add @back { ip saddr }
+            add rule inet faults in tcp dport 8080 ip saddr != @back add @tried { tcp sport } drop""")
+        wait_until("it is back", lambda: "silent=0" in self.here.log())
+
+        self.there.machine.heal()
+        self.there.machine.deafen(self.here.machine)
+
+        self.assertIn(said(self.client("connecting"), 5), RESET)
+
     def test_loss_and_delay_close_nothing(self):
         self.start_here()
         self.register(self.there, self.spare)

@@ -53,6 +53,10 @@ struct TestConnections {
     bool has_ended = false;
 };
 
+std::chrono::microseconds microseconds_since(std::chrono::steady_clock::time_point time) {
+    return std::chrono::ceil<std::chrono::microseconds>(std::chrono::steady_clock::now() - time);
+}
+
 coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test, net::HostPort to) {
     namespace error = boost::asio::error;
     if (test->has_ended) co_return;
@@ -62,10 +66,18 @@ coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test, net
     // "No route to host" is the timeout of ARP.
     const bool is_silence =
         why == net::sentence(error::host_unreachable) || why == net::sentence(error::timed_out);
-    if (is_silence || std::exchange(test->has_ended, true)) co_return;
+    if (is_silence || test->has_ended || test->outcome != Silence::Outcome::timed_out) co_return;
     test->outcome = why.empty() ? Silence::Outcome::accepted : Silence::Outcome::failed;
-    test->round_trip =
-        std::chrono::ceil<std::chrono::microseconds>(std::chrono::steady_clock::now() - began);
+    test->round_trip = microseconds_since(began);
+    // The first connection after an outage includes the wait for ARP or for a retransmission.
+    if (why.empty() && test->round_trip > Silence::timeout_min / 3) {
+        const auto again = std::chrono::steady_clock::now();
+        auto& second = test->sockets.emplace_back(test->pause.get_executor());
+        const auto failure = co_await net::connect(second, to, net::Reach::outsiders);
+        if (failure.empty())
+            test->round_trip = std::min(test->round_trip, microseconds_since(again));
+    }
+    test->has_ended = true;
     test->pause.cancel();
 }
 
