@@ -18,7 +18,8 @@ namespace {
 
 constexpr std::chrono::milliseconds reach_every{2'000};
 constexpr std::chrono::milliseconds reach_soon{25};  // also the age of a list of sockets at most
-constexpr std::chrono::milliseconds listeners_every{125};
+constexpr std::chrono::milliseconds listeners_pause_min{80};
+constexpr std::chrono::milliseconds listeners_pause_max{200};  // unless the list is very long
 constexpr std::chrono::seconds refused_for{3};
 constexpr std::size_t reach_probes_max = 64;   // at the same time
 constexpr std::size_t reach_problems_max = 4;  // of each kind
@@ -155,8 +156,8 @@ void ReachWatch::watch_listeners_at(Time time) {
     });
 }
 
-// However many sockets there are, this takes 5 % of the thread's time at most, and a quarter while
-// they change.
+// This takes 0.5 % of the thread's time if it can keep its pauses with that. However many sockets
+// there are, it takes 5 % at most, and a quarter while they change.
 void ReachWatch::watch_listeners() {
     using std::chrono::nanoseconds;
     const auto before = used_thread_time();
@@ -167,7 +168,9 @@ void ReachWatch::watch_listeners() {
     const auto now = std::chrono::steady_clock::now();
     rests_until_ = now + std::max<nanoseconds>(reach_soon, 3 * (used_thread_time() - before));
     if (registrar_.services().empty()) return watch_listeners_at(Time::max());
-    const auto regular = now + std::max<nanoseconds>(listeners_every, (is_idle ? 20 : 0) * cost);
+    const auto pause =
+        std::clamp<nanoseconds>(200 * cost, listeners_pause_min, listeners_pause_max);
+    const auto regular = now + std::max<nanoseconds>(pause, (is_idle ? 20 : 0) * cost);
     const auto next = tcp_error_ ? regular : std::min(regular, closed_ports_.due());
     watch_listeners_at(std::max(next, rests_until_));
 }
