@@ -148,6 +148,7 @@ constexpr Route unserved(std::string_view pattern) {
 // Calls a handler that needs more than Api. The type of its first parameter selects the parts.
 template <auto handler>
 coord::Task<Response> with_parts(Api& api, const Request& request) {
+    // NOLINTNEXTLINE(*-static-cast-downcast): the Router of this table is given a RouteApi
     return handler(static_cast<RouteApi&>(api).groups, request);
 }
 

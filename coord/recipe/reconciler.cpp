@@ -90,6 +90,8 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     Task<Error> bring_about(const std::string& path, const std::string& content);
     Task<Error> create(const std::string& path, const std::string& content);
     Task<Error> adopt(const std::string& path, const std::string& content);
+    Task<Error>
+    take_over(const std::string& path, const std::string& content, const ZnodeData& found);
     Task<Error> replace(const std::string& path, const std::string& content, std::int32_t version);
     Task<Error> overwrite(const std::string& path, const std::string& content);
     Task<Error> take_away(const std::string& path);
@@ -393,21 +395,15 @@ Task<Error> Reconciler::State::adopt(const std::string& path, const std::string&
             co_return co_await overwrite(path, content);
         }
         if (found) {
-            // A live client's znode is ephemeral.
-            const bool is_held = found->stat.ephemeral_owner != SessionId{};
-            if (is_held && path == options.claim) {
-                const auto taken = co_await ask_owner(content, found.value());
-                if (taken == Errc::no_node) continue;
-                if (taken) co_return taken;
-            }
-            counts.takeovers.add();
-            error = co_await replace(path, content, found->stat.version);
+            error = co_await take_over(path, content, found.value());
             if (error == Errc::bad_version || error == Errc::no_node) continue;
             co_return error;
         }
         const auto made = co_await client.create(path, content, CreateMode::ephemeral);
-        if (made) counts.writes.add();
-        if (made) co_return Error{};
+        if (made) {
+            counts.writes.add();
+            co_return Error{};
+        }
         error = made.error();
         if (error == Errc::no_node) {
             if (const auto failed = co_await ensure_parent(client, path, options.parent_mode(path)))
@@ -417,6 +413,18 @@ Task<Error> Reconciler::State::adopt(const std::string& path, const std::string&
         }
     }
     co_return error;
+}
+
+Task<Error> Reconciler::State::take_over(const std::string& path,
+                                         const std::string& content,
+                                         const ZnodeData& found) {
+    // A live client's znode is ephemeral.
+    if (found.stat.ephemeral_owner != SessionId{} && path == options.claim) {
+        const auto taken = co_await ask_owner(content, found);
+        if (taken) co_return taken;
+    }
+    counts.takeovers.add();
+    co_return co_await replace(path, content, found.stat.version);
 }
 
 // In one transaction, so that no reader finds the znode missing.

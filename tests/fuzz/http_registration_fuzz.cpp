@@ -252,6 +252,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     const auto reply = face.answer(std::move(request));
     if (!reply) return 0;
     expect(reply->status >= 200 && reply->status < 600);
-    if (reply->content_type.starts_with("application/json")) boost::json::parse(reply->body);
+    if (reply->content_type.starts_with("application/json")) boost::json::parse(reply->text());
     return 0;
 }

@@ -12,6 +12,6 @@
 
 namespace agent::cli {
 
-int set_up_resolver(const Console& console, const ResolverOptions& options);
+int set_up_resolver(const Console& console, const ResolverOptions& given);
 
 }  // namespace agent::cli
