@@ -24,6 +24,19 @@ std::string find_script_fault(const Api& api, const agent::CheckDefinition& chec
     return agent::checks::find_sandbox_fault(check, api.options.sandbox);
 }
 
+void warn_of_name(const Api& api, const std::string& service, Response& response) {
+    if (service.empty() || agent::is_dns_label(service)) return;
+    const auto name = shown(service);
+    coord::logger("http.agent").warn("service name is not a valid host name name={}", name);
+    response.header.emplace_back(
+        "X-Roster-Warning",
+        "service name \"" + name +
+            (api.options.has_dns_name(service)
+                 ? "\" is not a valid host name: DNS answers for it, but some programs cannot "
+                   "look it up"
+                 : "\" does not fit in DNS, so DNS cannot answer for it"));
+}
+
 void warn_of_times(const agent::CheckDefinition& check, Response& done) {
     const auto raised = agent::checks::describe_raised_times(check);
     if (raised.empty()) return;
@@ -217,18 +230,7 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
         service.ephemeral = *flag;
     }
     Response done;
-    if (!service.name.empty() && !agent::is_dns_label(service.name)) {
-        const auto name = shown(service.name);
-        const bool has_name = api.options.has_dns_name(service.name);
-        coord::logger("http.agent").warn("service name is not a valid host name name={}", name);
-        done.header.emplace_back(
-            "X-Roster-Warning",
-            "service name \"" + name +
-                (has_name
-                     ? "\" is not a valid host name: DNS answers for it, but some programs cannot "
-                       "look it up"
-                     : "\" does not fit in DNS, so DNS cannot answer for it"));
-    }
+    warn_of_name(api, service.name, done);
     for (const auto& check : service.checks) warn_of_times(check, done);
     Write write = [&api,
                    who = request.principal,

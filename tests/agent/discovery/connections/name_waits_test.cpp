@@ -14,30 +14,30 @@ protected:
         co_return service == "new";
     }
     void ask(const std::string& service) {
-        coord::spawn(io_, "test", [this, service]() -> coord::Task<void> {
-            const bool is_known = co_await waits_.know(service);
-            outcomes_[service] = is_known;
+        coord::spawn(io, "test", [this, service]() -> coord::Task<void> {
+            const bool is_known = co_await waits.know(service);
+            outcomes[service] = is_known;
         });
     }
     const Outcomes& run() {
-        io_.restart();
-        io_.poll();
-        return outcomes_;
+        io.restart();
+        io.poll();
+        return outcomes;
     }
 
-    boost::asio::io_context io_;
-    NameWaits waits_{io_, is_coming};
-    Outcomes outcomes_;
+    boost::asio::io_context io;
+    NameWaits waits{io, is_coming};
+    Outcomes outcomes;
 };
 
 TEST_F(NameWaitsTest, all_wait_for_the_first_names_and_then_only_those_that_are_coming) {
     for (const auto* service : {"old", "new", "missing", "unknown"}) ask(service);
     EXPECT_EQ(run(), Outcomes());
 
-    waits_.publish({{{"old", {}, 1}}});
+    waits.publish({{{"old", {}, 1}}});
     EXPECT_EQ(run(), (Outcomes{{"old", true}, {"missing", true}, {"unknown", false}}));
 
-    waits_.publish({{{"new", {}, 2}}});
+    waits.publish({{{"new", {}, 2}}});
     EXPECT_TRUE(run().at("new"));
 }
 
