@@ -180,6 +180,8 @@ class Problems(BareHosts):
         self.await_names(host, "sink_failing")
 
     def test_an_agent_without_file_descriptors_says_so_afterwards(self):
+        if "libubsan" in subprocess.run(["ldd", BINARY], capture_output=True, text=True, check=False).stdout:
+            self.skipTest("UBSan needs a pipe to check an object")
         host = self.hosts[0].start()
         limits = resource.prlimit(host.process.pid, resource.RLIMIT_NOFILE)
         resource.prlimit(host.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))

@@ -203,7 +203,7 @@ int print_clients(const Console& console, const ServicesOptions& options) {
         rows.insert(rows.begin(), {"NODE", "UNIT", "USER", "CONNECTIONS"});
         console.out << format_table(std::move(rows));
     } else if (why.empty()) {
-        console.out << "Nobody is connected to " << printable(options.name) << " now.\n";
+        console.out << "No program is connected to " << printable(options.name) << " now.\n";
     }
     return why.empty() ? exit_ok : complain(console, "services", {exit_failed, why});
 }

@@ -103,7 +103,7 @@ function clientsOf(name) {
   return section('Clients', loaded(slot, ({Clients, Why}) => [
     Why && note('unknown', sentence(Why), '.'),
     Clients.length ? table(['Host.name', 'Unit.labelled', 'User.labelled', 'Connections.number'], Clients.slice(0, PAGE_ROWS), cellsOf)
-      : !Why && none('Nobody is connected now.'),
+      : !Why && none('No program is connected now.'),
     Clients.length > PAGE_ROWS && h('p', `${number(Clients.length - PAGE_ROWS)} more: `, command('roster services NAME --clients'), ' lists all.'),
   ]));
 }
