@@ -27,6 +27,7 @@ struct InstanceAddress {
     std::uint16_t port = 0;
     std::string host = {};  // set for a loopback address: it leads to the instance only there
 
+    // NOLINTNEXTLINE(modernize-use-nullptr): the check sees the compiler's own comparison with 0
     auto operator<=>(const InstanceAddress&) const = default;
 };
 

@@ -15,20 +15,20 @@ namespace fs = std::filesystem;
 class VirtualSetup : public ::testing::Test {
 protected:
     VirtualSetup() {
-        fs::create_directories(root_ / "etc/systemd");
-        std::ofstream(root_ / "roster.toml") << "node = \"host1\"\n";
+        fs::create_directories(root / "etc/systemd");
+        std::ofstream(root / "roster.toml") << "node = \"host1\"\n";
     }
     tests::Ran run(const char* verb, std::vector<std::string> more = {}) {
-        more.insert(more.begin(), {"resolver", verb, "--root", root_.path().string()});
-        more.insert(more.end(), {"--config", (root_ / "roster.toml").string()});
+        more.insert(more.begin(), {"resolver", verb, "--root", root.path().string()});
+        more.insert(more.end(), {"--config", (root / "roster.toml").string()});
         if (verb == std::string("setup")) more.insert(more.end(), {"--for", "systemd-resolved"});
         return tests::run_command(more);
     }
 
-    coord::TemporaryDirectory root_;
-    fs::path drop_in_ = root_.path() / agent::cli::helper_drop_in.relative_path();
-    fs::path settings_ =
-        root_.path() / root_.path().relative_path() / "roster.d/resolver-virtual.toml";
+    coord::TemporaryDirectory root;
+    fs::path drop_in = root.path() / agent::cli::helper_drop_in.relative_path();
+    fs::path settings =
+        root.path() / root.path().relative_path() / "roster.d/resolver-virtual.toml";
 };
 
 TEST_F(VirtualSetup, an_image_gets_both_files_and_keeps_them_until_remove) {
@@ -36,31 +36,31 @@ TEST_F(VirtualSetup, an_image_gets_both_files_and_keeps_them_until_remove) {
     const auto plain = run("setup");
 
     EXPECT_EQ(plain.out.find("warning"), std::string::npos) << plain.out;
-    EXPECT_TRUE(fs::exists(drop_in_));
-    EXPECT_TRUE(fs::exists(settings_));
+    EXPECT_TRUE(fs::exists(drop_in));
+    EXPECT_TRUE(fs::exists(settings));
 
     EXPECT_EQ(run("remove").code, agent::cli::exit_ok);
 
-    EXPECT_FALSE(fs::exists(drop_in_.parent_path()));
-    EXPECT_FALSE(fs::exists(settings_));
+    EXPECT_FALSE(fs::exists(drop_in.parent_path()));
+    EXPECT_FALSE(fs::exists(settings));
 }
 
 TEST_F(VirtualSetup, print_changes_nothing) {
     const auto ran = run("setup", {"--virtual", "--print"});
 
     EXPECT_NE(ran.out.find("CAP_BPF"), std::string::npos);
-    EXPECT_FALSE(fs::exists(drop_in_));
-    EXPECT_FALSE(fs::exists(settings_));
+    EXPECT_FALSE(fs::exists(drop_in));
+    EXPECT_FALSE(fs::exists(settings));
 }
 
 TEST_F(VirtualSetup, a_users_file_of_the_same_name_stays_and_nothing_is_half_written) {
-    fs::create_directories(drop_in_.parent_path());
-    std::ofstream(drop_in_) << "[Service]\n";
+    fs::create_directories(drop_in.parent_path());
+    std::ofstream(drop_in) << "[Service]\n";
 
     EXPECT_EQ(run("setup", {"--virtual"}).code, agent::cli::exit_failed);
 
-    EXPECT_EQ(agent::cli::read_file(drop_in_), "[Service]\n");
-    EXPECT_FALSE(fs::exists(settings_));
+    EXPECT_EQ(agent::cli::read_file(drop_in), "[Service]\n");
+    EXPECT_FALSE(fs::exists(settings));
 }
 
 TEST(RestartAgent, waits_until_the_agent_needs_no_restart) {
