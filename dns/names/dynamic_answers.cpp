@@ -1,8 +1,9 @@
 #include "dns/names/dynamic_answers.hpp"
 
-#include "coord/base/log.hpp"
 #include "dns/names/dynamic_records.hpp"
 #include "dns/wire/query.hpp"
+
+#include <fmt/format.h>
 
 #include <array>
 #include <optional>
@@ -12,7 +13,7 @@ namespace dns {
 
 namespace {
 
-constexpr std::size_t logged_max = 1000;
+constexpr std::size_t faulty_names_max = 1000;
 
 std::optional<Slot> slot_of(std::uint16_t type) {
     switch (type) {
@@ -41,7 +42,8 @@ void DynamicAnswers::put(const agent::dns_updates::DynamicName& name) {
     const auto key = dynamic_key(compilation_.grammar, name.name);
     if (!key) {
         compilation_.counters.unpublishable.add();
-        return log_fault(name.name, "not in DNS: its name is invalid or reserved for the catalog");
+        return report_fault(name.name,
+                            "not in DNS: its name is invalid or reserved for the catalog");
     }
     if (compilation_.options.static_names.contains(*key)) return;
     compilation_.table.put(Space::forward, *key, answers_of(name));
@@ -58,14 +60,17 @@ AnswerSet DynamicAnswers::answers_of(const agent::dns_updates::DynamicName& name
             record.type, record.ttl, octets(record.rdata));
     }
     compilation_.counters.records_left_out.add(left_out);
-    if (left_out > 0) log_fault(name.name, "only partly in DNS: it has invalid records");
+    if (left_out > 0)
+        report_fault(name.name, "only partly in DNS: it has invalid records");
+    else
+        faults_.erase(name.name.substr(0, name_bytes_max));
     AnswerSet set;
     for (std::size_t i = 0; i < slot_count; ++i) set.slots[i] = builders[i].build();
     return set;
 }
 
 void DynamicAnswers::remove(const std::string& name) {
-    logged_.erase(name.substr(0, name_bytes_max));
+    faults_.erase(name.substr(0, name_bytes_max));
     if (const auto address = dynamic_address(compilation_.grammar, name)) {
         return reverse_.remove(*address);
     }
@@ -74,12 +79,14 @@ void DynamicAnswers::remove(const std::string& name) {
     compilation_.table.remove(Space::forward, *key);
 }
 
-// Logs each name once, up to a limit: any client of the core can write such names.
-void DynamicAnswers::log_fault(const std::string& name, std::string_view what) {
+// Reports each name once, up to a limit: any client of the core can write such names.
+void DynamicAnswers::report_fault(const std::string& name, std::string_view what) {
     const auto begin = name.substr(0, name_bytes_max);
-    if (logged_.size() >= logged_max || !logged_.insert(begin).second) return;
-    coord::logger("dns").warn(
-        "{}/{} is {}", agent::dns_updates::dynamic_root, agent::escape_component(begin), what);
+    if (faults_.size() >= faulty_names_max) return;
+    const auto found = faults_.try_emplace(
+        begin, "dns", "dns_name_invalid", coord::Severity::notice, coord::FaultScope::tree);
+    found.first->second.raise(fmt::format(
+        "{}/{} is {}", agent::dns_updates::dynamic_root, agent::escape_component(begin), what));
 }
 
 }  // namespace dns

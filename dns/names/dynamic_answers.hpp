@@ -6,13 +6,15 @@
 // Thread:  agent.
 // Holds:   names of the configuration and the catalog take precedence over dynamic names, except
 //          for reverse names (see ReverseNames).
-// Fails:   invalid names and records are left out, counted, and logged once per name. The other
+// Fails:   invalid names and records are left out, counted, and reported as a notice. The other
 //          records of the name are still answered.
 
 #include "agent/discovery/dns_updates/names.hpp"
+#include "coord/base/fault.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/names/reverse_names.hpp"
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -31,12 +33,12 @@ private:
     void put(const agent::dns_updates::DynamicName& name);
     AnswerSet answers_of(const agent::dns_updates::DynamicName& name);
     void remove(const std::string& name);
-    void log_fault(const std::string& name, std::string_view what);
+    void report_fault(const std::string& name, std::string_view what);
 
     Compilation& compilation_;
     ReverseNames& reverse_;
-    std::set<Labels> keys_;         // published in the table
-    std::set<std::string> logged_;  // names whose faults were logged
+    std::set<Labels> keys_;                       // published in the table
+    std::map<std::string, coord::Fault> faults_;  // by the beginning of the name
 };
 
 }  // namespace dns

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 namespace dns {
 namespace {
 
@@ -79,6 +81,25 @@ TEST(DynamicAnswers, do_not_have_invalid_records) {
     EXPECT_TRUE(face.ask("printer.roster.internal", rr::srv).answers.empty());
     EXPECT_TRUE(face.ask("alias.roster.internal", rr::a).answers.empty());
     EXPECT_EQ(face.compiler.counters().records_left_out.value(), 4U);
+}
+
+TEST(DynamicAnswers, are_a_notice_while_they_are_invalid) {
+    const auto notices = [] {
+        const auto faults = coord::list_faults();
+        return std::ranges::count(faults, "dns_name_invalid", &coord::RaisedFault::name);
+    };
+    support::DnsFace face;
+    face.publish({});
+
+    face.compiler.apply(step({{"printer", {{rr::srv, 60, ""}}}}, 250));
+    EXPECT_EQ(notices(), 1);
+    face.compiler.apply(step({{"printer", {{rr::a, 60, support::address(9)}}}}, 251));
+    EXPECT_EQ(notices(), 0);
+
+    face.compiler.apply(step({{"a..b", {}}, {"c..d", {}}}, 252));
+    EXPECT_EQ(notices(), 1);
+    face.compiler.apply(removal({"a..b", "c..d"}));
+    EXPECT_EQ(notices(), 0);
 }
 
 // A CNAME is followed through a pointer to it, and pointers cannot lead to offsets above 16,383.
