@@ -511,7 +511,9 @@ class Load:
             if fault := lock.fault():
                 self.losses.note("locks", name, fault)
         for client in self.clients:
-            if client.client.client_id[0] != client.session:
+            # kazoo has no session id while it reconnects.
+            session, _ = wait_until(f"{client.name} is connected", lambda client=client: client.client.client_id, BACK_WITHIN)
+            if session != client.session:
                 self.losses.note("sessions", client.name, "expired")
             for kind, path in (("ephemerals", client.ephemeral), ("locks", f"{client.lock.path}/{client.lock.node}")):
                 stat = self.reader.retry(self.reader.exists, path)
