@@ -95,6 +95,10 @@ class Load:
             self.count += 1
             self.worst = max(self.worst, time.monotonic() - begin)
 
+    def wait_for_more(self):
+        count = self.count
+        wait_until("many more requests are answered", lambda: self.count > count + 100)
+
     def __enter__(self):
         for thread in self.threads:
             thread.start()
@@ -322,13 +326,14 @@ class Nginx(SinkTest):
         self.expect_answers(first)
 
         with Load(self.port) as load:
+            load.wait_for_more()
             self.register(second, third)
             self.expect_answers(first, second, third)
             self.deregister(first)
             self.expect_answers(second, third)
+            load.wait_for_more()
 
         self.assertEqual(load.failures, [])
-        self.assertGreater(load.count, 50)
 
     def test_an_instance_can_be_killed_after_its_drain(self):
         process, port = self.run_instance()
@@ -340,8 +345,7 @@ class Nginx(SinkTest):
         with Load(self.port) as load:
             self.assertEqual(self.drain(self.agent, port, "30s")[0], 0)
             process.kill()
-            count = load.count
-            wait_until("many more requests are answered", lambda: load.count > count + 100)
+            load.wait_for_more()
 
         self.assertEqual(load.failures, [])
 
@@ -655,13 +659,14 @@ frontend web
         self.expect_answers(first)
 
         with Load(self.port) as load:
+            load.wait_for_more()
             self.register(second, third)
             self.expect_answers(first, second, third)
             self.deregister(first)
             self.expect_servers(second, third)
+            load.wait_for_more()
 
         self.assertEqual(load.failures, [])
-        self.assertGreater(load.count, 50)
 
     def test_haproxy_survives_the_removal_of_a_server_with_pending_retries(self):
         self.agent.stop()
@@ -754,8 +759,7 @@ frontend web
                 for port in list(ports)[:2]:
                     self.assertEqual(self.drain(other, port, "30s")[0], 0)
                     ports[port].kill()
-                    count = load.count
-                    wait_until("many more requests are answered", lambda count=count: load.count > count + 100)
+                    load.wait_for_more()
 
             self.assertEqual(load.failures, [])
 
