@@ -201,7 +201,7 @@ coord::Task<Response> carry_out(Api& api, Write write, Response done) {
         if (verdict) co_return reject(*verdict);
         if (stores.following != nullptr) stores.following->note_write();
         const auto zxid = stores.last_zxid();
-        const auto seen = co_await stores.catalog.seen(zxid, view_patience);
+        const auto seen = co_await stores.catalog.reached(zxid, view_patience);
         if (!seen)
             coord::logger("http.agent")
                 .debug("catalog is behind zxid={}", static_cast<std::int64_t>(zxid));

@@ -42,8 +42,7 @@ json::array explained_entries(const Api& api, const Request& request, const Sele
     for (const auto* instance : wanted.of(*view)) {
         auto object = encode_service_entry(*instance);
         if (!wanted.filter.matches(object)) continue;
-        const auto at = instance - view->instances.data();
-        object["Selection"] = encode_choice(choices[static_cast<std::size_t>(at)]);
+        object["Selection"] = encode_choice(choices.at(view->instances.place_of(*instance)));
         out.emplace_back(std::move(object));
     }
     return out;

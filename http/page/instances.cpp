@@ -111,7 +111,7 @@ void add_details(const Api& api,
     json::object meta;
     for (const auto& [key, value] : instance.record.meta()) meta[text(key)] = short_text(value);
     const auto choices = catalog::select(service, api.options.dns_question);
-    const auto& choice = choices.at(static_cast<std::size_t>(&instance - service.instances.data()));
+    const auto& choice = *std::ranges::find(choices, &instance, &catalog::Choice::instance);
     row["Checks"] = encode_checks(instance);
     row["Meta"] = std::move(meta);
     const bool has_name = api.options.has_dns_name(service.name);

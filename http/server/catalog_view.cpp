@@ -33,8 +33,8 @@ bool is_same(const agent::catalog::InstanceView& a, const agent::catalog::Instan
 }
 
 // Touches the nodes whose instances were added, removed or changed. Both lists have the same order.
-void touch_nodes(const std::vector<agent::catalog::InstanceView>& before,
-                 const std::vector<agent::catalog::InstanceView>& after,
+void touch_nodes(const agent::catalog::Instances& before,
+                 const agent::catalog::Instances& after,
                  Touched& touched) {
     auto old = before.begin();
     auto now = after.begin();
@@ -61,7 +61,7 @@ std::string kv_prefix_key(std::string_view prefix) { return "kvs " + std::string
 
 void CatalogView::apply(const agent::catalog::Change<agent::catalog::ServiceView>& change,
                         Touched& touched) {
-    static const std::vector<agent::catalog::InstanceView> none;
+    static const agent::catalog::Instances none;
     const auto& [before, after] = change;
     const auto& had = before ? before->instances : none;
     const auto& has = after ? after->instances : none;

@@ -17,8 +17,8 @@ bool has_same_json(const agent::catalog::InstanceView& a, const agent::catalog::
 // Returns the texts that still hold, at the places of `after`. Both lists have the same order.
 template <class Texts>
 std::vector<Texts> keep_unchanged(std::vector<Texts> texts,
-                                  const std::vector<agent::catalog::InstanceView>& before,
-                                  const std::vector<agent::catalog::InstanceView>& after) {
+                                  const agent::catalog::Instances& before,
+                                  const agent::catalog::Instances& after) {
     std::vector<Texts> kept(after.size());
     for (std::size_t old = 0, now = 0; old < before.size() && now < after.size();) {
         if (has_same_json(before[old], after[now]))
@@ -71,7 +71,7 @@ std::shared_ptr<const ListCache::List> ListCache::make(const View& view,
                                                        const std::string& name) {
     auto& service = use(view);
     const auto text_of = [&](const auto* instance) -> const std::string& {
-        const auto place = static_cast<std::size_t>(instance - view->instances.data());
+        const auto place = view->instances.place_of(*instance);
         auto& text = service.texts.at(place).at(static_cast<std::size_t>(form));
         if (!text.empty()) return text;
         text = json::serialize(encode_instance(*instance, form));

@@ -39,12 +39,10 @@ struct Instance {
 
 inline std::shared_ptr<const agent::catalog::ServiceView>
 make_service(const std::string& name, const std::vector<Instance>& instances) {
-    agent::catalog::ServiceView view;
-    view.name = name;
-    view.instances.reserve(instances.size());  // like the catalog
+    std::vector<agent::catalog::InstanceView> views;
     for (const auto& from : instances) {
         agent::InstanceRecord record;
-        record.service.id = name + "-" + std::to_string(view.instances.size() + 1);
+        record.service.id = name + "-" + std::to_string(views.size() + 1);
         record.service.name = name;
         record.service.address = from.address;
         record.service.port = from.port;
@@ -58,15 +56,36 @@ make_service(const std::string& name, const std::vector<Instance>& instances) {
             record.node = from.node->record.name;
             record.node_address = from.node->record.address;
         }
-        view.instances.push_back({.record = agent::PackedRecord(record),
-                                  .node = from.node,
-                                  .health = from.health,
-                                  .maintenance = from.maintenance,
-                                  .draining = from.draining,
-                                  .hold = from.hold});
+        views.push_back({.record = agent::PackedRecord(record),
+                         .node = from.node,
+                         .health = from.health,
+                         .maintenance = from.maintenance,
+                         .draining = from.draining,
+                         .hold = from.hold});
     }
-    return std::make_shared<const agent::catalog::ServiceView>(std::move(view));
+    return std::make_shared<const agent::catalog::ServiceView>(
+        agent::catalog::ServiceView{.name = name, .instances = std::move(views)});
 }
+
+// Lets a test change the instances of a view; they are written back at the end of its life:
+//   edit(web)->front().draining = true;
+class InstanceEditor {
+public:
+    explicit InstanceEditor(agent::catalog::ServiceView& view)
+        : view_(view), instances_(view.instances.to_vector()) {}
+    InstanceEditor(const InstanceEditor&) = delete;
+    InstanceEditor& operator=(const InstanceEditor&) = delete;
+    ~InstanceEditor() { view_.instances = std::move(instances_); }
+
+    std::vector<agent::catalog::InstanceView>* operator->() { return &instances_; }
+    auto begin() { return instances_.begin(); }
+    auto end() { return instances_.end(); }
+
+private:
+    agent::catalog::ServiceView& view_;
+    std::vector<agent::catalog::InstanceView> instances_;
+};
+inline InstanceEditor edit(agent::catalog::ServiceView& view) { return InstanceEditor(view); }
 
 // Returns the instance as if `edit` had changed its znode.
 template <class Edit>

@@ -58,11 +58,13 @@ unite(const std::vector<std::shared_ptr<const ServiceView>>& spellings) {
     if (spellings.size() == 1) return spellings.front();
     auto all = std::make_shared<ServiceView>();
     all->name = spellings.front()->name;
+    std::vector<InstanceView> instances;
     for (const auto& view : spellings) {
         all->index = std::max(all->index, view->index);
-        all->instances.insert(all->instances.end(), view->instances.begin(), view->instances.end());
+        instances.insert(instances.end(), view->instances.begin(), view->instances.end());
     }
-    std::stable_sort(all->instances.begin(), all->instances.end(), in_order);
+    std::stable_sort(instances.begin(), instances.end(), in_order);
+    all->instances = std::move(instances);
     return all;
 }
 

@@ -4,7 +4,6 @@
 #include "agent/base/net/within.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/chosen_part.hpp"
-#include "coord/base/cpu_budget.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/container.hpp"
@@ -16,7 +15,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <ctime>
 #include <malloc.h>
 #include <random>
 #include <utility>
@@ -31,13 +29,6 @@ using std::chrono_literals::operator""ms;
 constexpr auto guard_interval = 250ms;
 constexpr auto lasting_within = 500ms;
 constexpr auto half_patience = 1000ms;
-
-// Returns the CPU time of this thread.
-std::chrono::nanoseconds cpu_time() {
-    ::timespec used{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
-}
 
 // Owns the socket, which may outlive the deadline for a moment.
 coord::Task<std::string> connect_with(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
@@ -121,7 +112,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         has_read_all = has_read_all || !chosen || chosen->is_complete();
         if (!has_read_all) return;
         told = std::max(told, zxid);
-        const auto at = std::max(budget.next(), other_half_until());
+        const auto at = other_half_until();
         if (at <= Clock::now()) return publish();
         is_held_back = true;
         held_back.expires_at(at);
@@ -146,11 +137,9 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     void publish() {
         is_held_back = false;
         held_back.cancel();
-        const auto begin = cpu_time();
         const auto changed_at =
             std::max({services.changed_at(), nodes.changed_at(), drained.changed_at()});
         tree.settled(told, changed_at, idle(), Clock::now());
-        budget.spend(Clock::now(), cpu_time() - begin);
         for (auto& path : tree.take_endangered())
             coord::spawn(io, "lasting list", make_lasting(shared_from_this(), std::move(path)));
         if (!tree.guard().is_idle() && !std::exchange(is_watching, true))
@@ -223,11 +212,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     coord::Zxid removed_at{};
     std::optional<Clock::time_point> half_until;
     coord::Zxid told{};
-    // A publication copies the changed views, and DNS and HTTP recompile them. That takes
-    // milliseconds for a service with thousands of instances. So thousands of registrations are
-    // published together.
-    coord::CpuBudget budget{4, held_back_max};
-    bool is_held_back = false;  // a publication, until the timer fires
+    bool is_held_back = false;  // a publication, for its other half
     boost::asio::steady_timer held_back;
     bool is_watching = false;  // watch_losses() is running
     bool is_stopped = false;
@@ -298,12 +283,6 @@ coord::Task<coord::Result<void>> Catalog::reached(coord::Zxid zxid,
     const auto seen = co_await state->seen(zxid, patience);
     if (seen && state->is_held_back) state->publish();
     co_return seen;
-}
-
-coord::Task<coord::Result<void>> Catalog::seen(coord::Zxid zxid,
-                                               std::chrono::milliseconds patience) {
-    const auto state = state_;
-    co_return co_await state->seen(zxid, patience);
 }
 
 std::vector<coord::Metric> Catalog::metrics() const { return state_->tree.metrics(); }

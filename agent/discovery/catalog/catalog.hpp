@@ -7,7 +7,7 @@
 // Thread:  agent. A published view is immutable and may be read on any thread.
 // Holds:   the catalog changes only because a watch fired. The index only grows. A service is
 //          published exactly when its view changes. Nothing is published as known before all
-//          caches have read everything once. Under load, changes are published together.
+//          caches have read everything once.
 // Fails:   a malformed znode is skipped and counted, and logged once. So is everything above the
 //          limits.
 
@@ -24,9 +24,6 @@
 #include <vector>
 
 namespace agent::catalog {
-
-// Under load, a change waits at most this long to be published together with others.
-inline constexpr std::chrono::milliseconds held_back_max{250};
 
 class ChosenPart;
 
@@ -59,12 +56,8 @@ public:
     [[nodiscard]] std::optional<CatalogIndex> exact_at() const;
     [[nodiscard]] std::shared_ptr<const ServiceView> find_service(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
-    // Completes once everything up to `zxid` is published. For reads: what is held back under load
-    // is published at once.
+    // Completes once everything up to `zxid` is published.
     coord::Task<coord::Result<void>> reached(coord::Zxid zxid, std::chrono::milliseconds patience);
-    // Completes once everything up to `zxid` is published, or is held back under load and will be
-    // published within held_back_max. For writes.
-    coord::Task<coord::Result<void>> seen(coord::Zxid zxid, std::chrono::milliseconds patience);
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 

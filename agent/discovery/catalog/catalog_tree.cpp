@@ -34,6 +34,12 @@ PackedRecord server_record(const NodeRecord& node, std::string_view znode) {
 
 bool has_agent(const NodeView* node) { return node != nullptr && !node->record.external; }
 
+// As a znode with the usual name tells them.
+std::pair<std::string_view, std::string_view> node_and_id(std::string_view znode) {
+    const auto at = znode.rfind('@');
+    return {znode.substr(at + 1), znode.substr(0, at)};
+}
+
 auto state_of(const InstanceView& instance) {
     return std::tuple(instance.health, instance.maintenance, instance.draining);
 }
@@ -254,7 +260,8 @@ void CatalogTree::touch_services_of(std::string_view node, CatalogIndex at) {
     index_ = std::max(index_, at);
     const auto found = services_of_node_.find(node);
     if (found == services_of_node_.end()) return;
-    for (const auto& on_node : found->second) touch(*on_node.service, at);
+    for (const auto& on_node : found->second)
+        touch(*on_node.service, at).changed_nodes.emplace(node);
 }
 
 bool CatalogTree::has_room(const std::string& service, std::size_t size, std::size_t max) {
@@ -278,7 +285,10 @@ std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& save
         service->second.view = view;
         service->second.is_registered = true;
         service->second.index = view->index;
-        for (const auto& instance : view->instances) count_in(service->first, instance);
+        for (const auto& instance : view->instances) {
+            count_in(service->first, instance);
+            note_name(service->second, instance);
+        }
         listed_.restore(*view);
         publication->services.push_back({nullptr, view});
         unconfirmed_.insert(view->name);
@@ -387,89 +397,105 @@ void CatalogTree::publish(std::shared_ptr<Publication> publication) {
     for (const auto& subscriber : subscribers_) subscriber(publication);
 }
 
-// Takes linear time: copies the unchanged instances and merges in the changed ones, in order.
+// Takes time for the changed instances, and for those of changed nodes.
 std::shared_ptr<const ServiceView>
 CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint now) {
-    std::vector<InstanceView> stays;
+    const auto& before = instances_of(service.view.get());
     auto gone = take_gone_of_assumed(service);
-    if (service.view) {
-        stays.reserve(service.view->instances.size());
-        for (const auto& instance : service.view->instances) {
-            if (instance.hold != Hold::none) break;  // Held ones come last; the guard adds them.
-            if (ListedInstances::is_listed(instance)) {
-                count_out(name, instance);
-                continue;
-            }
-            const auto change = service.changes.find(instance.record.znode());
-            if (change == service.changes.end()) {
-                stays.push_back(renewed(instance));
-                continue;
-            }
-            count_out(name, instance);
-            if (!change->second) {
-                gone.push_back(instance);
-                continue;
-            }
-            attach_node(*change->second);
-            // Every write changes the znode's time, but only a new state counts.
-            if (state_of(*change->second) == state_of(instance))
-                change->second->since_ms = instance.since_ms;
-            note_start(*change->second, instance);
-        }
-    }
-    std::vector<InstanceView> comes;
+    Edit edit;
+    for (const auto& instance : before.held()) edit.goes.push_back(&instance);
+    if (service.has_listed) remove_listed(name, before, edit);
+    renew_changed_nodes(service, edit);
     for (auto& [znode, change] : service.changes) {
+        if (change) attach_node(*change);
+        const auto* instance = find_registered(service, znode);
+        if (instance == nullptr) continue;
+        edit.goes.push_back(instance);
+        count_out(name, *instance);
+        if (!change) {
+            gone.push_back(*instance);
+            continue;
+        }
+        // Every write changes the znode's time, but only a new state counts.
+        if (state_of(*change) == state_of(*instance)) change->since_ms = instance->since_ms;
+        note_start(*change, *instance);
+    }
+    for (auto& [znode, change] : service.changes) {
+        service.unusual.erase(znode);
         const auto instances = static_cast<std::size_t>(instance_count_.value());
         if (!change || !has_room(name, instances, options_.instances_max)) continue;
-        attach_node(*change);
         count_in(name, *change);
-        comes.push_back(std::move(*change));
+        note_name(service, *change);
+        edit.comes.push_back(std::move(*change));
     }
     service.changes.clear();
-    std::sort(comes.begin(), comes.end(), in_order);
 
-    auto view = std::make_shared<ServiceView>();
-    view->name = name;
-    view->index = service.index;
-    view->instances.reserve(stays.size() + comes.size());
-    std::merge(std::move_iterator(stays.begin()),
-               std::move_iterator(stays.end()),
-               std::move_iterator(comes.begin()),
-               std::move_iterator(comes.end()),
-               std::back_inserter(view->instances),
-               in_order);
-    add_listed(name, service.view.get(), *view);
-    guard_.apply(name, view->instances, keep_lost(service, std::move(gone)), now);
-    return service.view = std::move(view);
+    auto living = before.changed(edit.goes, std::move(edit.comes));
+    auto listed = take_listed(name, before, living);
+    service.has_listed = !listed.empty();
+    if (service.has_listed) living = living.changed({}, std::move(listed));
+    auto held = guard_.apply(name, living, before, keep_lost(service, std::move(gone)), now);
+    if (!held.empty()) living = living.changed({}, std::move(held));
+    return service.view = std::make_shared<const ServiceView>(
+               ServiceView{name, service.index, std::move(living)});
 }
 
-// `before`: the last view; null: there was none.
-void CatalogTree::add_listed(const std::string& name,
-                             const ServiceView* before,
-                             ServiceView& view) {
-    auto listed = listed_.find(name, view.instances);
-    if (listed_.is_endangered(name, !view.instances.empty()))
-        endangered_.push_back(service_path(name));
-    if (listed.empty()) return;
-    std::map<std::string_view, const InstanceView*> known;
-    if (before != nullptr) {
-        for (const auto& instance : before->instances)
-            if (ListedInstances::is_listed(instance))
-                known.emplace(instance.record.znode(), &instance);
+void CatalogTree::note_name(Service& service, const InstanceView& instance) {
+    const auto& record = instance.record;
+    if (ListedInstances::is_listed(instance))
+        service.has_listed = true;
+    else if (node_and_id(record.znode()) != std::pair(record.node(), record.id()))
+        service.unusual.emplace(record.znode(), record);
+}
+
+// Returns null if the service's view has no such znode, or holds it only for the guard.
+const InstanceView* CatalogTree::find_registered(const Service& service, std::string_view znode) {
+    const auto& instances = instances_of(service.view.get());
+    const auto unusual = service.unusual.find(znode);
+    const auto [node, id] = unusual == service.unusual.end()
+                                ? node_and_id(znode)
+                                : std::pair(unusual->second.node(), unusual->second.id());
+    for (const auto& instance : instances.with_id(node, id))
+        if (instance.record.znode() == znode) return &instance;
+    return nullptr;
+}
+
+void CatalogTree::renew_changed_nodes(Service& service, Edit& edit) {
+    for (const auto& node : std::exchange(service.changed_nodes, {})) {
+        for (const auto& instance : instances_of(service.view.get()).on_node(node)) {
+            if (ListedInstances::is_listed(instance)) continue;
+            if (service.changes.contains(instance.record.znode())) continue;
+            edit.goes.push_back(&instance);
+            edit.comes.push_back(renewed(instance));
+        }
     }
-    const auto registered = static_cast<std::ptrdiff_t>(view.instances.size());
-    for (auto& instance : listed) {
+}
+
+// Any registered instance may replace a listed one, so the list is applied anew.
+void CatalogTree::remove_listed(const std::string& name, const Instances& before, Edit& edit) {
+    for (const auto& instance : before) {
+        if (instance.hold != Hold::none || !ListedInstances::is_listed(instance)) continue;
+        count_out(name, instance);
+        edit.goes.push_back(&instance);
+    }
+}
+
+std::vector<InstanceView> CatalogTree::take_listed(const std::string& name,
+                                                   const Instances& before,
+                                                   const Instances& registered) {
+    if (listed_.is_endangered(name, !registered.empty())) endangered_.push_back(service_path(name));
+    std::vector<InstanceView> taken;
+    for (auto& instance : listed_.find(name, registered)) {
         const auto instances = static_cast<std::size_t>(instance_count_.value());
         if (!has_room(name, instances, options_.instances_max)) break;
         attach_node(instance);
-        const auto same = known.find(instance.record.znode());
-        if (same != known.end() && state_of(*same->second) == state_of(instance))
-            instance.since_ms = same->second->since_ms;
+        for (const auto& same : before.with_id(instance.record.node(), instance.record.id()))
+            if (ListedInstances::is_listed(same) && state_of(same) == state_of(instance))
+                instance.since_ms = same.since_ms;
         count_in(name, instance);
-        view.instances.push_back(std::move(instance));
+        taken.push_back(std::move(instance));
     }
-    const auto middle = view.instances.begin() + registered;
-    std::inplace_merge(view.instances.begin(), middle, view.instances.end(), in_order);
+    return taken;
 }
 
 // Whether an instance disappeared together with its host. An agent that leaves removes its
@@ -484,7 +510,6 @@ bool CatalogTree::is_lost(const InstanceView& instance) {
 // Returns the instance with the current state of its node.
 InstanceView CatalogTree::renewed(InstanceView instance) {
     const bool is_node_changed = changed_nodes_.contains(instance.record.node());
-    if (!is_node_changed && !changed_drains_.contains(instance.record.node())) return instance;
     const auto state = state_of(instance);
     attach_node(instance);
     if (is_node_changed && state != state_of(instance) && instance.node)

@@ -95,9 +95,17 @@ private:
         std::shared_ptr<const ServiceView> assumed;
         bool is_registered = false;  // if not, it disappears with its last held instance
         bool is_dropped = false;     // its instances go, but are not lost
+        bool has_listed = false;     // in the view
         // Differences from the view, by znode name; null for a removed instance.
         Names<std::optional<InstanceView>> changes;
+        std::set<std::string, std::less<>> changed_nodes;  // of its instances
+        // By znode name: the view's instances whose name does not tell their place in it.
+        Names<PackedRecord> unusual;
         CatalogIndex index{};
+    };
+    struct Edit {
+        std::vector<const InstanceView*> goes;
+        std::vector<InstanceView> comes;
     };
     // How many instances of a service are on a node. When the node changes, so does the service's
     // view.
@@ -122,7 +130,12 @@ private:
     static std::vector<InstanceView> take_gone_of_assumed(Service& service);
     std::vector<InstanceView> keep_lost(Service& service, std::vector<InstanceView> gone);
     [[nodiscard]] bool is_lost(const InstanceView& instance);
-    void add_listed(const std::string& name, const ServiceView* before, ServiceView& view);
+    static void note_name(Service& service, const InstanceView& instance);
+    static const InstanceView* find_registered(const Service& service, std::string_view znode);
+    void renew_changed_nodes(Service& service, Edit& edit);
+    void remove_listed(const std::string& name, const Instances& before, Edit& edit);
+    std::vector<InstanceView>
+    take_listed(const std::string& name, const Instances& before, const Instances& registered);
     [[nodiscard]] InstanceView renewed(InstanceView instance);
     void attach_node(InstanceView& instance);
     void change_drains(const std::string& node, CatalogIndex at);

@@ -32,47 +32,50 @@ Place place_of(const InstanceView& instance) {
 
 }  // namespace
 
-void Guard::apply(const std::string& service,
-                  std::vector<InstanceView>& living,
-                  std::vector<InstanceView> lost,
-                  TimePoint now) {
+std::vector<InstanceView> Guard::apply(const std::string& service,
+                                       const Instances& living,
+                                       const Instances& before,
+                                       std::vector<InstanceView> lost,
+                                       TimePoint now) {
     std::erase_if(lost, [](const auto& instance) {
         return !is_in_service(instance) || instance.record.port() == 0;
     });
     const bool is_new = !lost.empty() && config_.hold_max.count() > 0;
-    if (!is_new && !services_.contains(service)) return;
+    if (!is_new && !services_.contains(service)) return {};
     auto& losses = services_[service];
-    forget_returned(losses, living);
     for (auto& instance : lost) {
         std::string znode(instance.record.znode());
         losses.insert_or_assign(std::move(znode), Loss{std::move(instance), now, now});
     }
-    const auto left = std::count_if(living.begin(), living.end(), is_in_service);
-    const auto why = judge(losses, static_cast<std::size_t>(left), now);
-    if (is_new && why != Hold::none) hold(losses, why, now);
+    const Instances none;  // New losses are compared with all.
+    forget_returned(losses, living.changes_since(is_new ? none : before));
+    const auto left = is_new ? std::count_if(living.begin(), living.end(), is_in_service) : 0;
+    const auto why = is_new ? judge(losses, static_cast<std::size_t>(left), now) : Hold::none;
+    if (why != Hold::none) hold(losses, why, now);
 
-    const auto registered = static_cast<std::ptrdiff_t>(living.size());
+    std::vector<InstanceView> held;
     for (const auto& [znode, loss] : losses)
-        if (loss.is_held) living.push_back(loss.instance);
-    std::sort(living.begin() + registered, living.end(), in_order);
-    if (is_new && why != Hold::none)
+        if (loss.is_held) held.push_back(loss.instance);
+    if (why != Hold::none)
         coord::logger("agent.guard")
             .warn("instances held though their hosts are lost service={} held={} left={}",
                   escape_component(service),
-                  living.size() - static_cast<std::size_t>(registered),
+                  held.size(),
                   left);
     if (losses.empty()) services_.erase(service);
+    return held;
 }
 
 // Forgets instances that are registered again, or whose address and port another instance has now.
-void Guard::forget_returned(Losses& losses, const std::vector<InstanceView>& living) {
+void Guard::forget_returned(Losses& losses, const std::vector<Instances::Change>& changes) {
     std::set<Place> places;
     for (const auto& [znode, loss] : losses) places.insert(place_of(loss.instance));
     std::set<std::string_view> returned;
     std::set<Place> taken;
-    for (const auto& instance : living) {
-        if (losses.contains(instance.record.znode())) returned.insert(instance.record.znode());
-        if (places.contains(place_of(instance))) taken.insert(place_of(instance));
+    for (const auto& [before, after] : changes) {
+        if (after == nullptr) continue;
+        if (losses.contains(after->record.znode())) returned.insert(after->record.znode());
+        if (places.contains(place_of(*after))) taken.insert(place_of(*after));
     }
     std::erase_if(losses, [&](const auto& entry) {
         const auto& [znode, loss] = entry;

@@ -34,12 +34,13 @@ public:
 
     explicit Guard(const config::GuardConfig& config) : config_(config) {}
 
-    // `living`: all registered instances of the service. `lost`: those that have just vanished with
-    // their hosts. Appends the held instances to `living`.
-    void apply(const std::string& service,
-               std::vector<InstanceView>& living,
-               std::vector<InstanceView> lost,
-               TimePoint now);
+    // `living`: all registered instances of the service; `before`: all at the last call. `lost`:
+    // those that have just vanished with their hosts. Returns the held instances.
+    std::vector<InstanceView> apply(const std::string& service,
+                                    const Instances& living,
+                                    const Instances& before,
+                                    std::vector<InstanceView> lost,
+                                    TimePoint now);
 
     // Releases all instances on this host, because it was drained.
     void release(std::string_view node);
@@ -79,7 +80,7 @@ private:
 
     [[nodiscard]] Hold judge(const Losses& losses, std::size_t living, TimePoint now) const;
     void hold(Losses& losses, Hold why, TimePoint now);
-    void forget_returned(Losses& losses, const std::vector<InstanceView>& living);
+    void forget_returned(Losses& losses, const std::vector<Instances::Change>& changes);
     void let_go(const std::string& service, const Loss& loss, coord::Counter& why);
 
     config::GuardConfig config_;

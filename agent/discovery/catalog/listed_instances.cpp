@@ -84,7 +84,7 @@ void ListedInstances::restore(const ServiceView& service) {
 }
 
 std::vector<InstanceView> ListedInstances::find(const std::string& service,
-                                                const std::vector<InstanceView>& registered) const {
+                                                const Instances& registered) const {
     const auto list = lists_.find(service);
     if (list == lists_.end()) return {};
     std::set<Place> taken;

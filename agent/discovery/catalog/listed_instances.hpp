@@ -35,7 +35,7 @@ public:
     // Returns the listed instances, in the order of a service's instances. Skips those with the
     // address and port of a registered one: its health and its drain take precedence.
     [[nodiscard]] std::vector<InstanceView> find(const std::string& service,
-                                                 const std::vector<InstanceView>& registered) const;
+                                                 const Instances& registered) const;
 
     // Returns whether the ensemble may remove the znode, and the list with it, because the last
     // registered instance is gone. Reports each case once. `has_registered`: whether the service

@@ -57,7 +57,8 @@ std::shared_ptr<const ServiceView> read_service(coord::Decoder& in, const Nodes&
     service->name = in.ustring();
     service->index = get_index(in);
     const auto size = count(in);
-    service->instances.reserve(size);
+    std::vector<InstanceView> instances;
+    instances.reserve(size);
     for (std::size_t i = 0; i < size && !in.failed(); ++i) {
         auto record = PackedRecord::parse(in.ustring());
         if (!record) {
@@ -70,10 +71,10 @@ std::shared_ptr<const ServiceView> read_service(coord::Decoder& in, const Nodes&
         instance.since_ms = in.int64();
         const auto node = nodes.find(instance.record.node());
         attach(instance, node == nodes.end() ? nullptr : node->second);
-        const auto& before = service->instances;
-        if (!before.empty() && !in_order(before.back(), instance)) in.fail();
-        service->instances.push_back(std::move(instance));
+        if (!instances.empty() && !in_order(instances.back(), instance)) in.fail();
+        instances.push_back(std::move(instance));
     }
+    service->instances = std::move(instances);
     return service;
 }
 
@@ -114,12 +115,12 @@ void read(coord::Decoder& in, SavedCatalog& catalog) {
 
 // Returns the service with its held instances as if they were registered.
 std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceView> service) {
-    const auto& instances = service->instances;
-    if (instances.empty() || instances.back().hold == Hold::none) return service;
-    auto copy = std::make_shared<ServiceView>(*service);
-    for (auto& instance : copy->instances) instance.hold = Hold::none;
-    std::sort(copy->instances.begin(), copy->instances.end(), in_order);
-    return copy;
+    if (service->instances.held().empty()) return service;
+    auto instances = service->instances.to_vector();
+    for (auto& instance : instances) instance.hold = Hold::none;
+    std::sort(instances.begin(), instances.end(), in_order);
+    return std::make_shared<const ServiceView>(
+        ServiceView{service->name, service->index, std::move(instances)});
 }
 
 // Release 0.3.0 would refuse the whole file for these fields, and no answer needs them.

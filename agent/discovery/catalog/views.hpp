@@ -6,84 +6,45 @@
 // Thread:  any: a published view never changes.
 
 #include "agent/base/config/settings/guard.hpp"
-#include "agent/base/model/catalog_index.hpp"
-#include "agent/base/model/packed_record.hpp"
-#include "agent/base/model/service.hpp"
+#include "agent/discovery/catalog/instances.hpp"
 #include "coord/base/change.hpp"
 #include "coord/proto/records.hpp"
 
-#include <array>
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace agent::catalog {
 
-struct NodeView {
-    NodeRecord record;
-    CatalogIndex create_index{};
-    CatalogIndex modify_index{};
-    std::int64_t modified_ms = 0;  // since 1970, by the ensemble's clock
-};
-
-// Why an instance is still there although its host is lost: see Guard.
-enum class Hold : std::uint8_t {
-    none,  // it is not lost
-    last,  // nothing else of its service is left
-    many,  // a large share of its service is lost
-};
-
-// The znode's record, combined with the state of its node. Cheap to copy: successive views of a
-// service share what did not change.
-struct InstanceView {
-    PackedRecord record;
-    std::shared_ptr<const NodeView> node = {};  // null while the node's own znode is not known
-    Health health = Health::critical;           // aggregate of instance and node
-    bool maintenance = false;                   // it or its node is out of service: see Drain::now
-    bool draining = false;
-    Hold hold = Hold::none;
-    bool is_starting = false;  // its checks have not passed since it came, or since they began anew
-    CatalogIndex create_index{};
-    CatalogIndex modify_index{};
-    // When health, maintenance or draining last changed, in milliseconds since 1970. If that was
-    // before this agent started: when the znode was last written.
-    std::int64_t since_ms = 0;
-
-    // The instance's own address, or its node's.
-    [[nodiscard]] std::string_view address() const;
-    // The instance's own zone, or its node's; empty if neither has one.
-    [[nodiscard]] std::string_view zone() const;
-};
-static_assert(sizeof(InstanceView) <= 64, "a million of them are held");
-
-// Return the addresses that DNS answers with; some may be empty. As in Consul, the tagged addresses
-// lan_ipv4 and lan_ipv6 replace the address of their family. An instance without an address of its
-// own has those of its node.
-using LanAddresses = std::array<std::string, 2>;
-LanAddresses lan_addresses(const NodeRecord& node);
-LanAddresses lan_addresses(const InstanceView& instance);
-
-// Combines the instance's record with its node, which may be null.
-void attach(InstanceView& instance, std::shared_ptr<const NodeView> node);
-// Whether `a` stands before `b` in a service's instances.
-bool in_order(const InstanceView& a, const InstanceView& b);
-
-// Instances are ordered by node name, then service id, and held ones come last; every list of the
-// HTTP API keeps that order.
 // A service without instances stays known (its name answers NODATA) until its znode is removed.
 struct ServiceView {
     std::string name;
     CatalogIndex index{};  // newest zxid that changed anything in here, removals included
-    std::vector<InstanceView> instances;
+    Instances instances;
 };
+
+// Returns none for null.
+inline const Instances& instances_of(const ServiceView* service) {
+    static const Instances none;
+    return service != nullptr ? service->instances : none;
+}
+
+// Returns what has changed between any two views of a service; either may be null. It takes time
+// for the changed instances, not for all.
+inline std::vector<Instances::Change> changed_instances(const ServiceView* before,
+                                                        const ServiceView* after) {
+    return instances_of(after).changes_since(instances_of(before));
+}
 
 using coord::Change;
 class NameList;
+
+inline std::vector<Instances::Change> changed_instances(const Change<ServiceView>& service) {
+    return changed_instances(service.before.get(), service.after.get());
+}
 
 // One consistent step of the catalog.
 struct Publication {

@@ -103,8 +103,7 @@ private:
         const auto out = list_reserved(service);
         std::set<Place> serving;
         const auto view = situation_.find_service(service.name);
-        const std::vector<catalog::InstanceView> none;
-        for (const auto& instance : view ? view->instances : none) {
+        for (const auto& instance : catalog::instances_of(view.get())) {
             const Place place{instance.record.node(), instance.record.id()};
             if (out.contains(place) && serves(instance)) serving.insert(place);
             if (!is_other(place) || !serves(instance) || out.contains(place) ||

@@ -94,8 +94,7 @@ void IllList::look_at(const catalog::ServiceView& service) {
 // Both lists are in the same order, but for the held instances at the end.
 void IllList::remember_gone(const catalog::ServiceView& before, const catalog::ServiceView* after) {
     if (after != nullptr && after->instances.size() >= before.instances.size()) return;
-    auto now =
-        after == nullptr ? std::vector<InstanceView>::const_iterator() : after->instances.begin();
+    auto now = after == nullptr ? catalog::Instances::Iterator() : after->instances.begin();
     for (const auto& instance : before.instances) {
         if (after != nullptr) {
             while (now != after->instances.end() && catalog::in_order(*now, instance)) ++now;

@@ -256,8 +256,7 @@ struct Changes::Step {
 
     // Both lists are sorted, so one pass is enough.
     void compare(const ServiceView* before, const ServiceView& after) {
-        static const std::vector<InstanceView> none;
-        const auto& old = before == nullptr ? none : before->instances;
+        const auto& old = catalog::instances_of(before);
         auto was = old.begin();
         auto is = after.instances.begin();
         while (was != old.end() || is != after.instances.end()) {

@@ -8,13 +8,10 @@ namespace agent::overview {
 namespace {
 
 using expectations::Expectation;
-using Registered = std::span<const catalog::InstanceView>;
+using Registered = catalog::Instances::Range;
 
 Registered registered_of(const catalog::ServiceView& service) {
-    const auto& all = service.instances;
-    return {all.begin(), std::partition_point(all.begin(), all.end(), [](const auto& instance) {
-                return instance.hold == catalog::Hold::none;
-            })};
+    return {service.instances.begin(), service.instances.held().begin()};
 }
 
 bool has_host(Registered instances, std::string_view host) {

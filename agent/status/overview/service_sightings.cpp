@@ -83,11 +83,13 @@ void ServiceSightings::note_shrinking(const catalog::ServiceView& before,
                                       std::int64_t now_ms) {
     if (has_several(after)) shrinkings_.erase(after.name);
     if (has_several(after) || !has_several(before) || shrinkings_.size() >= ends_max) return;
-    const auto gone = std::make_shared<catalog::ServiceView>(before);
+    auto others = before.instances.to_vector();
     const auto& left = after.instances.front().record;
-    std::erase_if(gone->instances, [&](const auto& one) {
+    std::erase_if(others, [&](const auto& one) {
         return one.record.node() == left.node() && one.record.id() == left.id();
     });
+    const auto gone = std::make_shared<catalog::ServiceView>(
+        catalog::ServiceView{before.name, before.index, std::move(others)});
     explain(shrinkings_[after.name] = {gone, now_ms});
 }
 

@@ -1,4 +1,4 @@
-#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/catalog/instance_view.hpp"
 
 #include "tests/support/publications.hpp"
 
