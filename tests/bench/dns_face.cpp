@@ -115,7 +115,7 @@ private:
     // Adds the checks as an agent publishes them once they have run.
     static std::shared_ptr<const agent::catalog::ServiceView>
     with_checks(agent::catalog::ServiceView service) {
-        for (auto& instance : service.instances) {
+        for (auto& instance : support::edit(service)) {
             agent::Check check;
             auto& definition = check.definition;
             definition.service_id = instance.record.id();

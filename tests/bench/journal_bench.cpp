@@ -47,7 +47,8 @@ public:
             auto view = std::make_shared<ServiceView>();
             view->name = "service-" + std::to_string(i);
             for (int k = 0; k < instances; ++k)
-                view->instances.push_back(make(view->name, k, agent::Health::passing, ""));
+                view->instances =
+                    view->instances.changed({}, {make(view->name, k, agent::Health::passing, "")});
             services_.push_back(std::move(view));
         }
         Publication first;
@@ -65,15 +66,16 @@ public:
         auto next = std::make_shared<ServiceView>(*services_[number]);
         next->index = CatalogIndex{index_};
         const auto at = random_() % next->instances.size();
-        auto& instance = next->instances[at];
+        const auto anew = make(next->name, static_cast<int>(at), agent::Health::passing, "");
+        auto instance = next->instances.with_id(anew.record.node(), anew.record.id()).front();
         if (random_() % 20 == 0) {
             Publication gone = step(services_[number], nullptr);
             auto without = std::make_shared<ServiceView>(*next);
-            without->instances.erase(without->instances.begin() + static_cast<std::ptrdiff_t>(at));
+            without->instances = next->instances.changed({&instance}, {});
             gone.services = {{services_[number], without}};
             auto entries = changes_.of(gone, now_ms);
             ++index_;
-            instance = make(next->name, static_cast<int>(at), agent::Health::passing, "");
+            next->instances = without->instances.changed({}, {anew});
             Publication back = step(nullptr, nullptr);
             back.services = {{without, next}};
             for (auto& entry : changes_.of(back, now_ms)) entries.push_back(std::move(entry));
@@ -85,6 +87,7 @@ public:
                         static_cast<int>(at),
                         fails ? agent::Health::critical : agent::Health::passing,
                         fails ? fmt::format("timeout after {} ms", 1000 + random_() % 100) : "ok");
+        next->instances = next->instances.changed({&anew}, {instance});
         Publication publication = step(nullptr, nullptr);
         publication.services = {{services_[number], next}};
         services_[number] = next;

@@ -133,7 +133,7 @@ inline agent::catalog::Publication web_publication(std::uint64_t index,
                                       {{.node = host1, .tags = {"primary", "v1"}},
                                        {.node = host2, .tags = {"v1"}, .health = second}});
     web.index = agent::CatalogIndex{index};
-    for (auto& instance : web.instances) {
+    for (auto& instance : support::edit(web)) {
         agent::Check check;
         check.definition.id = "service:" + std::string(instance.record.id());
         check.definition.name = "Service 'web' check";

@@ -37,7 +37,7 @@ protected:
     with_ids(const agent::catalog::ServiceView& service, const std::vector<std::string>& ids) {
         auto view = service;
         for (std::size_t i = 0; i < ids.size(); ++i)
-            support::change_record(view.instances.at(i),
+            support::change_record(support::edit(view)->at(i),
                                    [&](auto& record) { record.service.id = ids[i]; });
         return std::make_shared<const agent::catalog::ServiceView>(std::move(view));
     }

@@ -34,7 +34,7 @@ TEST_F(NameRecordsTest, have_the_node_the_address_or_the_hostname_as_srv_target)
     const auto unknown = make_node("late", "10.0.0.7");
     auto late = make_service("late", {{unknown}});
     agent::catalog::ServiceView without_node = *late;
-    without_node.instances[0].node = nullptr;
+    support::edit(without_node)->at(0).node = nullptr;
     face.publish(
         {make_service(
              "web", {{host1}, {host1, "10.0.0.1"}, {host1, "fd00::9"}, {host1, "db.example.com"}}),

@@ -168,7 +168,7 @@ TEST_F(QueryNaming, lets_the_query_decide_which_checks_count) {
     auto web = *make_service("web",
                              {{.node = host1, .address = "10.0.0.3", .health = Health::critical},
                               {.node = host1, .address = "10.0.0.4", .draining = true}});
-    support::change_record(web.instances[0], [](auto& record) {
+    support::change_record(support::edit(web)->at(0), [](auto& record) {
         agent::Check slow;
         slow.definition.id = "slow";
         record.checks.push_back(slow);

@@ -122,7 +122,7 @@ TEST(CatalogApi, wakes_a_watch_of_a_node_only_when_something_on_it_changes) {
     auto publication = web_publication(11, agent::Health::critical);
     publication.nodes.clear();
     auto web = *publication.services.front().after;
-    web.instances[0].modify_index = agent::CatalogIndex{10};
+    support::edit(web)->at(0).modify_index = agent::CatalogIndex{10};
     publication.services = {{.after = std::make_shared<const agent::catalog::ServiceView>(web)}};
     face.publish(std::move(publication));
 

@@ -56,7 +56,7 @@ TEST_F(PageCommon, says_nothing_of_a_single_instance_or_without_healthy_ones) {
 TEST_F(PageCommon, counts_as_steady_what_has_not_changed_on_the_time_axis) {
     auto service = *support::make_service(
         "web", {{.node = a, .health = failed}, {.node = b, .health = failed}});
-    service.instances.back().since_ms = 1000;
+    support::edit(service)->back().since_ms = 1000;
     Census census(1000);
     for (const auto& instance : service.instances) census.add(instance);
 

@@ -16,7 +16,7 @@ using agent::catalog::ServiceView;
 ListCache::View service_of_size(const std::string& name, std::size_t count) {
     auto view = *support::make_service(
         name, std::vector<support::Instance>(count, {support::make_node("host1", "10.0.0.1")}));
-    std::ranges::sort(view.instances, agent::catalog::in_order);
+    view.instances = agent::catalog::Instances().changed({}, view.instances.to_vector());
     return std::make_shared<const ServiceView>(std::move(view));
 }
 
@@ -34,7 +34,7 @@ std::string written_anew(const ListCache::Instances& instances, ListForm form) {
 
 ListCache::View changed_at_random(const ListCache::View& before, std::minstd_rand& random) {
     auto view = *before;
-    auto& instances = view.instances;
+    auto instances = view.instances.to_vector();
     const auto place = static_cast<std::ptrdiff_t>(random() % instances.size());
     auto& one = instances[static_cast<std::size_t>(place)];
     const auto number = random();
@@ -61,6 +61,7 @@ ListCache::View changed_at_random(const ListCache::View& before, std::minstd_ran
             if (instances.size() > 1) instances.erase(instances.begin() + place);
     }
     std::ranges::sort(instances, agent::catalog::in_order);
+    view.instances = std::move(instances);
     return std::make_shared<const ServiceView>(std::move(view));
 }
 
@@ -84,7 +85,7 @@ TEST(ListCache, a_change_writes_one_instance_and_ends_the_lists_of_its_service) 
     const auto before = service_of_size("web", 20);
     const auto list = cache.make(before, ListForm::health, all_instances(before), "all");
     auto changed = *before;
-    changed.instances[5].modify_index = agent::CatalogIndex{99};
+    support::edit(changed)->at(5).modify_index = agent::CatalogIndex{99};
     const auto after = std::make_shared<const ServiceView>(std::move(changed));
 
     EXPECT_EQ(cache.find(before, "all"), list);

@@ -1,5 +1,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 
+#include "tests/support/publications.hpp"
+
 #include <gtest/gtest.h>
 
 namespace agent::catalog {
@@ -15,7 +17,7 @@ service(const std::string& name, std::uint64_t index, const std::vector<std::str
         record.service.name = name;
         record.service.id = id;
         record.node = "host1";
-        view->instances.push_back({.record = PackedRecord(record)});
+        support::edit(*view)->push_back({.record = PackedRecord(record)});
     }
     return view;
 }

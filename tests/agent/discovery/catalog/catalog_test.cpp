@@ -231,7 +231,7 @@ TEST_F(CatalogTest, tells_at_once_of_all_that_a_session_takes_along) {
     ASSERT_TRUE(reached());
 
     EXPECT_EQ(catalog_->find_node("host1"), nullptr);
-    EXPECT_EQ(catalog_->find_service("web")->instances.at(0).hold, Hold::last);
+    EXPECT_EQ(catalog_->find_service("web")->instances[0].hold, Hold::last);
     for (const auto& publication : publications_)
         EXPECT_EQ(publication->nodes.empty(), publication->services.empty());
 }

@@ -1,8 +1,11 @@
 #include "agent/discovery/catalog/catalog_tree.hpp"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -51,7 +54,7 @@ TEST_F(CatalogTreeTest, publishes_as_one_step_what_was_told_since_the_last) {
     ASSERT_EQ(last->nodes.size(), 1U);
     EXPECT_EQ(last->nodes[0].before->record.name, "host1");
     EXPECT_EQ(last->nodes[0].after, nullptr);
-    EXPECT_EQ(last->services.at(0).after->instances.at(0).node, nullptr);
+    EXPECT_EQ(last->services.at(0).after->instances[0].node, nullptr);
 }
 
 TEST_F(CatalogTreeTest, publishes_each_change_with_the_view_before_it) {
@@ -66,7 +69,7 @@ TEST_F(CatalogTreeTest, publishes_each_change_with_the_view_before_it) {
     settle();
     const auto second = last->services.at(0);
     EXPECT_EQ(second.before, first.after) << "though it was gone in between";
-    EXPECT_EQ(second.after->instances.at(0).record.id(), "b");
+    EXPECT_EQ(second.after->instances[0].record.id(), "b");
 
     tree.removed_below_services("/services/web", next());
     settle();
@@ -112,7 +115,7 @@ TEST_F(CatalogTreeTest, drains_what_no_agent_has_registered) {
     put("/services/db/1@rack", R"({"name":"db","serviceId":"1","node":"rack","external":true})");
     settle();
     const auto is_draining = [&](const char* service) {
-        return tree.find_service(service)->instances.at(0).draining;
+        return tree.find_service(service)->instances[0].draining;
     };
     EXPECT_FALSE(is_draining("web"));
 
@@ -121,8 +124,8 @@ TEST_F(CatalogTreeTest, drains_what_no_agent_has_registered) {
     put("/roster/drained/rack", R"({"host":{"reason":"x"}})");
     settle();
     EXPECT_TRUE(is_draining("web"));
-    EXPECT_EQ(tree.find_service("web")->instances.at(0).since_ms, 5000);
-    EXPECT_FALSE(tree.find_service("web")->instances.at(1).draining);
+    EXPECT_EQ(tree.find_service("web")->instances[0].since_ms, 5000);
+    EXPECT_FALSE(tree.find_service("web")->instances[1].draining);
     EXPECT_TRUE(is_draining("db"));
 
     tree.removed_drained("/roster/drained/10.0.0.1", next());
@@ -161,7 +164,7 @@ TEST_F(CatalogTreeTest, says_nothing_of_what_came_and_went_between_two_publicati
 
 TEST_F(CatalogTreeTest, knows_since_when_an_instance_is_in_its_state) {
     const std::string path = "/services/web/a@host1";
-    const auto since = [&] { return last->services.at(0).after->instances.at(0).since_ms; };
+    const auto since = [&] { return last->services.at(0).after->instances[0].since_ms; };
     now_ms = 1000;
     put(path, R"({"name":"web","serviceId":"a","node":"host1"})");
     settle();
@@ -194,7 +197,7 @@ TEST_F(CatalogTreeTest, an_instance_starts_until_its_checks_have_passed) {
         check.definition.kind = CheckKind::tcp;
         put("/services/web/web@host1", encode(record));
         settle();
-        return tree.find_service("web")->instances.at(0).is_starting;
+        return tree.find_service("web")->instances[0].is_starting;
     };
 
     EXPECT_TRUE(is_starting_with({}));
@@ -221,7 +224,7 @@ TEST_F(CatalogTreeTest, a_unit_that_fails_again_and_again_does_not_count_as_star
         }
         put("/services/web/web@host1", encode(record));
         settle();
-        return tree.find_service("web")->instances.at(0).is_starting;
+        return tree.find_service("web")->instances[0].is_starting;
     };
 
     EXPECT_TRUE(is_starting_with(""));
@@ -238,7 +241,7 @@ protected:
         put("/services/web/a@host1", R"({"name":"web","serviceId":"a","node":"host1","port":80})");
         settle();
     }
-    const std::vector<InstanceView>& instances() { return tree.find_service("web")->instances; }
+    const Instances& instances() { return tree.find_service("web")->instances; }
     void lose_host() {
         tree.removed_node("/roster/nodes/host1", next());
         tree.removed_below_services("/services/web/a@host1", next());
@@ -310,7 +313,7 @@ TEST_F(LostHost, is_judged_anew_after_a_restart) {
     for (const auto age : {std::chrono::minutes(1), std::chrono::minutes(11)}) {
         CatalogTree next_tree;
         next_tree.restore(saved, std::chrono::milliseconds(age).count());
-        EXPECT_EQ(next_tree.find_service("web")->instances.at(0).hold, Hold::none);
+        EXPECT_EQ(next_tree.find_service("web")->instances[0].hold, Hold::none);
 
         next_tree.settled(next(), coord::Zxid{zxid}, true, now);
 
@@ -331,9 +334,9 @@ TEST_F(CatalogTreeTest, has_the_servers_of_the_core_as_instances_of_consul) {
     put("/roster/nodes/host1",
         R"({"name":"host1","address":"10.0.0.1","raftAddress":"10.0.0.1:2888"})");
     ASSERT_EQ(servers().size(), 1U);
-    EXPECT_EQ(servers().at(0).address(), "10.0.0.1");
-    EXPECT_EQ(servers().at(0).record.port(), 2888);
-    EXPECT_EQ(servers().at(0).health, Health::passing);
+    EXPECT_EQ(servers()[0].address(), "10.0.0.1");
+    EXPECT_EQ(servers()[0].record.port(), 2888);
+    EXPECT_EQ(servers()[0].health, Health::passing);
 
     put("/services/consul/consul@host1",
         R"({"name":"consul","serviceId":"consul","node":"host1"})");
@@ -391,7 +394,7 @@ TEST_F(RestoredCatalog, is_known_but_stale_until_it_is_confirmed) {
     EXPECT_EQ(restored->age, std::chrono::seconds(60));
     EXPECT_EQ(restored->index, tree.index());
     ASSERT_EQ(restored->services.size(), 2U);
-    EXPECT_EQ(next_tree.find_service("web")->instances.at(1).address(), "10.0.0.2");
+    EXPECT_EQ(next_tree.find_service("web")->instances[1].address(), "10.0.0.2");
 
     next_tree.set_connected(true);
     EXPECT_FALSE(last->connected);
@@ -434,6 +437,67 @@ TEST_F(RestoredCatalog, of_another_ensemble_does_not_keep_its_index) {
 
     EXPECT_EQ(last->index, CatalogIndex{2});
     EXPECT_EQ(next_tree.find_service("web")->index, CatalogIndex{2});
+}
+
+// Usual names, escaped ones, Curator's, nodes, and a list that registered instances overrule.
+std::pair<std::string, std::string> random_znode(std::minstd_rand& random) {
+    const auto id = random() % 40;
+    const auto host = id % 7;
+    const auto port = 80 + random() % 3;
+    const auto instance = [&](const std::string& name) {
+        return fmt::format(
+            R"({{"name":"web","serviceId":"{}","node":"host{}","port":{}}})", name, host, port);
+    };
+    switch (random() % 8) {
+        case 0:
+            return {fmt::format("/roster/nodes/host{}", host),
+                    fmt::format(R"({{"name":"host{}","address":"10.0.0.{}"}})", host, port)};
+        case 1: return {"/services/web", fmt::format("10.0.0.80:{},10.9.9.9:{}", port, id + 1)};
+        case 2:
+            return {fmt::format("/services/web/a%2F{}@host{}", id, host),
+                    instance(fmt::format("a/{}", id))};
+        case 3: return {fmt::format("/services/web/uuid-{}", id), instance(std::to_string(port))};
+        default:
+            return {fmt::format("/services/web/{}@host{}", id, host), instance(std::to_string(id))};
+    }
+}
+
+std::vector<std::string> lines_of(const CatalogTree& tree) {
+    std::vector<std::string> lines;
+    for (const auto& one : instances_of(tree.find_service("web").get()))
+        lines.push_back(fmt::format("{} {} {}:{} {}",
+                                    one.record.znode(),
+                                    one.record.id(),
+                                    one.address(),
+                                    one.record.port(),
+                                    static_cast<std::uint64_t>(one.modify_index)));
+    return lines;
+}
+
+TEST(CatalogTree, has_after_any_changes_what_a_first_read_finds) {
+    const CatalogOptions options{.guard = {.hold_max = {}}};
+    const auto put = [](CatalogTree& tree, const coord::CachedZnode& znode) {
+        znode.path.starts_with(nodes_root) ? tree.put_node(znode) : tree.put_below_services(znode);
+    };
+    std::minstd_rand random(1);
+    CatalogTree tree(options);
+    std::map<std::string, coord::CachedZnode> znodes;
+    for (std::int64_t step = 1; step <= 1500; ++step) {
+        const coord::Zxid zxid{step};
+        const auto [path, data] = random_znode(random);
+        if (random() % 4 != 0 || path == "/services/web") {
+            put(tree, znodes[path] = {path, data, {.czxid = zxid, .mzxid = zxid}});
+        } else if (znodes.erase(path) > 0) {
+            path.starts_with(nodes_root) ? tree.removed_node(path, zxid)
+                                         : tree.removed_below_services(path, zxid);
+        }
+        if (random() % 5 != 0) continue;
+        CatalogTree anew(options);
+        for (const auto& [name, znode] : znodes) put(anew, znode);
+        for (auto* one : {&tree, &anew}) one->settled(zxid, zxid, true, {});
+        ASSERT_EQ(lines_of(tree), lines_of(anew)) << "step " << step;
+    }
+    EXPECT_GT(lines_of(tree).size(), 60U);
 }
 
 }  // namespace

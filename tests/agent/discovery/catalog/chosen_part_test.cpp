@@ -93,7 +93,7 @@ TEST_F(ChosenPartTest, publishes_a_service_only_with_all_instances_and_their_nod
     settle();
     ASSERT_EQ(last->services.size(), 1U) << "a node that was wanted later does not delay it";
     EXPECT_EQ(last->services[0].before, nullptr);
-    EXPECT_EQ(last->services[0].after->instances.at(1).address(), "10.0.0.1");
+    EXPECT_EQ(last->services[0].after->instances[1].address(), "10.0.0.1");
 }
 
 TEST_F(ChosenPartTest, gives_up_a_service_with_its_nodes_and_the_guard_holds_nothing) {
@@ -117,7 +117,7 @@ TEST_F(ChosenPartTest, keeps_a_removed_service_while_the_guard_holds_its_instanc
     tree.removed_below_services("/services/db", {});
     part.named("db", false);
     settle();
-    EXPECT_EQ(tree.find_service("db")->instances.at(0).hold, Hold::last);
+    EXPECT_EQ(tree.find_service("db")->instances[0].hold, Hold::last);
     EXPECT_THAT(services, ElementsAre("db"));
 
     tree.guard().release("host1");

@@ -22,7 +22,7 @@ protected:
     static InstanceView instance(int host, std::uint16_t port = 80) {
         const auto number = std::to_string(host);
         const auto node = support::make_node("host" + number, "10.0.0." + number);
-        auto view = support::make_service("web", {{.node = node, .port = port}})->instances.at(0);
+        auto view = support::make_service("web", {{.node = node, .port = port}})->instances[0];
         support::change_record(view, [&](auto& record) { record.service.id = "web-" + number; });
         return view;
     }
@@ -33,7 +33,8 @@ protected:
     }
     // The answered instances when these are left.
     Names apply(std::vector<InstanceView> living, std::vector<InstanceView> lost = {}) {
-        guard.apply("web", living, std::move(lost), now);
+        const auto held = guard.apply("web", living, {}, std::move(lost), now);
+        living.insert(living.end(), held.begin(), held.end());
         Names names;
         for (const auto& one : living)
             names.push_back((one.hold == Hold::none ? "" : "held ") + std::string(one.record.id()));
@@ -135,7 +136,7 @@ TEST_F(GuardTest, forgets_what_is_registered_again_or_has_a_successor) {
     const auto node = support::make_node("host9", "10.0.0.2");
     const auto successor = support::make_service("new", {{.node = node, .port = 80}});
 
-    EXPECT_EQ(apply({instance(1), successor->instances.at(0)}),
+    EXPECT_EQ(apply({instance(1), successor->instances[0]}),
               (Names{"web-1", "new-1", "held web-3"}));
     EXPECT_EQ(apply({}), Names{"held web-3"}) << "the others are deregistered";
 }
@@ -156,11 +157,8 @@ TEST_F(GuardTest, probes_each_instance_once_at_a_time) {
 
 TEST_F(GuardTest, can_be_switched_off) {
     Guard off({.hold_max = 0ms});
-    std::vector<InstanceView> living;
 
-    off.apply("web", living, instances(1, 3), now);
-
-    EXPECT_TRUE(living.empty());
+    EXPECT_TRUE(off.apply("web", {}, {}, instances(1, 3), now).empty());
     EXPECT_TRUE(off.is_idle());
 }
 

@@ -46,8 +46,9 @@ TEST(SavedCatalog, is_read_back_as_it_was) {
 TEST(SavedCatalog, has_no_field_that_the_last_release_cannot_read) {
     auto catalog = small_catalog();
     auto web = *catalog.services.back();
-    support::change_record(web.instances.front(), [](auto& record) { record.service.expect = 3; });
-    support::change_record(web.instances.back(),
+    support::change_record(support::edit(web)->front(),
+                           [](auto& record) { record.service.expect = 3; });
+    support::change_record(support::edit(web)->back(),
                            [](auto& record) { record.service.ephemeral = true; });
     catalog.services.back() = std::make_shared<const ServiceView>(web);
 
@@ -58,7 +59,7 @@ TEST(SavedCatalog, has_no_author_of_a_drain) {
     const auto encode_with = [](const std::string& by) {
         auto catalog = small_catalog();
         auto web = *catalog.services.back();
-        support::change_record(web.instances.front(),
+        support::change_record(support::edit(web)->front(),
                                [&](auto& record) { record.drain = Drain{.reason = "", .by = by}; });
         catalog.services.back() = std::make_shared<const ServiceView>(web);
         return encode(catalog);

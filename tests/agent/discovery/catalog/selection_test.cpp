@@ -99,10 +99,11 @@ TEST(Explain, names_the_check_or_the_reason) {
     check.definition.id = "tcp";
     check.definition.service_id = "web-1";
     check.status = {Health::critical, "connection refused\nat last"};
-    support::change_record(service.instances[0], [&](auto& record) { record.checks = {check}; });
-    support::change_record(service.instances[1],
+    support::change_record(support::edit(service)->at(0),
+                           [&](auto& record) { record.checks = {check}; });
+    support::change_record(support::edit(service)->at(1),
                            [](auto& record) { record.drain = Drain{"kernel"}; });
-    service.instances[1].draining = true;
+    support::edit(service)->at(1).draining = true;
 
     const auto choices = select(service, {});
 

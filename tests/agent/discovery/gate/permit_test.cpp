@@ -27,7 +27,7 @@ TEST(Permit, a_turn_of_the_earlier_release_is_a_permit) {
 
     ASSERT_EQ(held.permits.size(), 1U);
     EXPECT_EQ(held.permits[0].work, Work::repair);
-    EXPECT_EQ(held.permits[0].instances.at(0).service, "web");
+    EXPECT_EQ(held.permits[0].instances[0].service, "web");
 }
 
 TEST(Permit, what_is_malformed_or_too_much_is_refused) {

@@ -102,7 +102,7 @@ TEST_F(RegistrarRestartTest, restarted_without_its_session_takes_over_the_znodes
     EXPECT_EQ(znode->stat.ephemeral_owner, agent.client().session().id);
     ASSERT_TRUE(run_until(io, [&] {
         const auto web = witness.catalog().find_service("web");
-        return web && web->instances.at(0).create_index == to_index(znode->stat.czxid);
+        return web && web->instances[0].create_index == to_index(znode->stat.czxid);
     }));
     for (const auto& publication : witness.publications()) {
         for (const auto& web : publication->services) {

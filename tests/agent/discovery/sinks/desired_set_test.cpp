@@ -40,8 +40,8 @@ TEST(DesiredSet, instances_of_other_zones_stand_by) {
     sink.zone = "b";
     const auto desired = agent::sinks::desire(*web, sink);
 
-    EXPECT_TRUE(desired.instances.at(0).backup);
-    EXPECT_FALSE(desired.instances.at(1).backup);
+    EXPECT_TRUE(desired.instances[0].backup);
+    EXPECT_FALSE(desired.instances[1].backup);
 }
 
 TEST(DesiredSet, what_balancers_cannot_take_is_left_out_and_counted) {
@@ -51,7 +51,7 @@ TEST(DesiredSet, what_balancers_cannot_take_is_left_out_and_counted) {
                                        {.node = host1, .address = "fe80::1%eth0"},
                                        {.node = host1, .port = 0},
                                        {.node = host1}});
-    support::change_record(web.instances[4],
+    support::change_record(support::edit(web)->at(4),
                            [](auto& record) { record.service.id = std::string(1'000, 'x'); });
     const auto sink = support::make_sink("edge", {"*"});
 

@@ -160,7 +160,7 @@ TEST_F(FollowerTest, the_oldest_spelling_names_a_service_after_a_start) {
     auto step = support::publication(1);
     for (const auto* name : {"API-a", "Api-a", "api-a"}) {
         auto view = *support::make_service(name, {{.node = host_}});
-        support::change_record(view.instances.at(0), [](auto& record) {
+        support::change_record(support::edit(view)->at(0), [](auto& record) {
             record.registered_ms = record.service.name == "Api-a" ? 1 : 2;
         });
         step.services.push_back({.after = std::make_shared<const decltype(view)>(view)});

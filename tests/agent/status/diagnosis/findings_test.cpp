@@ -26,14 +26,14 @@ protected:
     void fail_web() {
         auto service =
             *support::make_service("web", {{.node = nodes[0], .health = Health::critical}});
-        support::change_record(service.instances[0], [](auto& record) {
+        support::change_record(support::edit(service)->at(0), [](auto& record) {
             Check check;
             check.definition.id = "http";
             check.definition.service_id = "web-1";
             check.status.output = "HTTP 500";
             record.checks = {check};
         });
-        service.instances[0].since_ms = today_ms - 5;
+        support::edit(service)->at(0).since_ms = today_ms - 5;
         web = std::make_shared<const catalog::ServiceView>(std::move(service));
         ill.publish(support::changed_services({{nullptr, web}}));
     }

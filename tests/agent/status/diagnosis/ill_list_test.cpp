@@ -15,7 +15,7 @@ const auto other_host = support::make_node("host2", "10.0.0.2");
 std::shared_ptr<const catalog::ServiceView> make_failing(const std::vector<Instance>& instances,
                                                          const std::string& output) {
     auto service = *support::make_service("web", instances);
-    for (auto& instance : service.instances) {
+    for (auto& instance : support::edit(service)) {
         if (instance.health != Health::critical) continue;
         support::change_record(instance, [&](auto& record) {
             Check check;

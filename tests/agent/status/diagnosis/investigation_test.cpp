@@ -19,7 +19,7 @@ protected:
         bulletins.start();
         client.start();
         auto service = *support::make_service("web", {{.node = host2, .health = Health::critical}});
-        support::change_record(service.instances[0], [](auto& record) {
+        support::change_record(support::edit(service)->at(0), [](auto& record) {
             Check check;
             check.definition.id = "http";
             check.status.output = "timed out";

@@ -77,7 +77,7 @@ TEST(Witness, reports_what_it_sees_of_its_own_host) {
     const auto host = support::make_node("host1", "127.0.0.1");
     auto service =
         *support::make_service("web", {{.node = host, .port = port, .health = Health::critical}});
-    support::change_record(service.instances[0], [](auto& record) {
+    support::change_record(support::edit(service)->at(0), [](auto& record) {
         Check check;
         check.status.output = "timed out";
         record.checks = {check};
@@ -100,7 +100,7 @@ TEST(Witness, reports_what_it_sees_of_its_own_host) {
     EXPECT_EQ(report->saw, std::vector{expected});
 
     process = Process::ended;
-    support::change_record(service.instances[0],
+    support::change_record(support::edit(service)->at(0),
                            [](auto& record) { record.checks[0].status.output = "refused"; });
     step.services = {
         {step.services[0].after, std::make_shared<const catalog::ServiceView>(service)}};

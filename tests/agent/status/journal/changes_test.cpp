@@ -253,8 +253,8 @@ TEST_F(ChangesTest, notes_the_instances_of_a_service_that_goes_as_a_whole) {
     publish({instance("a", host1_)}, {host1_});
     Publication last;
     last.synced = true;
-    last.services = {{.before = std::make_shared<ServiceView>(
-                          ServiceView{"web", CatalogIndex{1}, {instance("a", host1_)}})}};
+    last.services = {{.before = std::make_shared<ServiceView>(ServiceView{
+                          "web", CatalogIndex{1}, std::vector{instance("a", host1_)}})}};
 
     take(last);
 
@@ -315,10 +315,10 @@ TEST_F(ChangesTest, notes_hosts_that_come_go_and_are_drained) {
 }
 
 TEST_F(ChangesTest, says_what_happened_while_the_agent_was_away) {
-    const auto saved = std::make_shared<ServiceView>(
-        ServiceView{"web", CatalogIndex{1}, {instance("a", host1_), instance("b", host1_)}});
-    const auto now = std::make_shared<ServiceView>(
-        ServiceView{"web", CatalogIndex{9}, {failing(instance("b", host1_), "refused")}});
+    const auto saved = std::make_shared<ServiceView>(ServiceView{
+        "web", CatalogIndex{1}, std::vector{instance("a", host1_), instance("b", host1_)}});
+    const auto now = std::make_shared<ServiceView>(ServiceView{
+        "web", CatalogIndex{9}, std::vector{failing(instance("b", host1_), "refused")}});
     Publication first;
     first.synced = first.connected = true;
     first.services = {{.before = saved, .after = now}};

@@ -31,9 +31,9 @@ protected:
     // The first instance starts.
     [[nodiscard]] catalog::ServiceView starting(const Check& check) const {
         auto service = *support::make_service("web", {failing, good});
-        support::change_record(service.instances[0],
+        support::change_record(support::edit(service)->at(0),
                                [&](auto& record) { record.checks = {check}; });
-        service.instances[0].is_starting = true;
+        support::edit(service)->at(0).is_starting = true;
         return service;
     }
 
@@ -87,7 +87,7 @@ TEST_F(ExcuseTest, the_lease_of_a_restart_is_not_shown_as_its_end) {
 
 TEST_F(ExcuseTest, a_drain_is_listed_with_its_author_beside_a_fault) {
     auto web = *support::make_service("web", {failing, {.node = host, .draining = true}, good});
-    support::change_record(web.instances[1],
+    support::change_record(support::edit(web)->at(1),
                            [](auto& record) { record.drain = Drain{.reason = "", .by = "ann"}; });
     show(web);
 

@@ -1,5 +1,7 @@
 #include "agent/status/overview/host_sightings.hpp"
 
+#include "tests/support/publications.hpp"
+
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -28,7 +30,7 @@ Service service(const std::string& name, const Names& nodes) {
         record.service.name = name;
         record.service.id = name;
         record.node = on;
-        view.instances.push_back({PackedRecord(record)});
+        support::edit(view)->push_back({PackedRecord(record)});
     }
     return std::make_shared<const catalog::ServiceView>(view);
 }

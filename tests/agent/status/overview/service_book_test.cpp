@@ -25,7 +25,7 @@ protected:
             one.service.expect = on.expect;
             one.service.ephemeral = on.ephemeral;
             one.registered_ms = now_ms;
-            view->instances.push_back(
+            support::edit(*view)->push_back(
                 {.record = PackedRecord(one), .health = on.health, .since_ms = now_ms});
         }
         wait({});

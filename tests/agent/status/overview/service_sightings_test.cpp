@@ -20,7 +20,7 @@ protected:
     template <class Edit>
     [[nodiscard]] std::shared_ptr<const catalog::ServiceView> web(Edit edit) const {
         auto view = *support::make_service("web", {{.node = host}});
-        support::change_record(view.instances.front(), [&](auto& record) {
+        support::change_record(support::edit(view)->front(), [&](auto& record) {
             record.registered_ms = 500;
             edit(record);
         });

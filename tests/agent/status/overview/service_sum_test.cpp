@@ -53,9 +53,9 @@ TEST(ServiceSum, all_serve_if_none_is_healthy_and_they_ask_for_that) {
 
 TEST(ServiceSum, names_the_worst_instance_that_failed_first) {
     auto service = *support::make_service("web", {warning, failing, failing});
-    service.instances[0].since_ms = 1;
-    service.instances[1].since_ms = 9;
-    service.instances[2].since_ms = 5;
+    support::edit(service)->at(0).since_ms = 1;
+    support::edit(service)->at(1).since_ms = 9;
+    support::edit(service)->at(2).since_ms = 5;
 
     const auto worst = sum_up(service, {}).worst;
 
