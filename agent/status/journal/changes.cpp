@@ -5,6 +5,7 @@
 #include "agent/discovery/catalog/selection.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace agent::journal {
@@ -93,19 +94,11 @@ std::string ended_session(std::string_view host) {
     return std::string("the session of node ").append(host).append(" ended");
 }
 
-bool has_gone(std::string_view host, const Publication& publication) {
-    const auto& nodes = publication.nodes;
-    return std::any_of(nodes.begin(), nodes.end(), [&](const auto& change) {
-        return !change.after && change.before->record.name == host;
-    });
-}
-
 // A node and its instances disappear together, but may be published one after the other.
-std::string why_gone(const InstanceView& instance, const Publication& publication) {
+std::string why_gone(const InstanceView& instance, const std::set<std::string_view>& gone_hosts) {
     const auto host = instance.record.node();
     const bool is_alone = !instance.node && !instance.record.external();
-    return is_alone || has_gone(host, publication) ? ended_session(host)
-                                                   : std::string(deregistered);
+    return is_alone || gone_hosts.contains(host) ? ended_session(host) : std::string(deregistered);
 }
 
 std::string why_registered(const InstanceView& instance) {
@@ -187,6 +180,7 @@ struct Changes::Step {
     std::int64_t now_ms;
     bool is_away;
     GoneVersions& gone_versions;
+    std::set<std::string_view> gone_hosts = {};
     std::vector<Entry> entries = {};
     std::size_t left_out = 0;
 
@@ -220,6 +214,7 @@ struct Changes::Step {
         const auto& [before, after] = node;
         Entry entry{.kind = Subject::host, .host = node.either().record.name};
         if (!after) {
+            gone_hosts.insert(before->record.name);
             entry.time_ms = now_ms;
             entry.origin = number(before->create_index);
             entry.index = removed_at(number(publication.index));
@@ -254,21 +249,14 @@ struct Changes::Step {
         add(std::move(entry));
     }
 
-    // Both lists are sorted, so one pass is enough.
     void compare(const ServiceView* before, const ServiceView& after) {
-        const auto& old = catalog::instances_of(before);
-        auto was = old.begin();
-        auto is = after.instances.begin();
-        while (was != old.end() || is != after.instances.end()) {
-            const bool is_new =
-                was == old.end() || (is != after.instances.end() && in_order(*is, *was));
-            const bool is_gone = !is_new && (is == after.instances.end() || in_order(*was, *is));
-            if (is_new)
-                note_new(after, *is++);
-            else if (is_gone)
-                note_gone(after, *was++);
+        for (const auto& [was, is] : catalog::changed_instances(before, &after)) {
+            if (was == nullptr)
+                note_new(after, *is);
+            else if (is == nullptr)
+                note_gone(after, *was);
             else
-                compare(after, *was++, *is++);
+                compare(after, *was, *is);
         }
     }
     void note_new(const ServiceView& service, const InstanceView& instance) {
@@ -290,7 +278,7 @@ struct Changes::Step {
         entry.index = removed_at(number(service.index));
         entry.origin = number(instance.create_index);
         entry.from = state_of(instance);
-        entry.why = was_held ? "" : why_gone(instance, publication);
+        entry.why = was_held ? "" : why_gone(instance, gone_hosts);
         entry.at = place_of(instance);
         if (!was_held) remember_version(entry, instance);
         add(std::move(entry));
@@ -311,12 +299,14 @@ struct Changes::Step {
     }
     void
     compare(const ServiceView& service, const InstanceView& before, const InstanceView& after) {
-        if (state_of(before) != state_of(after)) {
+        const auto from = state_of(before);
+        const auto to = state_of(after);
+        if (from != to) {
             auto entry = about(service, after, new_state);
             entry.time_ms = after.since_ms;
             entry.index = changed_at(before, after);
-            entry.from = state_of(before);
-            entry.to = state_of(after);
+            entry.from = from;
+            entry.to = to;
             entry.why = why_state(before, after);
             add(std::move(entry));
         }
@@ -354,10 +344,12 @@ std::vector<Entry> Changes::of(const catalog::Publication& publication, std::int
     return std::move(step.entries);
 }
 
+bool is_deregistration(const Entry& entry) {
+    return entry.kind == Subject::instance && entry.what == gone && entry.why == deregistered;
+}
+
 void blame_session(Entry& entry, std::string_view host) {
-    if (entry.kind == Subject::instance && entry.what == gone && entry.why == deregistered &&
-        entry.host == host)
-        entry.why = ended_session(host);
+    if (is_deregistration(entry) && entry.host == host) entry.why = ended_session(host);
 }
 
 }  // namespace agent::journal

@@ -39,6 +39,7 @@ private:
     GoneVersions gone_versions_;
 };
 
+bool is_deregistration(const Entry& entry);
 // Corrects an entry that says that an instance of this host was deregistered: its session ended, as
 // the next publication shows.
 void blame_session(Entry& entry, std::string_view host);

@@ -81,10 +81,15 @@ void Journal::publish(const catalog::Publication& publication) {
 
 void Journal::add(std::vector<Entry> entries) {
     if (!is_loaded_) return keep_early(early_, std::move(entries));
+    if (entries.empty()) return;
+    // Under load, the pause would leave no room for them.
+    const bool is_filling = unwritten_ >= options_.unwritten_max / 2 && stopped_.value() == 0;
+    if (is_filling && timer_.cancel() > 0) write();
     auto news = std::make_shared<News>();
     for (auto& entry : entries) {
         if (!keep(entry)) continue;
         ++unwritten_;
+        if (is_deregistration(entry) && !options_.folder.empty()) deregistering_.insert(entry.host);
         news->entries.push_back(std::move(entry));
     }
     if (news->entries.empty()) return;
@@ -140,7 +145,7 @@ void Journal::forget_oldest() {
 
 void Journal::blame(const catalog::Publication& publication) {
     for (const auto& node : publication.nodes) {
-        if (node.after) continue;
+        if (node.after || deregistering_.erase(node.before->record.name) == 0) continue;
         const auto still_here = static_cast<std::ptrdiff_t>(unwritten_ - in_flight_);
         for (auto entry = recent_.end() - still_here; entry != recent_.end(); ++entry)
             blame_session(*entry, node.before->record.name);
@@ -163,6 +168,7 @@ void Journal::write() {
     const auto waiting = static_cast<std::ptrdiff_t>(unwritten_ - in_flight_);
     std::vector<Entry> entries(recent_.end() - waiting, recent_.end());
     in_flight_ = unwritten_;
+    deregistering_.clear();
     boost::asio::post(
         disk_,
         [this, entries = std::move(entries), now_ms = options_.clock_ms(), begun_ms = since_ms_] {

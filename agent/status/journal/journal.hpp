@@ -93,10 +93,11 @@ private:
     boost::asio::steady_timer timer_;
 
     std::deque<Entry> recent_;
-    std::unordered_set<std::string> ids_;  // of recent_
-    std::size_t unwritten_ = 0;            // at the end of recent_
-    std::size_t in_flight_ = 0;            // the first of them, on their way to the disk
-    std::vector<Entry> early_;             // before load()
+    std::unordered_set<std::string> ids_;            // of recent_
+    std::size_t unwritten_ = 0;                      // at the end of recent_
+    std::size_t in_flight_ = 0;                      // the first of them, on their way to the disk
+    std::unordered_set<std::string> deregistering_;  // hosts, since the last write
+    std::vector<Entry> early_;                       // before load()
     std::vector<Entry> early_notes_;
     coord::Awaited<bool> loaded_;
     bool is_loaded_ = false;
