@@ -66,6 +66,7 @@ void Observation::stand_for_master() {
 }
 
 void Observation::restore(const catalog::Publication& saved) {
+    ill_.publish(saved);
     if (picture_) picture_->apply(saved);
 }
 

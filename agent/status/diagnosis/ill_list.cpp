@@ -25,11 +25,31 @@ std::string complaint_of(const std::vector<Check>& checks) {
     return {};
 }
 
-bool is_ill(const InstanceView& instance) {
-    return instance.health == Health::critical && instance.record.health() == Health::critical &&
-           !instance.draining && !instance.maintenance && instance.hold == catalog::Hold::none &&
-           instance.node != nullptr && !instance.record.external() &&
-           lasting_health(instance.record.checks()) == Health::critical;
+bool may_be_ill(const InstanceView* instance) {
+    return instance != nullptr && instance->health == Health::critical && !instance->draining &&
+           !instance->maintenance && instance->hold == catalog::Hold::none &&
+           instance->node != nullptr;
+}
+
+std::optional<Illness> find_illness(const InstanceView& instance) {
+    const auto& record = instance.record;
+    if (!may_be_ill(&instance) || record.health() != Health::critical || record.external())
+        return std::nullopt;
+    const auto checks = record.checks();
+    auto complaint = complaint_of(checks);
+    if (complaint.empty() || lasting_health(checks) != Health::critical) return std::nullopt;
+    return Illness{place_of(instance), std::move(complaint), instance.since_ms};
+}
+
+std::optional<Illness> find_illness(const catalog::NodeView& host) {
+    const auto& record = host.record;
+    auto complaint = complaint_of(record.checks);
+    for (const auto condition : {overview::disk_is_full, overview::repair_has_failed}) {
+        const auto found = record.conditions.find(std::string(condition));
+        if (complaint.empty() && found != record.conditions.end()) complaint = found->second;
+    }
+    if (complaint.empty() || record.drain) return std::nullopt;
+    return Illness{{}, std::move(complaint), host.modified_ms};
 }
 
 // FNV-1a, so that agents of all builds agree. The last step spreads names that differ at their end.
@@ -46,62 +66,45 @@ std::uint64_t hash(std::string_view text, std::uint64_t state = 0xcbf29ce4842223
 void IllList::publish(const catalog::Publication& publication) {
     for (const auto& [before, after] : publication.nodes) {
         const auto& name = (after ? after : before)->record.name;
-        ill_.erase({"", "", name});
-        witnesses_.erase(name);
-        if (after && !after->record.external) {
+        const bool has_agent = after && !after->record.external;
+        put({"", "", name}, has_agent ? find_illness(*after) : std::nullopt);
+        if (has_agent)
             hosts_.insert(name);
-            if (!after->record.follows_asked) witnesses_.insert(name);
-            look_at(*after);
-        } else {
+        else
             hosts_.erase(name);
-        }
+        if (has_agent && !after->record.follows_asked)
+            witnesses_.insert(name);
+        else
+            witnesses_.erase(name);
+        ++revision_;
     }
-    for (const auto& [before, after] : publication.services) {
-        const auto& name = (after ? after : before)->name;
-        if (name == servers_service) continue;
-        const auto first = ill_.lower_bound({name});
-        auto last = first;
-        while (last != ill_.end() && last->first.service == name) ++last;
-        ill_.erase(first, last);
-        if (before) remember_gone(*before, after.get());
-        if (after) look_at(*after);
+    for (const auto& service : publication.services)
+        if (service.either().name != servers_service) look_at(service);
+    while (ill_.size() < ill_max && !waiting_.empty())
+        ill_.insert(waiting_.extract(waiting_.begin()));
+}
+
+void IllList::look_at(const catalog::Change<catalog::ServiceView>& service) {
+    for (const auto& change : catalog::changed_instances(service)) {
+        const auto& instance = change.either();
+        if (change.after == nullptr || instance.hold != catalog::Hold::none) remember(instance);
+        if (!may_be_ill(change.before) && !may_be_ill(change.after)) continue;
+        const auto id = instance.record.id();
+        const auto host = instance.record.node();
+        std::optional<Illness> illness;
+        for (const auto& one : catalog::instances_of(service.after.get()).with_id(host, id))
+            if (auto found = find_illness(one)) illness = std::move(found);
+        put({service.either().name, std::string(id), std::string(host)}, std::move(illness));
     }
 }
 
-void IllList::look_at(const catalog::NodeView& host) {
-    const auto& record = host.record;
-    auto complaint = complaint_of(record.checks);
-    for (const auto condition : {overview::disk_is_full, overview::repair_has_failed}) {
-        const auto found = record.conditions.find(std::string(condition));
-        if (complaint.empty() && found != record.conditions.end()) complaint = found->second;
-    }
-    if (complaint.empty() || record.drain || ill_.size() >= ill_max) return;
-    ill_[{"", "", record.name}] = {{}, std::move(complaint), host.modified_ms};
-}
-
-void IllList::look_at(const catalog::ServiceView& service) {
-    for (const auto& instance : service.instances) {
-        if (instance.hold != catalog::Hold::none) remember(instance);
-        if (ill_.size() >= ill_max || !is_ill(instance)) continue;
-        auto complaint = complaint_of(instance.record.checks());
-        if (complaint.empty()) continue;
-        ill_[{
-            service.name, std::string(instance.record.id()), std::string(instance.record.node())}] =
-            {place_of(instance), std::move(complaint), instance.since_ms};
-    }
-}
-
-// Both lists are in the same order, but for the held instances at the end.
-void IllList::remember_gone(const catalog::ServiceView& before, const catalog::ServiceView* after) {
-    if (after != nullptr && after->instances.size() >= before.instances.size()) return;
-    auto now = after == nullptr ? catalog::Instances::Iterator() : after->instances.begin();
-    for (const auto& instance : before.instances) {
-        if (after != nullptr) {
-            while (now != after->instances.end() && catalog::in_order(*now, instance)) ++now;
-            if (now != after->instances.end() && !catalog::in_order(instance, *now)) continue;
-        }
-        remember(instance);
-    }
+void IllList::put(Patient patient, std::optional<Illness> illness) {
+    waiting_.erase(patient);
+    const bool was_listed = ill_.erase(patient) > 0;
+    const bool is_listed = illness && ill_.size() < ill_max;
+    if (was_listed || is_listed) ++revision_;
+    if (illness && (is_listed || waiting_.size() < waiting_max))
+        (is_listed ? ill_ : waiting_).emplace(std::move(patient), std::move(*illness));
 }
 
 void IllList::remember(const InstanceView& instance) {
@@ -113,6 +116,7 @@ void IllList::remember(const InstanceView& instance) {
     if (std::find(ports.begin(), ports.end(), place) != ports.end()) return;
     if (ports.size() >= ports_max) ports.erase(ports.begin());
     ports.push_back(std::move(place));
+    if (!hosts_.contains(instance.record.node())) ++revision_;
 }
 
 std::vector<net::HostPort> IllList::ports_of_lost(std::string_view host) const {

@@ -6,8 +6,8 @@
 // Thread:  agent.
 // Holds:   an instance is ill if a check of its own fails, unless it is out of service. One whose
 //          check has not run yet is starting. A host is ill if a check of its own fails, or if its
-//          disk is full or a repair has failed. All agents have the same list of the same catalog, with ill_max entries at
-//          most.
+//          disk is full or a repair has failed. The list has ill_max entries at most; further
+//          patients wait for room. Below that, all agents have the same list of the same catalog.
 
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -43,10 +44,14 @@ struct Illness {
 class IllList {
 public:
     static constexpr std::size_t ill_max = 200;
+    static constexpr std::size_t waiting_max = 100'000;
     static constexpr std::size_t ports_max = 3;  // that are remembered of each host
 
+    // It needs every publication, also that of a saved catalog.
     void publish(const catalog::Publication& publication);
 
+    // Grows when the result of another function may have changed.
+    [[nodiscard]] std::uint64_t revision() const { return revision_; }
     [[nodiscard]] const std::map<Patient, Illness>& all() const { return ill_; }
     // Where services of this host were registered when it was lost.
     [[nodiscard]] std::vector<net::HostPort> ports_of_lost(std::string_view host) const;
@@ -56,12 +61,13 @@ public:
     [[nodiscard]] const std::set<std::string, std::less<>>& witnesses() const { return witnesses_; }
 
 private:
-    void look_at(const catalog::ServiceView& service);
-    void look_at(const catalog::NodeView& host);
-    void remember_gone(const catalog::ServiceView& before, const catalog::ServiceView* after);
+    void look_at(const catalog::Change<catalog::ServiceView>& service);
+    void put(Patient patient, std::optional<Illness> illness);
     void remember(const catalog::InstanceView& instance);
 
     std::map<Patient, Illness> ill_;
+    std::map<Patient, Illness> waiting_;
+    std::uint64_t revision_ = 0;
     std::set<std::string, std::less<>> hosts_;
     std::set<std::string, std::less<>> witnesses_;
     std::map<std::string, std::vector<net::HostPort>, std::less<>> gone_;  // by host

@@ -130,8 +130,9 @@ struct Investigation::State : std::enable_shared_from_this<State> {
     std::optional<std::vector<bulletins::Finding>> last;  // as published
     std::optional<bulletins::HostsBulletin> hosts;
     std::vector<bulletins::CoreServer> servers;
-    bool is_in_touch = false;  // with the core, and the catalog is complete
-    bool is_restored = false;  // what an earlier master has found
+    std::uint64_t revision = 0;  // of `ill`
+    bool is_in_touch = false;    // with the core, and the catalog is complete
+    bool is_restored = false;    // what an earlier master has found
     Clock::time_point next_review = never;
     std::optional<Clock::time_point> handed_over;
     boost::asio::steady_timer timer;
@@ -154,7 +155,10 @@ void Investigation::begin(coord::Zxid fence) { state_->begin(fence); }
 void Investigation::end() { state_->end(); }
 
 void Investigation::publish(const catalog::Publication& publication) {
-    state_->is_in_touch = publication.synced && publication.connected;
+    const bool is_in_touch = publication.synced && publication.connected;
+    if (is_in_touch == state_->is_in_touch && state_->ill.revision() == state_->revision) return;
+    state_->is_in_touch = is_in_touch;
+    state_->revision = state_->ill.revision();
     state_->review_soon();
 }
 

@@ -23,7 +23,8 @@ constexpr std::chrono::milliseconds patience{500};
 constexpr std::chrono::milliseconds accepted_within{300};
 constexpr std::chrono::seconds examine_every{10};
 constexpr std::chrono::seconds written_every{1};
-constexpr std::size_t looks_max = 32;  // at a time
+constexpr std::chrono::milliseconds reviewed_every{100};  // at most
+constexpr std::size_t looks_max = 32;                     // at a time
 
 bool is_loopback(const std::string& host) {
     boost::system::error_code is_name;
@@ -86,6 +87,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
           path(std::string(witnesses_root) + "/" + escape_component(options.node)),
           timer(io),
           write_timer(io),
+          review_timer(io),
           writer(
               io, client, {}, [this](const auto&) { return report(); }, [](const auto&) {}) {
         writer.restored(path);
@@ -109,8 +111,21 @@ struct Witness::State : std::enable_shared_from_this<State> {
         });
     }
 
+    void review_soon() {
+        if (is_reviewing_soon) return;
+        if (Clock::now() >= reviewed + reviewed_every) return review();
+        is_reviewing_soon = true;
+        review_timer.expires_at(reviewed + reviewed_every);
+        review_timer.async_wait([self = shared_from_this()](const auto& cancelled) {
+            if (cancelled || self->is_stopped) return;
+            self->is_reviewing_soon = false;
+            self->review();
+        });
+    }
+
     // Begins to look at new patients, and forgets those that are well.
     void review() {
+        reviewed = Clock::now();
         std::map<Patient, std::vector<net::HostPort>> wanted;
         for (const auto& [patient, illness] : ill.all()) wanted[patient] = {illness.at};
         for (const auto& host : lost) {
@@ -229,9 +244,13 @@ struct Witness::State : std::enable_shared_from_this<State> {
     std::size_t running = 0;
     bool is_stopped = false;
     bool is_writing_soon = false;
+    bool is_reviewing_soon = false;
+    std::optional<std::uint64_t> revision;  // of `ill`; empty: it has not come from the core yet
     Clock::time_point written{};
+    Clock::time_point reviewed{};
     asio::steady_timer timer;
     asio::steady_timer write_timer;
+    asio::steady_timer review_timer;
     coord::Reconciler writer;
 };
 
@@ -240,7 +259,9 @@ Witness::Witness(coord::Client& client, const IllList& ill, WitnessOptions optio
 Witness::~Witness() { stop(); }
 
 void Witness::publish(const catalog::Publication& publication) {
-    if (publication.synced && publication.connected) state_->review();
+    if (!publication.synced || !publication.connected) return;
+    const auto revision = state_->ill.revision();
+    if (std::exchange(state_->revision, revision) != revision) state_->review_soon();
 }
 
 void Witness::publish(const bulletins::Bulletins& bulletins) {
@@ -249,7 +270,7 @@ void Witness::publish(const bulletins::Bulletins& bulletins) {
         if (host.why == bulletins::Absence::lost) lost.insert(host.node);
     if (lost == state_->lost) return;
     state_->lost = std::move(lost);
-    state_->review();
+    if (state_->revision) state_->review();
 }
 
 void Witness::on_session_state(coord::SessionState state) {
@@ -268,6 +289,7 @@ void Witness::stop() {
     state_->is_stopped = true;
     state_->timer.cancel();
     state_->write_timer.cancel();
+    state_->review_timer.cancel();
     state_->writer.stop();
 }
 
