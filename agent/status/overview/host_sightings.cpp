@@ -41,8 +41,9 @@ void HostSightings::miss(const NodeRecord& record) {
 void HostSightings::note_services(const catalog::Publication& publication) {
     for (const auto& [before, after] : publication.services) {
         if (!before || before->name == servers_service) continue;
-        for (const auto& instance : before->instances) {
-            const auto node = parting_.find(instance.record.node());
+        for (const auto& change : catalog::changed_instances(before.get(), after.get())) {
+            if (change.before == nullptr) continue;
+            const auto node = parting_.find(change.before->record.node());
             if (node == parting_.end()) continue;
             const auto gone = gone_.find(*node);
             auto& services = gone == gone_.end() ? here_[*node].services : gone->second.services;
@@ -51,7 +52,10 @@ void HostSightings::note_services(const catalog::Publication& publication) {
             if (!is_known && services.size() < services_named_max) services.push_back(before->name);
         }
     }
-    std::erase_if(parting_, [this](const auto& node) { return !here_.contains(node); });
+    for (const auto& change : publication.nodes) {
+        const auto& node = change.either().record.name;
+        if (!here_.contains(node)) parting_.erase(node);
+    }
 }
 
 bool HostSightings::apply(const catalog::Publication& publication) {

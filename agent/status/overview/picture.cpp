@@ -134,9 +134,9 @@ void Picture::apply(const catalog::Publication& publication) {
         const auto& name = (after ? after : before)->name;
         if (name == servers_service) continue;  // The core has its own section.
         if (after && !after->instances.empty()) {
-            services_[name].view = after;
+            const bool is_new = std::exchange(services_[name].view, after) == nullptr;
             changed_.insert(name);
-            if (has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
+            if (is_new && has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
         } else {
             services_.erase(name);
             noted_.erase(name);
@@ -358,7 +358,8 @@ Picture::GoneServices Picture::find_gone() const {
         const auto service = services_.find(instance.service);
         if (service == services_.end()) return false;
         const auto& instances = service->second.view->instances;
-        return std::any_of(instances.begin(), instances.end(), [&](const auto& one) {
+        if (!instances.with_id(host, instance.id).empty()) return true;
+        return std::ranges::any_of(instances.held(), [&](const auto& one) {
             return one.record.node() == host && one.record.id() == instance.id;
         });
     };

@@ -1,43 +1,35 @@
 #include "agent/status/overview/service_book.hpp"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 namespace agent::overview {
 namespace {
 
+using catalog::Instances;
 using expectations::Expectation;
-using Registered = catalog::Instances::Range;
 
-Registered registered_of(const catalog::ServiceView& service) {
-    return {service.instances.begin(), service.instances.held().begin()};
-}
+Instances::Range registered_of(const Instances& all) { return {all.begin(), all.held().begin()}; }
 
-bool has_host(Registered instances, std::string_view host) {
-    return std::any_of(instances.begin(), instances.end(), [host](const auto& instance) {
-        return instance.record.node() == host;
-    });
-}
+bool has_host(const Instances& all, std::string_view host) { return !all.on_node(host).empty(); }
 
 // The number stays if the only host that declared it is gone: that is when it is needed.
-void note_definitions(Expectation& record, Registered instances) {
-    const auto largest =
-        std::max_element(instances.begin(), instances.end(), [](const auto& a, const auto& b) {
-            return a.record.expect() < b.record.expect();
-        });
-    if (const auto number = largest->record.expect()) {
-        record.declared = number;
-        record.declared_on = largest->record.node();
-    } else if (!record.declared || has_host(instances, record.declared_on)) {
-        record.declared.reset();
-        record.declared_on.clear();
+void note_definitions(Expectation& record, const Instances& all) {
+    std::optional<std::uint16_t> largest;
+    for (const auto& instance : registered_of(all)) {
+        const auto number = instance.record.expect();
+        if (number <= largest) continue;
+        record.declared = largest = number;
+        record.declared_on = instance.record.node();
     }
+    if (largest || (record.declared && !has_host(all, record.declared_on))) return;
+    record.declared.reset();
+    record.declared_on.clear();
 }
 
 // A service lives from its first registration for as long as an instance is not critical.
 // Ephemeral instances come and go, so they do not establish it.
-void note_age(Expectation& record, Registered instances, std::int64_t now_ms) {
+void note_age(Expectation& record, Instances::Range instances, std::int64_t now_ms) {
     const bool is_ephemeral = std::all_of(
         instances.begin(), instances.end(), [](const auto& one) { return one.record.ephemeral(); });
     if (record.is_established && !is_ephemeral) return;
@@ -55,19 +47,20 @@ void note_age(Expectation& record, Registered instances, std::int64_t now_ms) {
         });
 }
 
-void note_instances(Expectation& record, Registered instances, std::int64_t now_ms) {
+void note_instances(Expectation& record, const Instances& instances, std::int64_t now_ms) {
     note_definitions(record, instances);
-    note_age(record, instances, now_ms);
+    note_age(record, registered_of(instances), now_ms);
     if (record.ended_ms != 0 && record.commanded == 0) record.commanded.reset();
     if (!has_host(instances, record.host)) {
         const auto& first = instances.front().record;
         record.host = first.external() ? std::string_view() : first.node();
     }
-    if (instances.size() > 1) {
+    const auto registered = instances.size() - instances.held().size();
+    if (registered > 1) {
         record.lost_ms = 0;
         record.lost_on.clear();
     }
-    if (instances.size() >= record.number().value_or(0))
+    if (registered >= record.number().value_or(0))
         record.short_ms = 0;
     else if (record.short_ms == 0)
         record.short_ms = now_ms;
@@ -79,12 +72,22 @@ void note_instances(Expectation& record, Registered instances, std::int64_t now_
 }  // namespace
 
 bool is_living(const catalog::ServiceView* service) {
-    return service != nullptr && !registered_of(*service).empty();
+    return service != nullptr && !service->instances.empty() &&
+           service->instances.front().hold == catalog::Hold::none;
+}
+
+bool needs_review(const catalog::Change<catalog::ServiceView>& service) {
+    if (!service.before || !service.after) return true;
+    return std::ranges::any_of(catalog::changed_instances(service), [](const auto& change) {
+        const auto& [was, is] = change;
+        return was == nullptr || is == nullptr || was->record.expect() != is->record.expect() ||
+               was->record.ephemeral() != is->record.ephemeral();
+    });
 }
 
 std::optional<Expectation> review(Expectation known, const SeenService& seen, std::int64_t now_ms) {
     if (seen.living != nullptr) {
-        note_instances(known, registered_of(*seen.living), now_ms);
+        note_instances(known, seen.living->instances, now_ms);
         if (seen.shrinking != nullptr && !seen.shrinking->loss.empty()) {
             known.lost_ms = seen.shrinking->at_ms;
             known.lost_on = seen.shrinking->host;
@@ -92,7 +95,7 @@ std::optional<Expectation> review(Expectation known, const SeenService& seen, st
         return known;
     }
     if (const auto& end = seen.end) {
-        if (end->last) note_instances(known, registered_of(*end->last), end->at_ms);
+        if (end->last) note_instances(known, end->last->instances, end->at_ms);
         known.ended_ms = end->at_ms;
         known.host = end->host;
         known.loss = end->loss;

@@ -41,6 +41,10 @@ struct SeenService {
 // Whether an instance is registered. Those that the guard holds are not.
 bool is_living(const catalog::ServiceView* service);
 
+// Whether the change may alter the record. An instance's health only decides whether its service is
+// established, and such records are reviewed as time passes.
+bool needs_review(const catalog::Change<catalog::ServiceView>& service);
+
 // Returns the record that the service should have; nothing: none. `known` is empty if it has none.
 std::optional<expectations::Expectation>
 review(expectations::Expectation known, const SeenService& seen, std::int64_t now_ms);

@@ -70,6 +70,7 @@ struct ServiceKeeper::State {
         // The sinks of all hosts, by the names of their services.
         std::map<std::string, Followers, catalog::AnyCaseOrder> sinks_of;
         std::set<std::string> changed;    // services to review
+        std::set<std::string> reviewing;  // those of this round
         std::set<std::string> postponed;  // those that cannot be judged yet
         std::optional<Clock::time_point> judges_all_from;
         Clock::time_point ages_at;  // when records that change with time are next reviewed
@@ -180,9 +181,9 @@ std::vector<coord::Op> ServiceKeeper::State::next_writes(Term& now,
     std::vector<coord::Op> ops;
     std::size_t bytes = 0;
     for (std::size_t i = 0;
-         i < reviewed_at_once_max && bytes < reviewed_bytes_max && !now.changed.empty();
+         i < reviewed_at_once_max && bytes < reviewed_bytes_max && !now.reviewing.empty();
          ++i) {
-        auto service = std::move(now.changed.extract(now.changed.begin()).value());
+        auto service = std::move(now.reviewing.extract(now.reviewing.begin()).value());
         const auto seen = look(now, service);
         if (!seen) {
             now.postponed.insert(std::move(service));
@@ -233,7 +234,8 @@ coord::Task<void> ServiceKeeper::State::work(TermPtr now) {
     while (term == now) {
         const bool is_last = now->is_stopping;
         if (is_ready(*now)) touch_due(*now);
-        while (term == now && is_ready(*now) && !now->changed.empty()) co_await write(now);
+        now->reviewing.merge(std::exchange(now->changed, {}));
+        while (term == now && is_ready(*now) && !now->reviewing.empty()) co_await write(now);
         if (term != now) co_return;
         if (is_last) break;
         if (now->is_stopping) continue;
@@ -272,7 +274,7 @@ void ServiceKeeper::start() { state_->cache.start(); }
 coord::Task<void> ServiceKeeper::stop(host::Ending) {
     const auto state = state_;
     const auto now = state->term;
-    if (now && !(now->changed.empty() && now->postponed.empty())) {
+    if (now && !(now->changed.empty() && now->reviewing.empty() && now->postponed.empty())) {
         // The report of a failure may still be on its way.
         boost::asio::steady_timer report(state->client.io(), std::chrono::milliseconds(300));
         co_await report.async_wait(coord::use_tuple);
@@ -291,8 +293,10 @@ void ServiceKeeper::publish(const catalog::Publication& publication) {
     auto& state = *state_;
     state.sightings.apply(publication, state.options.clock_ms());
     if (!state.term) return;
-    for (const auto& change : publication.services)
-        if (change.either().name != servers_service) state.term->touch(change.either().name);
+    for (const auto& change : publication.services) {
+        const auto& name = change.either().name;
+        if (name != servers_service && needs_review(change)) state.term->touch(name);
+    }
 }
 
 void ServiceKeeper::publish(const expectations::Expectations& expectations) {

@@ -50,20 +50,18 @@ Worst describe(const InstanceView& instance) {
             .is_of_host = is_off(instance) && !instance.record.drain()};
 }
 
-std::size_t count_serving(const catalog::ServiceView& service, catalog::Question question) {
+// Instances that are well always serve. The metadata is expensive to read, and decides only if
+// nothing serves otherwise.
+std::size_t
+count_serving(std::vector<Choice>& unwell, std::size_t well, const catalog::Question& question) {
     const auto count = [&] {
-        const auto choices = select(service, question);
-        return std::count_if(
-            choices.begin(), choices.end(), [](const auto& each) { return is_in(each.rule); });
+        select(unwell, question);
+        const auto serves = [](const auto& each) { return is_in(each.rule); };
+        return well + static_cast<std::size_t>(std::ranges::count_if(unwell, serves));
     };
-    // The metadata is expensive to read, and decides only if nothing serves otherwise.
-    question.minds_meta = false;
-    auto serving = count();
-    if (serving == 0) {
-        question.minds_meta = true;
-        serving = count();
-    }
-    return static_cast<std::size_t>(serving);
+    if (const auto serving = count(); serving > 0) return serving;
+    for (auto& choice : unwell) read_settings(choice.instance->record.meta(), choice);
+    return count();
 }
 
 // A start that listens at the wrong address is not slow: it has failed.
@@ -79,7 +77,7 @@ bool may_still_start(const InstanceView& instance) {
 }
 
 // Finds the worst instance. Returns how many are out on purpose, or start.
-std::size_t judge_instances(const catalog::ServiceView& service,
+std::size_t judge_instances(const std::vector<Choice>& unwell,
                             const gate::PlannedWork& planned,
                             std::int64_t now_ms,
                             ServiceSum& to) {
@@ -87,8 +85,8 @@ std::size_t judge_instances(const catalog::ServiceView& service,
     std::pair<int, std::int64_t> worst_rank;  // The older one of a rank is worse.
     std::optional<Excuse> worst_excuse;
     std::size_t off = 0;
-    for (const auto& instance : service.instances) {
-        if (is_well(instance)) continue;
+    for (const auto& choice : unwell) {
+        const auto& instance = *choice.instance;
         if (!to.drained && is_off(instance) && instance.record.drain())
             to.drained = describe(instance);
         auto excuse = find_excuse(instance, planned, now_ms);
@@ -137,9 +135,12 @@ ServiceSum sum_up(const catalog::ServiceView& service,
     ServiceSum sum{.serving = instances.size(), .all = instances.size()};
     sum.expected = expectation.number().value_or(0);
     const bool is_short = !instances.empty() && sum.all < sum.expected;
-    if (!is_short && std::all_of(instances.begin(), instances.end(), is_well)) return sum;
-    sum.serving = count_serving(service, question);
-    const auto off = judge_instances(service, planned, now_ms, sum);
+    std::vector<Choice> unwell;
+    for (const auto& instance : instances)
+        if (!is_well(instance)) unwell.push_back({.instance = &instance});
+    if (!is_short && unwell.empty()) return sum;
+    sum.serving = count_serving(unwell, sum.all - unwell.size(), question);
+    const auto off = judge_instances(unwell, planned, now_ms, sum);
     if (is_short && !sum.has_fault) sum.worst = describe_lack(sum, expectation.short_ms);
     const auto wanted = std::max(sum.all, sum.expected) - off;
     sum.level = sum.serving == 0              ? Level::down

@@ -64,7 +64,7 @@ struct ServiceSum {
 std::string explain_with_author(const Drain& drain);
 
 // For a service with instances: MissedServices judges the others. An instance that is off on purpose
-// counts towards the expected number.
+// counts towards the expected number. The question has no tags.
 ServiceSum sum_up(const catalog::ServiceView& service,
                   const catalog::Question& question,
                   const expectations::Expectation& expectation = {},
