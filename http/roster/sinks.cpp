@@ -22,7 +22,7 @@ json::array encode_texts(const std::vector<std::string>& texts) {
     return out;
 }
 
-json::object encode_sink(const agent::sinks::Follower& sink) {
+json::object encode_sink(agent::sinks::Follower& sink) {
     const auto& config = sink.config();
     const auto status = sink.status();
     json::object leaving;

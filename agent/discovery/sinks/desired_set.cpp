@@ -9,6 +9,7 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <tuple>
 
 namespace agent::sinks {
 namespace {
@@ -27,10 +28,9 @@ std::string carried_address(std::string_view text) {
     return boost::asio::ip::make_address(std::string(text)).to_string();
 }
 
-bool is_carried(const catalog::InstanceView& instance) {
-    const auto& record = instance.record;
-    return !carried_address(instance.address()).empty() && record.port() != 0 &&
-           record.id().size() + record.node().size() <= carried_name_bytes_max;
+bool is_carried(const DesiredInstance& instance) {
+    return !instance.address.empty() && instance.port != 0 &&
+           instance.id.size() + instance.node.size() <= carried_name_bytes_max;
 }
 
 DesiredInstance desired_instance(const catalog::InstanceView& instance, catalog::Rule rule) {
@@ -147,6 +147,7 @@ DesiredService desire(const catalog::ServiceView& service, const config::SinkCon
                                      .minds_meta = true,
                                      .zone = sink.zone};
     DesiredService desired{.name = service.name, .instances = {}, .is_registered = true};
+    desired.instances.reserve(service.instances.size());
     for (const auto& choice : catalog::select(service, question)) {
         const auto& instance = *choice.instance;
         if (instance.draining || instance.maintenance)
@@ -156,7 +157,7 @@ DesiredService desire(const catalog::ServiceView& service, const config::SinkCon
         auto wanted = desired_instance(instance, choice.rule);
         if (!wanted.draining && !wanted.address.empty())
             desired.addresses.push_back(wanted.address);
-        if (is_carried(instance))
+        if (is_carried(wanted))
             desired.instances.push_back(std::move(wanted));
         else
             ++desired.left_out;
@@ -164,6 +165,20 @@ DesiredService desire(const catalog::ServiceView& service, const config::SinkCon
     keep_distinct(desired.addresses);
     keep_first(desired.instances);
     return desired;
+}
+
+bool concerns_sinks(const catalog::Instances::Change& change) {
+    if (change.before == nullptr || change.after == nullptr) return true;
+    const auto state_of = [](const catalog::InstanceView& one) {
+        return std::tuple(one.health, one.maintenance, one.draining, one.address(), one.zone());
+    };
+    const auto definition_of = [](const PackedRecord& one) {
+        return std::tuple(one.port(), one.weights(), one.tags(), one.meta());
+    };
+    const auto& was = change.before->record;
+    const auto& is = change.after->record;
+    return state_of(*change.before) != state_of(*change.after) ||
+           (!was.is_same(is) && definition_of(was) != definition_of(is));
 }
 
 DesiredService resize(DesiredService service, std::size_t count) {

@@ -67,6 +67,8 @@ using DesiredSet = std::vector<std::shared_ptr<const DesiredService>>;
 bool follows(const std::vector<std::string>& services, std::string_view service);
 
 DesiredService desire(const catalog::ServiceView& service, const config::SinkConfig& sink);
+// Whether the change may alter the result of desire(). A check's new output does not.
+bool concerns_sinks(const catalog::Instances::Change& change);
 
 // Returns the service with `count` instances: drops some, or makes some up.
 DesiredService resize(DesiredService service, std::size_t count);

@@ -41,7 +41,7 @@ std::string oldest_name(const std::vector<std::shared_ptr<const catalog::Service
     std::int64_t oldest_ms = INT64_MAX;
     for (const auto& view : spellings) {
         for (const auto& instance : view->instances) {
-            const auto registered_ms = instance.record.unpack().registered_ms;
+            const auto registered_ms = instance.record.registered_ms();
             if (registered_ms > oldest_ms) continue;
             oldest_ms = registered_ms;
             name = view->name;
@@ -83,7 +83,7 @@ Follower::Follower(boost::asio::io_context& io,
                  {{"sink", config_.name}}},
                 [this] { return static_cast<double>(left_out_.value()); });
     for (const auto& name : config_.services)
-        if (!name.ends_with('*')) update(name, nullptr);
+        if (!name.ends_with('*')) update(name);
 }
 
 void Follower::start() {
@@ -103,31 +103,66 @@ coord::Task<void> Follower::ended() {
 
 void Follower::take(const catalog::Publication& publication) {
     is_connected_ = publication.connected;
-    bool is_new = false;
-    for (const auto& [before, after] : publication.services) {
-        const std::string_view name = (after ? after : before)->name;
-        if (follows(config_.services, name)) is_new = update(name, after) || is_new;
+    const bool was_stale = !stale_.empty();
+    for (const auto& change : publication.services) {
+        const auto& name = change.either().name;
+        if (!follows(config_.services, name) || !note(name, change.after)) continue;
+        stale_.insert(name);
+        stale_index_ = publication.index;
     }
-    const bool is_first = !is_known_ && publication.synced && publication.connected;
-    is_known_ = is_known_ || is_first;
-    if (!is_known_ || !(is_new || is_first)) return;
-    if (!released_.empty()) release(common(released_, drained_in(desired_set())));
-    status_.wanted = publication.index;
-    if (!behind_since_) behind_since_ = Clock::now();
+    if (!is_known_ && publication.synced && publication.connected) {
+        refresh();
+        is_known_ = true;
+        want(publication.index, Clock::now() + options_.settling);
+    } else if (is_known_ && !was_stale && !stale_.empty()) {
+        stale_since_ = Clock::now();
+        timer_.cancel();
+    }
+}
+
+// Returns whether the service's desired instances may have changed. `view` is null if the service
+// was removed.
+bool Follower::note(const std::string& name, std::shared_ptr<const catalog::ServiceView> view) {
+    const auto before = std::exchange(views_[name], view);
+    if (!view) views_.erase(name);
+    const auto changes = catalog::changed_instances(before.get(), view.get());
+    const auto is_drained = [](const catalog::InstanceView* instance) {
+        return instance != nullptr && (instance->draining || instance->maintenance);
+    };
+    bool has_revoked = false;
+    for (const auto& [was, is] : changes) {
+        if (!is_drained(was) || is_drained(is)) continue;
+        if (released_.erase(instance_name(was->record.id(), was->record.node())) > 0)
+            has_revoked = true;
+    }
+    if (has_revoked) options_.report(config_.name, {config_.services, released_});
+    return !before || !view || std::ranges::any_of(changes, concerns_sinks);
+}
+
+// Computes the desired instances of the services that have changed.
+void Follower::refresh() {
+    if (stale_.empty()) return;
+    const auto begun = Clock::now();
+    bool is_new = false;
+    for (const auto& name : std::exchange(stale_, {})) is_new = update(name) || is_new;
+    const auto now = Clock::now();
+    refreshes_from_ =
+        now + std::min<Clock::duration>(SinkPace::rest_share * (now - begun), SinkPace::rest_max);
+    if (is_new && is_known_) want(stale_index_, stale_since_);
+}
+
+void Follower::want(CatalogIndex index, Clock::time_point since) {
+    status_.wanted = index;
+    if (!behind_since_) behind_since_ = std::min(since, Clock::now());
     behind_.set(1);
     left_out_.set(count_left_out());
-    pace_.changed(Clock::now() + (is_first ? options_.settling : 0ms));
+    pace_.changed(since);
     timer_.cancel();
 }
 
-// Returns whether this changes the instances that the target needs. `view` is null if the service
-// was removed. The target's own files may refer to the name, so it gets the configured spelling, or
-// keeps the one that it has.
-bool Follower::update(std::string_view name, std::shared_ptr<const catalog::ServiceView> view) {
-    if (view)
-        views_.insert_or_assign(std::string(name), std::move(view));
-    else if (const auto gone = views_.find(name); gone != views_.end())
-        views_.erase(gone);
+// Returns whether this changes the instances that the target needs. The target's own files may refer
+// to the name, so it gets the configured spelling, or keeps the one that it has.
+bool Follower::update(std::string_view name) {
     const auto spellings = catalog::spellings(views_, name);
     const auto united = catalog::unite(spellings);
     const auto named =
@@ -160,14 +195,22 @@ void Follower::retry() {
     timer_.cancel();
 }
 
+// A stale service may turn out to be unchanged. So it does not count as a change for `pace_` yet.
+Clock::time_point Follower::next_time() const {
+    if (stale_.empty() || !is_known_) return pace_.next();
+    auto if_changed = pace_;
+    if_changed.changed(stale_since_);
+    return std::min(pace_.next(), std::max(if_changed.next(), refreshes_from_));
+}
+
 coord::Task<void> Follower::run(std::shared_ptr<Follower> self) {
     while (!self->is_stopped_) {
-        const auto next = self->pace_.next();
-        if (next <= Clock::now()) {
-            co_await self->attempt();
+        if (self->next_time() <= Clock::now()) {
+            self->refresh();
+            if (self->pace_.next() <= Clock::now()) co_await self->attempt();
             continue;
         }
-        self->timer_.expires_at(next);
+        self->timer_.expires_at(self->next_time());
         co_await self->timer_.async_wait(coord::use_tuple);
     }
     self->ended_.set(true);
@@ -182,6 +225,7 @@ coord::Task<void> Follower::attempt() {
     if (outcome.is_old_served && !drained.empty()) {
         outcome.is_unfinished = true;
     } else if (!outcome.result.failed() && !outcome.is_behind) {
+        if (!drained.empty()) refresh();
         auto released = common(drained, drained_in(desired_set()));
         std::erase_if(released, [&](const auto& name) { return outcome.busy.contains(name); });
         release(std::move(released));
@@ -241,7 +285,8 @@ DesiredSet Follower::desired_set() const {
     return set;
 }
 
-SinkStatus Follower::status() const {
+SinkStatus Follower::status() {
+    refresh();
     auto status = status_;
     if (!status.error.empty()) {
         const auto left = std::max(pace_.next() - Clock::now(), Clock::duration::zero());
@@ -294,7 +339,8 @@ bool Follower::misses_all(const DesiredService& service) const {
     });
 }
 
-Problems Follower::problems() const {
+Problems Follower::problems() {
+    refresh();
     Problems all;
     const auto add = [&](const char* name, Severity severity, const std::string& text) -> Problem& {
         return all.emplace_back(Problem{.name = name,
@@ -337,6 +383,7 @@ Problems Follower::problems() const {
 }
 
 coord::Task<Parsed<std::string>> Follower::render(std::map<std::string, std::size_t> counts) {
+    refresh();
     auto set = desired_set();
     for (auto& service : set) {
         const auto count = counts.find(service->name);

@@ -5,7 +5,8 @@
 // Read by: Sinks, for `roster sinks`.
 // Thread:  agent.
 // Holds:   nothing is written before the catalog has been read from the core once. Attempts run one
-//          after another, each with the newest set.
+//          after another, each with the newest set. A publication only marks services as stale:
+//          their desired instances are computed at the sink's pace, or when somebody asks.
 // Fails:   each failed attempt is counted, and logged if the error is new. SinkPace decides when to
 //          retry.
 
@@ -75,8 +76,8 @@ public:
     coord::Task<void> ended();  // completes with the current attempt; call stop() first
 
     [[nodiscard]] const config::SinkConfig& config() const { return config_; }
-    [[nodiscard]] SinkStatus status() const;
-    [[nodiscard]] Problems problems() const;
+    [[nodiscard]] SinkStatus status();
+    [[nodiscard]] Problems problems();
     // Returns what would be written if the services had these numbers of instances.
     coord::Task<Parsed<std::string>> render(std::map<std::string, std::size_t> counts);
 
@@ -84,7 +85,11 @@ private:
     static coord::Task<void> run(std::shared_ptr<Follower> self);
     coord::Task<void> attempt();
     void settle(Outcome outcome, CatalogIndex index);
-    bool update(std::string_view name, std::shared_ptr<const catalog::ServiceView> view);
+    bool note(const std::string& name, std::shared_ptr<const catalog::ServiceView> view);
+    void refresh();
+    bool update(std::string_view name);
+    void want(CatalogIndex index, SinkPace::TimePoint since);
+    [[nodiscard]] SinkPace::TimePoint next_time() const;
     void release(std::set<std::string> instances);
     [[nodiscard]] DesiredSet desired_set() const;
     [[nodiscard]] std::size_t count_left_out() const;
@@ -100,8 +105,12 @@ private:
     coord::Awaited<bool> ended_;
     catalog::ByAnyCase<std::shared_ptr<const catalog::ServiceView>> views_;  // as registered
     catalog::ByAnyCase<std::shared_ptr<const DesiredService>>
-        services_;           // one for all spellings of a name
-    bool is_known_ = false;  // the catalog has been read from the core
+        services_;                 // one for all spellings of a name
+    std::set<std::string> stale_;  // services that have changed since `services_` was computed
+    CatalogIndex stale_index_{};   // of their last change
+    SinkPace::TimePoint stale_since_;
+    SinkPace::TimePoint refreshes_from_;  // a large service is not computed for each change
+    bool is_known_ = false;               // the catalog has been read from the core
     bool is_connected_ = false;
     bool is_stopped_ = false;
     SinkStatus status_;

@@ -9,6 +9,7 @@
 #include <array>
 #include <charconv>
 #include <functional>
+#include <utility>
 
 namespace agent::sinks {
 namespace {
@@ -16,6 +17,7 @@ namespace {
 constexpr unsigned haproxy_weight_max = 256;
 // Bits of srv_admin_state: forced, inherited, or because a name did not resolve.
 constexpr unsigned in_maintenance = 0x23;
+constexpr unsigned forced_maintenance = 0x01;
 constexpr unsigned in_drain = 0x08;
 constexpr std::string_view backup_suffix = ".backup";  // of a server's name
 // Without these, HAProxy 2.6 opens a new connection for each request to a server added at run time.
@@ -28,6 +30,7 @@ constexpr std::array<std::string_view, 2> backend_defaults{"option redispatch 1"
 // Bits of srv_agent_state.
 constexpr unsigned is_configured = 0x02;
 constexpr unsigned is_enabled = 0x04;
+constexpr std::size_t instances_per_change_min = 50;
 
 bool is_name_character(char c) { return c != '~' && coord::is_unreserved(c); }
 
@@ -154,10 +157,42 @@ std::string server_name(std::string_view id, std::string_view node) {
 // A backup instance that drains may have sessions under both of its names.
 bool is_busy(const HaproxyServers& found, const InstanceKey& instance) {
     const auto name = server_name(instance.id, instance.node);
-    return std::any_of(found.begin(), found.end(), [&](const auto& server) {
-        return server.second.sessions > 0 &&
-               (server.first == name || server.first == name + std::string(backup_suffix));
-    });
+    const auto has_sessions = [&](const std::string& server) {
+        const auto one = found.find(server);
+        return one != found.end() && one->second.sessions > 0;
+    };
+    return has_sessions(name) || has_sessions(name + std::string(backup_suffix));
+}
+
+using NodeAndId = std::pair<std::string_view, std::string_view>;
+
+NodeAndId node_and_id(const DesiredInstance& instance) { return {instance.node, instance.id}; }
+
+std::set<NodeAndId> find_different(const DesiredService& before, const DesiredService& after) {
+    std::set<NodeAndId> different;
+    auto was = before.instances.begin();
+    for (const auto& is : after.instances) {
+        for (; was != before.instances.end() && node_and_id(*was) < node_and_id(is); ++was)
+            different.insert(node_and_id(*was));
+        if (was != before.instances.end() && *was == is)
+            ++was;
+        else
+            different.insert(node_and_id(is));
+    }
+    for (; was != before.instances.end(); ++was) different.insert(node_and_id(*was));
+    return different;
+}
+
+HaproxyServers servers_among(const DesiredService& service, const std::set<NodeAndId>& chosen) {
+    DesiredService part;
+    for (const auto& instance : service.instances)
+        if (chosen.contains(node_and_id(instance))) part.instances.push_back(instance);
+    return haproxy_servers(part, {});
+}
+
+bool has_scaled_weights(const DesiredService& service) {
+    return std::ranges::any_of(service.instances,
+                               [](const auto& one) { return one.weight > haproxy_weight_max; });
 }
 
 }  // namespace
@@ -280,6 +315,51 @@ HaproxyDifference compare_haproxy(const DesiredSet& wanted,
         if (all.commands.size() + all.leaving.size() == before) all.settled.push_back(service);
     }
     return all;
+}
+
+std::optional<std::vector<std::string>> advance(SettledBackend& backend,
+                                                std::shared_ptr<const DesiredService> wanted,
+                                                const std::string& keywords) {
+    const auto& before = *backend.service;
+    if (has_keyword(keywords, "agent-check") || has_scaled_weights(before) ||
+        has_scaled_weights(*wanted))
+        return std::nullopt;
+    auto drained = before.drained.begin();
+    for (const auto& instance : wanted->drained) {
+        drained = std::find(drained, before.drained.end(), instance);
+        if (drained == before.drained.end()) return std::nullopt;
+    }
+    const auto different = find_different(before, *wanted);
+    if (std::max<std::size_t>(different.size(), 1) * instances_per_change_min >
+        wanted->instances.size())
+        return std::nullopt;
+
+    const auto prefix = haproxy_name(wanted->name) + "/";
+    auto found = servers_among(before, different);
+    std::vector<std::string> commands;
+    for (const auto& [name, server] : servers_among(*wanted, different)) {
+        found.insert(backend.retired.extract(name));
+        add_commands(prefix + name, server, found, keywords, commands);
+        found.erase(name);
+    }
+    for (auto& [name, server] : found) {
+        commands.push_back("set server " + (prefix + name) + " state maint");
+        server.admin_state = forced_maintenance;
+    }
+    backend.retired.merge(found);
+    backend.service = std::move(wanted);
+    return commands;
+}
+
+bool are_accepted(std::string_view replies) {
+    constexpr std::array<std::string_view, 3> successes{
+        "New server registered.", "IP changed from ", "no need to change the addr"};
+    while (!replies.empty()) {
+        const auto line = take_line(replies);
+        const auto begins_line = [line](auto words) { return line.starts_with(words); };
+        if (!line.empty() && std::ranges::none_of(successes, begins_line)) return false;
+    }
+    return true;
 }
 
 bool has_been_unused(std::string_view reply,

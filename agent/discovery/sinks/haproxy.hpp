@@ -14,6 +14,8 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -77,6 +79,21 @@ struct HaproxyDifference {
 HaproxyDifference compare_haproxy(const DesiredSet& wanted,
                                   const HaproxyBackends& found,
                                   const std::string& keywords);
+
+// What HAProxy has of a service that did not differ.
+struct SettledBackend {
+    std::shared_ptr<const DesiredService> service;
+    HaproxyServers retired = {};  // in maintenance
+};
+
+// Returns the commands for the servers that differ from `wanted`, and takes them as done. Returns
+// nothing if HAProxy has to be asked: if more than one instance in 50 has changed, if the sessions
+// of a newly drained one must be counted, or if weights are scaled and so depend on each other.
+std::optional<std::vector<std::string>> advance(SettledBackend& backend,
+                                                std::shared_ptr<const DesiredService> wanted,
+                                                const std::string& keywords);
+// Whether the replies to these commands are all known to mean success.
+bool are_accepted(std::string_view replies);
 
 // Where a server is in HAProxy.
 struct HaproxyPlace {

@@ -130,13 +130,11 @@ coord::Task<Outcome> HaproxySink::apply(DesiredSet set) {
     const auto now = now_();
     const bool is_full = now - compared_at_ >= SinkPace::recheck;
     if (is_full) settled_.clear();
-    DesiredSet due;
-    std::copy_if(set.begin(), set.end(), std::back_inserter(due), [&](const auto& service) {
-        return !settled_.contains(service);
-    });
-    auto steered = co_await steer(due);
+    auto due = co_await send_changes(set);
+    auto steered = co_await steer(std::move(due));
     const auto lacks = steered.value.value_or(HaproxyDifference());
-    settled_.insert(lacks.settled.begin(), lacks.settled.end());
+    for (const auto& service : lacks.settled)
+        settled_[service->name] = {service, lacks.retired.at(haproxy_name(service->name))};
     if (is_full) compared_at_ = now;
     for (const auto& [backend, idle] : lacks.retired) retired_.saw(backend, idle, now);
     const auto old = steered.value ? retired_.take_due(now) : std::vector<HaproxyPlace>();
@@ -169,6 +167,25 @@ coord::Task<Outcome> HaproxySink::apply(DesiredSet set) {
         outcome.note = "the agent cannot read " + unreadable_ +
                        ": servers added at run time lack the settings of its default-server";
     co_return outcome;
+}
+
+coord::Task<DesiredSet> HaproxySink::send_changes(DesiredSet set) {
+    DesiredSet due;
+    DesiredSet sent;
+    std::vector<std::string> commands;
+    for (const auto& service : set) {
+        const auto known = settled_.find(service->name);
+        if (known != settled_.end() && known->second.service == service) continue;
+        const auto more =
+            known == settled_.end() ? std::nullopt : advance(known->second, service, keywords_);
+        (more ? sent : due).push_back(service);
+        if (more) commands.insert(commands.end(), more->begin(), more->end());
+    }
+    const auto replies = co_await ask_haproxy(io_, socket_, std::move(commands));
+    if (!replies.value || !are_accepted(*replies.value))
+        due.insert(due.end(), sent.begin(), sent.end());
+    for (const auto& service : due) settled_.erase(service->name);
+    co_return due;
 }
 
 coord::Task<Parsed<HaproxyDifference>> HaproxySink::steer(DesiredSet due) {
@@ -204,6 +221,7 @@ coord::Task<void> HaproxySink::meet(HaproxyProcess process) {
     const bool is_new = process.id != process_.id;
     process_ = std::move(process);
     if (!is_new) co_return;
+    settled_.clear();
     // If HAProxy runs in a container, another process may have this number here.
     const bool is_here = co_await on_disk(
         disk_, [this] { return host::program_of(process_.id).starts_with("haproxy"); });

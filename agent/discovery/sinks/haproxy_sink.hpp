@@ -4,7 +4,8 @@
 //
 // Fed by:  Sinks.
 // Thread:  agent; the file is written on a thread of `disk`.
-// Holds:   after each change, HAProxy is asked whether it took effect. Everything is compared every
+// Holds:   after a change, HAProxy is asked whether it took effect. If only a few servers of a large
+//          backend have changed, the replies to their commands say so. Everything is compared every
 //          few seconds, because a reload loses changes that are not in the file yet. The file is
 //          written within a second or two, but less often if it is large and changes all the time.
 //          If HAProxy refuses a change at run time, it is reloaded to read the file.
@@ -22,8 +23,8 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -64,6 +65,8 @@ public:
 private:
     struct File;
 
+    // Sends the commands that need no comparison. Returns the services that need one.
+    coord::Task<DesiredSet> send_changes(DesiredSet set);
     // Sends the commands that `due` needs. Returns the remaining differences.
     coord::Task<Parsed<HaproxyDifference>> steer(DesiredSet due);
     coord::Task<void> meet(HaproxyProcess process);
@@ -83,13 +86,13 @@ private:
     host::LocalSocket socket_;
     std::shared_ptr<File> file_;
     RetiredServers retired_;
-    std::set<std::shared_ptr<const DesiredService>> settled_;  // services that HAProxy has
-    Clock::time_point compared_at_;          // when all services were last compared
-    HaproxyProcess process_;                 // that answered last
-    host::FormerProcesses processes_;        // all that have answered
-    std::string keywords_;                   // of servers added at run time
-    std::string unreadable_;                 // a file that may have more keywords
-    std::vector<std::string> reloaded_for_;  // what HAProxy lacked
+    std::map<std::string, SettledBackend> settled_;  // services that HAProxy has, by name
+    Clock::time_point compared_at_;                  // when all services were last compared
+    HaproxyProcess process_;                         // that answered last
+    host::FormerProcesses processes_;                // all that have answered
+    std::string keywords_;                           // of servers added at run time
+    std::string unreadable_;                         // a file that may have more keywords
+    std::vector<std::string> reloaded_for_;          // what HAProxy lacked
     Clock::time_point reloaded_at_;
 };
 
