@@ -163,8 +163,9 @@ coord::Task<void> AddressKeeper::State::work(TermPtr now) {
         now->is_idle = !is_needed() || now->changed.empty();
         if (!now->is_idle) {
             const bool goes_on = co_await write(now);
-            if (goes_on || term != now) continue;
-            now->pause.expires_after(std::chrono::milliseconds(500));
+            if (term != now || (goes_on && now->changed.size() >= address_writes_max)) continue;
+            // Services that come in a row are written together.
+            now->pause.expires_after(std::chrono::milliseconds(goes_on ? 10 : 500));
         } else {
             const bool retries = is_needed() && !now->waiting.empty();
             now->pause.expires_at(retries ? now->retries_at : Clock::time_point::max());
@@ -188,7 +189,9 @@ AddressKeeper::AddressKeeper(coord::Client& client,
 
 void AddressKeeper::publish(const catalog::Publication& publication) {
     auto& state = *state_;
-    state.is_current = publication.synced && publication.connected;
+    const bool is_current = publication.synced && publication.connected;
+    if (std::exchange(state.is_current, is_current) == is_current && publication.nodes.empty())
+        return;
     for (const auto& [before, after] : publication.nodes) {
         if (before) state.note(before->record, false);
         if (after) state.note(after->record, true);

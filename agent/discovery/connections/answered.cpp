@@ -3,86 +3,114 @@
 #include <algorithm>
 
 namespace agent::connections {
+namespace {
 
-// Calls `visit` with each instance in the answers, and its endpoints.
-template <class Visit>
-void AnsweredEndpoints::visit(const catalog::ServiceView& view, Visit visit) const {
+std::vector<host::Endpoint> endpoints_of(const catalog::InstanceView& instance) {
     namespace ip = boost::asio::ip;
-    for (const auto& choice : catalog::select(view, question_)) {
-        if (!catalog::is_in(choice.rule)) continue;
-        const auto port = choice.instance->record.port();
-        std::vector<host::Endpoint> endpoints;
-        for (const auto& text : catalog::lan_addresses(*choice.instance)) {
-            boost::system::error_code error;
-            auto address = ip::make_address(text, error);
-            if (error || port == 0) continue;
-            if (address.is_v6() && address.to_v6().is_v4_mapped())
-                address = ip::make_address_v4(ip::v4_mapped, address.to_v6());
-            endpoints.emplace_back(address, port);
-        }
-        visit(*choice.instance, endpoints);
+    const auto port = instance.record.port();
+    std::vector<host::Endpoint> endpoints;
+    for (const auto& text : catalog::lan_addresses(instance)) {
+        boost::system::error_code error;
+        auto address = ip::make_address(text, error);
+        if (error || port == 0) continue;
+        if (address.is_v6() && address.to_v6().is_v4_mapped())
+            address = ip::make_address_v4(ip::v4_mapped, address.to_v6());
+        endpoints.emplace_back(address, port);
     }
+    return endpoints;
+}
+
+}  // namespace
+
+// Apart from failing open, other instances only decide about an instance's priority.
+bool AnsweredEndpoints::is_in(const catalog::InstanceView* instance, bool is_open) const {
+    if (instance == nullptr) return false;
+    std::vector<catalog::Choice> alone{{.instance = instance, .fail_open = is_open}};
+    catalog::select(alone, question_);
+    return catalog::is_in(alone.front().rule);
+}
+
+bool AnsweredEndpoints::fails_open(const catalog::InstanceView* instance) const {
+    catalog::Choice choice;
+    if (instance != nullptr && question_.minds_meta)
+        catalog::read_settings(instance->record.meta(), choice);
+    return choice.fail_open;
 }
 
 std::vector<host::Endpoint>
 AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::ServiceView> view) {
+    auto& service = services_[name];
+    const auto before = std::exchange(service.view, std::move(view));
+    const bool was_open = service.is_open();
+    auto changes = catalog::changed_instances(before.get(), service.view.get());
+    for (const auto& [was, is] : changes) {
+        if (is_in(was, false)) --service.healthy;
+        if (is_in(is, false)) ++service.healthy;
+        if (fails_open(was)) --service.failing_open;
+        if (fails_open(is)) ++service.failing_open;
+    }
+    if (service.is_open() != was_open) {
+        changes = catalog::changed_instances(before.get(), nullptr);
+        for (const auto& instance : catalog::instances_of(service.view.get()))
+            changes.push_back({.after = &instance});
+    }
     std::vector<host::Endpoint> gone;
-    if (const auto before = views_.extract(name)) {
-        visit(*before.mapped(), [&](const auto&, const auto& endpoints) {
-            for (const auto& endpoint : endpoints)
-                if (endpoints_.erase({endpoint, before.mapped().get()}) > 0)
-                    gone.push_back(endpoint);
-        });
+    for (const auto& [was, is] : changes) {
+        if (is_in(is, service.is_open()))
+            for (const auto& endpoint : endpoints_of(*is)) ++endpoints_[{endpoint, &service}];
     }
-    if (view) {
-        visit(*view, [&](const auto&, const auto& endpoints) {
-            for (const auto& endpoint : endpoints) endpoints_.emplace(endpoint, view.get());
-        });
-        views_[name] = std::move(view);
+    for (const auto& [was, is] : changes) {
+        if (!is_in(was, was_open)) continue;
+        for (const auto& endpoint : endpoints_of(*was)) {
+            if (--endpoints_.at({endpoint, &service}) == 0) endpoints_.erase({endpoint, &service});
+            if (!contains(endpoint)) gone.push_back(endpoint);
+        }
     }
-    std::erase_if(gone, [this](const auto& endpoint) { return contains(endpoint); });
+    if (!service.view) services_.erase(name);
     return gone;
 }
 
 bool AnsweredEndpoints::contains(const host::Endpoint& endpoint) const {
     const auto found = endpoints_.lower_bound({endpoint, nullptr});
-    return found != endpoints_.end() && found->first == endpoint;
+    return found != endpoints_.end() && found->first.first == endpoint;
 }
 
-std::vector<const catalog::ServiceView*>
-AnsweredEndpoints::views_at(const host::Endpoint& endpoint) const {
-    std::vector<const catalog::ServiceView*> views;
+std::vector<const AnsweredEndpoints::Service*>
+AnsweredEndpoints::find_at(const host::Endpoint& endpoint) const {
+    std::vector<const Service*> services;
     auto found = endpoints_.lower_bound({endpoint, nullptr});
-    for (; found != endpoints_.end() && found->first == endpoint; ++found)
-        views.push_back(found->second);
-    return views;
+    for (; found != endpoints_.end() && found->first.first == endpoint; ++found)
+        services.push_back(found->first.second);
+    return services;
 }
 
 std::set<std::string> AnsweredEndpoints::services_at(const host::Endpoint& endpoint) const {
     std::set<std::string> names;
-    for (const auto* view : views_at(endpoint)) names.insert(view->name);
+    for (const auto* service : find_at(endpoint)) names.insert(service->view->name);
     return names;
 }
 
 std::string AnsweredEndpoints::node_at(const host::Endpoint& endpoint) const {
     std::string node;
-    const auto views = views_at(endpoint);
-    if (views.empty()) return node;
-    visit(*views.front(), [&](const auto& instance, const auto& endpoints) {
-        if (std::ranges::count(endpoints, endpoint) > 0) node = instance.record.node();
-    });
+    const auto services = find_at(endpoint);
+    if (services.empty()) return node;
+    const auto& service = *services.front();
+    for (const auto& instance : service.view->instances) {
+        if (std::ranges::count(endpoints_of(instance), endpoint) > 0 &&
+            is_in(&instance, service.is_open()))
+            node = instance.record.node();
+    }
     return node;
 }
 
 bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
                                    const std::set<host::Endpoint>& silent) const {
     const auto is_silent = [&](const auto& one) { return silent.contains(one); };
-    return std::ranges::all_of(views_at(endpoint), [&](const auto* view) {
-        bool has_other = false;
-        visit(*view, [&](const auto&, const auto& endpoints) {
-            has_other = has_other || std::ranges::none_of(endpoints, is_silent);
+    return std::ranges::all_of(find_at(endpoint), [&](const auto* service) {
+        return std::ranges::any_of(service->view->instances, [&](const auto& instance) {
+            return is_in(&instance, service->is_open()) &&
+                   std::ranges::none_of(endpoints_of(instance), is_silent);
         });
-        return has_other;
     });
 }
 

@@ -4,10 +4,13 @@
 // Fed by:  Silence, with the catalog's services.
 // Thread:  agent. Pure.
 // Holds:   an instance without a port, or with a hostname instead of an address, has no endpoint.
+//          A change takes time for the changed instances. The question has no tags.
 
 #include "agent/base/host/sockets.hpp"
 #include "agent/discovery/catalog/selection.hpp"
 
+#include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
@@ -35,14 +38,22 @@ public:
                                   const std::set<host::Endpoint>& silent) const;
 
 private:
-    template <class Visit>
-    void visit(const catalog::ServiceView& view, Visit visit) const;
-    [[nodiscard]] std::vector<const catalog::ServiceView*>
-    views_at(const host::Endpoint& endpoint) const;
+    struct Service {
+        std::shared_ptr<const catalog::ServiceView> view;
+        std::size_t healthy = 0;       // instances that are in the answers by their own state
+        std::size_t failing_open = 0;  // instances with dns-none-healthy = "all"
+
+        [[nodiscard]] bool is_open() const { return healthy == 0 && failing_open > 0; }
+    };
+
+    [[nodiscard]] bool is_in(const catalog::InstanceView* instance, bool is_open) const;
+    [[nodiscard]] bool fails_open(const catalog::InstanceView* instance) const;
+    [[nodiscard]] std::vector<const Service*> find_at(const host::Endpoint& endpoint) const;
 
     catalog::Question question_;
-    std::map<std::string, std::shared_ptr<const catalog::ServiceView>> views_;
-    std::set<std::pair<host::Endpoint, const catalog::ServiceView*>> endpoints_;  // of `views_`
+    std::map<std::string, Service> services_;
+    // The number of a service's instances that have the endpoint.
+    std::map<std::pair<host::Endpoint, const Service*>, std::uint32_t> endpoints_;
 };
 
 }  // namespace agent::connections

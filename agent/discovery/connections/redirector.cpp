@@ -6,6 +6,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <fstream>
 #include <utility>
@@ -16,6 +17,10 @@ namespace {
 constexpr std::chrono::milliseconds hook_check_interval{1000};
 // The root helper may have been ending just then.
 constexpr std::chrono::milliseconds first_retry_pause{20};
+// After a write, changes wait for four times its length, within these bounds.
+constexpr int rest_share = 4;
+constexpr std::chrono::milliseconds rest_min{10};
+constexpr std::chrono::milliseconds rest_max{250};
 
 std::string read_first_line(const std::filesystem::path& file) {
     std::string line;
@@ -44,7 +49,7 @@ Redirector::Redirector(boost::asio::io_context& io,
                        boost::asio::thread_pool& disk,
                        RootWork& root,
                        catalog::Question question)
-    : io_(io), disk_(disk), root_(root), pause_(io) {
+    : io_(io), disk_(disk), root_(root), pause_(io), rest_(io) {
     const auto& config = root.settings().connections;
     if (config.is_virtual) book_.emplace(TargetRules{std::move(question), config.range});
 }
@@ -54,6 +59,7 @@ void Redirector::start() { coord::spawn(io_, "hook", book_ ? keep_hook() : remov
 void Redirector::stop() {
     is_stopped_ = true;
     pause_.cancel();
+    rest_.cancel();
 }
 
 void Redirector::publish(const catalog::Publication& publication) {
@@ -99,7 +105,8 @@ coord::Task<void> Redirector::keep_hook() {
     bool was_answered = true;
     std::uint32_t last_map = 0;
     while (!is_stopped_) {
-        const auto batch = book_->make_batch(std::chrono::steady_clock::now());
+        const auto begun = std::chrono::steady_clock::now();
+        const auto batch = book_->make_batch(begun);
         const auto reply = co_await send(batch);
         if (is_stopped_) co_return;
         const auto map = reply.value ? std::optional(reply.value->map) : std::nullopt;
@@ -117,7 +124,13 @@ coord::Task<void> Redirector::keep_hook() {
             });
             continue;
         }
-        if (book_->has_changes()) continue;
+        if (!batch.names.empty()) {
+            const auto took = std::chrono::steady_clock::now() - begun;
+            rest_.expires_after(std::clamp<std::chrono::steady_clock::duration>(
+                rest_share * took, rest_min, rest_max));
+            co_await rest_.async_wait(coord::use_tuple);
+        }
+        if (is_stopped_ || book_->has_changes()) continue;
         pause_.expires_after(is_first_failure ? first_retry_pause : hook_check_interval);
         co_await pause_.async_wait(coord::use_tuple);
     }

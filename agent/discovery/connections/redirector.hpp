@@ -54,6 +54,7 @@ private:
     std::optional<RedirectionBook> book_;  // none: `virtual = false`
     Subscriber subscriber_;
     boost::asio::steady_timer pause_;
+    boost::asio::steady_timer rest_;  // a change does not end it
     std::optional<Problem> problem_;
     bool is_stopped_ = false;
 };

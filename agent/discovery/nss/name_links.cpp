@@ -20,7 +20,10 @@ using std::chrono_literals::operator""s;
 
 constexpr auto looks_every = 10s;  // for the module, and for links to renew
 constexpr int renewed_together_max = 100;
-constexpr auto pause_between_changes = 100ms;
+// After changes, the next ones wait four times as long as these took, within these bounds.
+constexpr int rest_share = 4;
+constexpr auto pause_min = 100ms;
+constexpr auto pause_max = 1s;
 constexpr auto silence = 3600s;  // after a failure was logged
 
 // libnss-roster compares it with the expiry of a link.
@@ -178,11 +181,17 @@ void NameLinks::take_changes() {
             !changes.services.empty() || !changes.virtuals.empty() || changes.completes;
         if (!changes_.are_awaited) return;
     }
-    pause_.expires_after(pause_between_changes);
+    const auto begun = std::chrono::steady_clock::now();
+    if (table_) write(std::move(changes));
+    const auto rest = rest_share * (std::chrono::steady_clock::now() - begun);
+    pause_.expires_after(
+        std::clamp<std::chrono::steady_clock::duration>(rest, pause_min, pause_max));
     pause_.async_wait([this](const auto& cancelled) {
         if (!cancelled) take_changes();
     });
-    if (!table_) return;
+}
+
+void NameLinks::write(Changes changes) {
     const auto now = seconds_since_boot();
     for (auto& [name, view] : changes.services) {
         if (const auto link = table_->put(name, std::move(view), now)) write(*link);

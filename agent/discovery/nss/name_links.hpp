@@ -86,6 +86,7 @@ private:
     void switch_off();
     void remove_all();
     void take_changes();
+    void write(Changes changes);
     void remove_leftovers();
     void renew();
     void write(const NameLink& link);
