@@ -15,10 +15,12 @@ const Check* find_check(const std::vector<Check>& checks, const std::string& id)
 // The state of a check of a service on the node; nothing if there is no such check.
 std::optional<Health>
 health_at(const catalog::ServiceView& service, const std::string& node, const std::string& check) {
-    for (const auto& instance : service.instances) {
-        if (instance.record.node() != node) continue;
-        const auto checks = instance.record.checks();
-        if (const auto* found = find_check(checks, check)) return found->status.health;
+    for (const auto instances : {service.instances.on_node(node), service.instances.held()}) {
+        for (const auto& instance : instances) {
+            if (instance.record.node() != node) continue;
+            const auto checks = instance.record.checks();
+            if (const auto* found = find_check(checks, check)) return found->status.health;
+        }
     }
     return std::nullopt;
 }

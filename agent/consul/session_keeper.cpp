@@ -16,6 +16,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 
 namespace agent::consul {
@@ -26,6 +27,16 @@ using TimePoint = SessionKeeper::TimePoint;
 constexpr std::chrono::milliseconds look_every{1000};  // also after a failure
 constexpr std::chrono::seconds catalog_patience{5};
 constexpr std::chrono::seconds tidy_every{60};  // locks whose session another client removed
+
+// A node, the id of a service's check or nothing for the node itself, and a session's id.
+using Dependency = std::tuple<std::string, std::string, std::string>;
+
+std::vector<Dependency> dependencies_of(const Session& session) {
+    std::vector<Dependency> all{{session.node, "", session.id}};
+    for (const auto& check : session.service_checks)
+        all.emplace_back(session.node, check.id, session.id);
+    return all;
+}
 
 }  // namespace
 
@@ -49,7 +60,7 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
     void restart(const std::string& id);
     void check(const Session& session);
     void check_all();
-    void check_those_of(const std::set<std::string>& nodes);
+    void check_those_of(std::string_view node, const std::string& check_id);
     void delay(const std::string& key);
     void arm(std::chrono::milliseconds least = std::chrono::milliseconds(0));
     coord::Task<void> work();
@@ -73,6 +84,7 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
     coord::Deadlines<TimePoint> expiries;  // of sessions
     coord::Deadlines<TimePoint> delays;    // of keys
     std::set<std::string> suspects;        // sessions that seem to have a failed check
+    std::set<Dependency> dependencies;
     TimePoint tidy_at;
     bool is_working = false;
     bool has_checked_all = false;
@@ -110,18 +122,24 @@ void SessionKeeper::State::restart(const std::string& id) {
 }
 
 void SessionKeeper::State::check(const Session& session) {
+    for (auto& one : dependencies_of(session)) dependencies.insert(std::move(one));
     if (failed_check(session, catalog)) suspects.insert(session.id);
 }
 
-// Once per term: later, publications report the changes.
+// Once per term and connection: later, publications report the changes.
 void SessionKeeper::State::check_all() {
     if (!catalog.synced() || std::exchange(has_checked_all, true)) return;
     for (const auto& [id, session] : store.records().sessions()) check(*session);
 }
 
-void SessionKeeper::State::check_those_of(const std::set<std::string>& nodes) {
-    for (const auto& [id, session] : store.records().sessions()) {
-        if (nodes.contains(session->node)) check(*session);
+void SessionKeeper::State::check_those_of(std::string_view node, const std::string& check_id) {
+    const auto& sessions = store.records().sessions();
+    for (auto at = dependencies.lower_bound({std::string(node), check_id, ""});
+         at != dependencies.end() && std::get<0>(*at) == node && std::get<1>(*at) == check_id;
+         ++at) {
+        const auto found = sessions.find(std::get<2>(*at));
+        if (found != sessions.end() && failed_check(*found->second, catalog))
+            suspects.insert(found->first);
     }
 }
 
@@ -132,21 +150,26 @@ void SessionKeeper::State::delay(const std::string& key) {
 }
 
 void SessionKeeper::State::watch(const catalog::Publication& publication) {
+    if (!publication.connected) has_checked_all = false;
     if (!renewals || !publication.synced || !publication.connected) return;
-    std::set<std::string> changed;
-    for (const auto& [before, after] : publication.nodes)
-        changed.insert((after ? after : before)->record.name);
     check_all();
-    if (!changed.empty()) check_those_of(changed);
-    for (const auto& [id, session] : store.records().sessions()) {
-        if (!session->service_checks.empty() && !publication.services.empty()) check(*session);
+    if (dependencies.empty()) return;
+    for (const auto& node : publication.nodes) check_those_of(node.either().record.name, "");
+    for (const auto& service : publication.services) {
+        for (const auto& [was, is] : catalog::changed_instances(service)) {
+            if (was == nullptr || (is != nullptr && was->record.is_same(is->record))) continue;
+            for (const auto& one : was->record.checks())
+                check_those_of(was->record.node(), one.definition.id);
+        }
     }
-    arm();
+    if (!suspects.empty()) arm();
 }
 
 void SessionKeeper::State::watch(const ConsulPublication& publication) {
     if (!renewals) return;
     for (const auto& [before, session] : publication.sessions) {
+        if (before)
+            for (const auto& one : dependencies_of(*before)) dependencies.erase(one);
         if (!session) continue;
         if (versions.contains(session->id)) restart(session->id);
         check(*session);
@@ -322,6 +345,7 @@ void SessionKeeper::end() {
     state.expiries.clear();
     state.delays.clear();
     state.suspects.clear();
+    state.dependencies.clear();
 }
 
 std::vector<coord::Metric> SessionKeeper::metrics() const { return state_->metrics.read(); }

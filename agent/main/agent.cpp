@@ -218,7 +218,7 @@ void Agent::list_parts() {
 
     // The agent is ready when every part has the whole catalog.
     catalog_.subscribe([this](const auto& publication) {
-        if (!publication->synced || !publication->connected) return;
+        if (!publication->synced || !publication->connected || status_.is_ready()) return;
         dns_ ? dns_->when_compiled([this] { became_ready(); }) : became_ready();
     });
     dynamic_names_.subscribe([this](const auto&) { keeper_.changed(); });

@@ -21,17 +21,10 @@ constexpr std::int64_t moment_ms_max = 500;
 constexpr milliseconds again{1000};         // after a failure
 constexpr milliseconds look_every{30'000};  // the clock may be changed
 
-// Returns the paths of the instances with a lease, and when it ends.
-std::vector<std::pair<std::string, std::int64_t>> leases_of(const catalog::ServiceView* service) {
-    std::vector<std::pair<std::string, std::int64_t>> leases;
-    if (service == nullptr) return leases;
-    for (const auto& instance : service->instances) {
-        const auto origin = instance.record.dns();
-        if (!origin || origin->expires_ms == 0) continue;
-        auto path = service_path(service->name).append("/").append(instance.record.znode());
-        leases.emplace_back(std::move(path), origin->expires_ms);
-    }
-    return leases;
+// Returns when the instance's lease ends; 0: it has none.
+std::int64_t lease_end_of(const catalog::InstanceView* instance) {
+    const auto origin = instance != nullptr ? instance->record.dns() : std::nullopt;
+    return origin ? origin->expires_ms : 0;
 }
 
 }  // namespace
@@ -63,6 +56,7 @@ struct LeaseReaper::State : std::enable_shared_from_this<State> {
     std::function<std::int64_t()> clock_ms;
     boost::asio::steady_timer timer;
     coord::Deadlines<std::int64_t> due;  // by path: when this agent looks at it
+    bool has_read = false;               // the catalog from the core
     bool reaping = false;
     bool stopped = false;
     coord::MetricSet metrics;
@@ -87,8 +81,17 @@ void LeaseReaper::State::keep(const std::string& path, std::int64_t expires_ms) 
 }
 
 void LeaseReaper::State::watch(const catalog::Change<catalog::ServiceView>& service) {
-    for (const auto& [path, expires_ms] : leases_of(service.before.get())) forget(path);
-    for (const auto& [path, expires_ms] : leases_of(service.after.get())) keep(path, expires_ms);
+    // The first publication may repeat instances of a saved catalog, which this part has not seen.
+    const auto* before = has_read ? service.before.get() : nullptr;
+    const auto changes = catalog::changed_instances(before, service.after.get());
+    const auto path_of = [&](const catalog::InstanceView& instance) {
+        return service_path(service.either().name).append("/").append(instance.record.znode());
+    };
+    for (const auto& change : changes)
+        if (lease_end_of(change.before) != 0) forget(path_of(*change.before));
+    for (const auto& change : changes)
+        if (const auto end = lease_end_of(change.after); end != 0)
+            keep(path_of(*change.after), end);
 }
 
 void LeaseReaper::State::arm(milliseconds least) {
@@ -136,6 +139,7 @@ LeaseReaper::~LeaseReaper() { stop(); }
 
 void LeaseReaper::publish(const catalog::Publication& publication) {
     for (const auto& service : publication.services) state_->watch(service);
+    state_->has_read = state_->has_read || (publication.synced && publication.connected);
     state_->arm();
 }
 
