@@ -227,30 +227,23 @@ ServiceDefinition read_service(TableReader& in, Scripts scripts, const RepairRea
     return service;
 }
 
-auto find_service_of(const CheckDefinition& check, auto& services) {
-    if (check.service_id.empty()) return services.end();
-    return std::find_if(services.begin(), services.end(), [&](const auto& one) {
-        return one.id == check.service_id;
-    });
-}
-
 // Reads a check that is not inside a service. It belongs to the node, unless it names a service.
 CheckDefinition read_lone_check(TableReader& in,
                                 Scripts scripts,
                                 const RepairReader& repairs,
-                                const std::vector<ServiceDefinition>& services) {
+                                const ServicesById& services) {
     const auto errors_before = in.error_count();
     const auto actions = repairs.take(in);
     std::string service_id;
     in.take("service_id", service_id, text());
     auto check = read_check(in);
     check.service_id = service_id;
-    const auto service = find_service_of(check, services);
+    const auto* service = services.find_service_of(check);
     if (check.id.empty()) check.id = check.name;
     if (check.name.empty()) check.name = check.id;
     if (in.error_count() != errors_before) return check;
     auto unit = check.systemd;
-    if (service != services.end()) {
+    if (service != nullptr) {
         auto whole = *service;
         whole.checks.push_back(check);
         complete(whole);
@@ -310,21 +303,32 @@ void read_services(TableReader& in,
     std::map<std::string, std::size_t> counts;  // of checks, by service; "": of the node
     for (const auto& service : out.services)
         if (!service.id.empty()) counts[service.id] = service.checks.size();
+    const ServicesById services(out.services);
     for (const auto* table : in.take_tables("check")) {
         auto reader = in.inner(*table, "check");
-        auto check = read_lone_check(reader, scripts, repairs, out.services);
+        auto check = read_lone_check(reader, scripts, repairs, services);
         check_ids.declare(check.id, reader);
         if (++counts[check.service_id] == checks_per_service_max + 1)
             return reader.report(std::string(check.service_id.empty() ? "a node" : "a service") +
                                  " may have at most 64 checks");
-        if (!attach_check(check, out.services)) out.node_checks.push_back(std::move(check));
+        if (!services.attach(check)) out.node_checks.push_back(std::move(check));
     }
 }
 
-bool attach_check(const CheckDefinition& check, std::vector<ServiceDefinition>& services) {
-    const auto service = find_service_of(check, services);
-    if (service != services.end()) service->checks.push_back(check);
-    return service != services.end();
+ServicesById::ServicesById(std::vector<ServiceDefinition>& services) {
+    for (auto& service : services)
+        if (!service.id.empty()) services_.emplace(service.id, &service);
+}
+
+ServiceDefinition* ServicesById::find_service_of(const CheckDefinition& check) const {
+    const auto found = services_.find(check.service_id);
+    return found == services_.end() ? nullptr : found->second;
+}
+
+bool ServicesById::attach(const CheckDefinition& check) const {
+    auto* service = find_service_of(check);
+    if (service != nullptr) service->checks.push_back(check);
+    return service != nullptr;
 }
 
 }  // namespace agent::config

@@ -15,8 +15,20 @@ void read_services(TableReader& in,
                    Scripts scripts,
                    const std::vector<CommandConfig>* commands = nullptr);
 
-// Adds the check to the service that it names. Returns false if that is not one of these.
-bool attach_check(const CheckDefinition& check, std::vector<ServiceDefinition>& services);
+// Finds the service that a check names. While it is used, the list must keep its services and
+// their ids.
+class ServicesById {
+public:
+    explicit ServicesById(std::vector<ServiceDefinition>& services);
+
+    // Returns null if the check names none of them.
+    [[nodiscard]] ServiceDefinition* find_service_of(const CheckDefinition& check) const;
+    // Adds the check to its service. Returns false if that is not one of these.
+    [[nodiscard]] bool attach(const CheckDefinition& check) const;
+
+private:
+    std::map<std::string_view, ServiceDefinition*> services_;
+};
 
 // Returns why a repair cannot run the command of this name; empty: it can.
 std::string find_repair_fault(const std::string& name, const std::vector<CommandConfig>& commands);

@@ -74,7 +74,8 @@ coord::Task<std::string> DeclaredServices::apply() {
     services.insert(services.end(), in_files_.services.begin(), in_files_.services.end());
     auto checks = configured_.node_checks;
     checks.insert(checks.end(), in_files_.node_checks.begin(), in_files_.node_checks.end());
-    std::erase_if(checks, [&](const auto& check) { return config::attach_check(check, services); });
+    const config::ServicesById by_id(services);
+    std::erase_if(checks, [&](const auto& check) { return by_id.attach(check); });
     awaited_.clear();
     for (const auto& check : checks) awaited_.insert(check.service_id);
     repairs_ = configured_.repairs;

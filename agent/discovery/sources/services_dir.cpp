@@ -17,6 +17,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <sys/inotify.h>
 #include <utility>
@@ -73,7 +74,7 @@ void take_new(const std::vector<T>& declared,
     }
 }
 
-std::size_t count_of_node(const std::vector<CheckDefinition>& checks) {
+std::size_t count_of_node(std::span<const CheckDefinition> checks) {
     return static_cast<std::size_t>(std::count_if(
         checks.begin(), checks.end(), [](const auto& check) { return check.service_id.empty(); }));
 }
@@ -82,20 +83,22 @@ Combined combine(const Files& files) {
     Combined result;
     std::map<std::string, std::string> services;
     std::map<std::string, std::string> checks;
+    std::size_t of_node = 0;
     for (const auto& [file, declared] : files) {
         const auto& [from_services, from_checks, repairs] = declared.content;
         take_new(from_services, "service", file, services, result.all.services, result.complaints);
         for (const auto& rule : repairs)
             if (!rule.service.empty() && services[rule.service] == file)
                 result.all.repairs.push_back(rule);
-        if (count_of_node(result.all.node_checks) + count_of_node(from_checks) >
-            checks_per_service_max) {
+        if (of_node + count_of_node(from_checks) > checks_per_service_max) {
             result.complaints.push_back(file +
                                         ": its checks outside services are ignored: a node can " +
                                         "have at most 64, including those of earlier files");
             continue;
         }
+        const auto earlier = result.all.node_checks.size();
         take_new(from_checks, "check", file, checks, result.all.node_checks, result.complaints);
+        of_node += count_of_node(std::span(result.all.node_checks).subspan(earlier));
         for (const auto& rule : repairs)
             if (rule.service.empty() && checks[rule.check] == file)
                 result.all.repairs.push_back(rule);
