@@ -4,8 +4,6 @@
 #include "agent/base/model/fields.hpp"
 #include "agent/base/model/record_json.hpp"
 
-#include <boost/json/serialize.hpp>
-
 #include <algorithm>
 #include <cstddef>
 #include <type_traits>
@@ -159,7 +157,9 @@ std::string validate(const ServiceDefinition& service) {
     if (service.weights.passing < 1) return "Invalid Weights: Passing must be greater than 0";
     if (service.checks.size() + (gets_unit_check(service) ? 1 : 0) > checks_per_service_max)
         return "Validation failed: a service may have at most 64 checks";
-    if (boost::json::serialize(to_json(service)).size() > service_bytes_max)
+    JsonWriter json;
+    json.put_fields(service);
+    if (json.finish().size() > service_bytes_max)
         return "Validation failed: the service is larger than 64 KiB";
     for (const auto& check : service.checks) {
         if (auto wrong = validate_check(check); !wrong.empty()) return wrong;
@@ -188,8 +188,9 @@ std::string find_fault(const CheckDefinition& check) {
     if (check.kind == CheckKind::http) {
         if (auto fault = find_fault_of_http(check); !fault.empty()) return fault;
     }
-    if (boost::json::serialize(to_json(check, Secrets::left_out)).size() > check_bytes_max)
-        return "it is larger than 4 KiB";
+    JsonWriter json;
+    put_check(json, check, Secrets::left_out);
+    if (json.finish().size() > check_bytes_max) return "it is larger than 4 KiB";
     return {};
 }
 

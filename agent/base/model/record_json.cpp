@@ -21,17 +21,25 @@ std::size_t output_share(std::size_t checks) {
                     outputs_bytes_max / std::max<std::size_t>(checks, 1));
 }
 
+void put_check_fields(JsonWriter& out, const CheckDefinition& check, Secrets secrets) {
+    if (secrets == Secrets::kept) return out.put_fields(check);
+    out.put_fields(public_part(check));
+}
+
 // Only external checks keep their secrets: other agents do not run the checks of this one.
-void put_checks(json::object& out, const auto& record) {
+void put_checks(JsonWriter& out, const auto& record) {
     if (record.checks.empty()) return;
-    const auto secrets = record.external ? Secrets::kept : Secrets::left_out;
-    auto& checks = out["checks"].emplace_array();
-    for (const auto& check : record.checks) {
-        auto one = to_json(check, secrets, output_share(record.checks.size()));
+    out.put_key("checks");
+    out.open('[');
+    for (const auto& [check, status] : record.checks) {
+        out.open('{');
+        put_check_fields(out, check, record.external ? Secrets::kept : Secrets::left_out);
         // The first release skips an instance with a type that it does not know.
-        if (check.definition.kind == CheckKind::systemd) one["type"] = format(CheckKind::ttl);
-        checks.push_back(std::move(one));
+        out.put("type", format(check.kind == CheckKind::systemd ? CheckKind::ttl : check.kind));
+        put_status(out, status, output_share(record.checks.size()));
+        out.close('}');
     }
+    out.close(']');
 }
 
 // A later release may have more types of checks. Its agents run them, so this one only shows them.
@@ -45,11 +53,6 @@ std::vector<Check> read_checks(const JsonReader& in, std::string_view service_id
         if (is_of_unit) definition.kind = CheckKind::systemd;
     }
     return out;
-}
-
-// The first release knows maintenance, but no drains.
-void put_maintenance(json::object& out, const std::optional<Drain>& drain) {
-    if (drain) out["maintenance"] = maintenance_json(*drain);
 }
 
 // Returns the word in a payload or its metadata that takes the instance out of service; empty if it
@@ -137,19 +140,22 @@ void limit(std::map<std::string, std::string>& conditions) {
 constexpr std::array<std::string_view, 3> severity_words{"problem", "soon", "notice"};
 
 // Problem::next_here stays on its host.
-void put_problems(json::object& out, const Problems& problems) {
+void put_problems(JsonWriter& out, const Problems& problems) {
     if (problems.empty()) return;
-    auto& list = out["problems"].emplace_array();
+    out.put_key("problems");
+    out.open('[');
     for (const auto& problem : problems) {
-        list.emplace_back(json::object{
-            {"name", valid_utf8(problem.name)},
-            {"text", valid_utf8(problem.text)},
-            {"severity", severity_words.at(static_cast<std::size_t>(problem.severity))},
-            {"about", valid_utf8(problem.about)},
-            {"service", valid_utf8(problem.service)},
-            {"next", valid_utf8(problem.next)},
-            {"since", problem.since_ms}});
+        out.open('{');
+        out.put("name", problem.name);
+        out.put("text", problem.text);
+        out.put("severity", severity_words.at(static_cast<std::size_t>(problem.severity)));
+        out.put("about", problem.about);
+        out.put("service", problem.service);
+        out.put("next", problem.next);
+        out.put("since", problem.since_ms);
+        out.close('}');
     }
+    out.close(']');
 }
 
 // A severity of a later release becomes a notice. People copy `next` into a shell, so another host
@@ -190,20 +196,15 @@ CheckDefinition public_part(CheckDefinition check) {
     return check;
 }
 
-json::object to_json(const ServiceDefinition& service) {
-    return fields_json(service, &Keys::znode);
-}
-
 ServiceDefinition read_service(const JsonReader& in) {
     ServiceDefinition out;
     read_fields(in, out);
     return out;
 }
 
-json::object to_json(const CheckDefinition& check, Secrets secrets) {
-    auto out = fields_json(secrets == Secrets::kept ? check : public_part(check), &Keys::znode);
-    out["type"] = format(check.kind);
-    return out;
+void put_check(JsonWriter& out, const CheckDefinition& check, Secrets secrets) {
+    put_check_fields(out, check, secrets);
+    out.put("type", format(check.kind));
 }
 
 CheckDefinition read_check_definition(const JsonReader& in) {
@@ -213,12 +214,9 @@ CheckDefinition read_check_definition(const JsonReader& in) {
     return out;
 }
 
-json::object to_json(const Check& check, Secrets secrets, std::size_t output_bytes_max) {
-    auto out = to_json(check.definition, secrets);
-    out["status"] = format(check.status.health);
-    if (!check.status.output.empty())
-        out["output"] = valid_utf8(check.status.output, output_bytes_max);
-    return out;
+void put_status(JsonWriter& out, const CheckStatus& status, std::size_t output_bytes_max) {
+    out.put("status", status.health);
+    if (!status.output.empty()) out.put("output", valid_utf8(status.output, output_bytes_max));
 }
 
 Check read_check(const JsonReader& in) {
@@ -239,7 +237,13 @@ std::optional<Drain> read_drain(const JsonReader& in, std::string_view key) {
     return out;
 }
 
-json::object maintenance_json(const Drain& drain) { return {{"reason", valid_utf8(drain.reason)}}; }
+void put_maintenance(JsonWriter& out, const std::optional<Drain>& drain) {
+    if (!drain) return;
+    out.put_key("maintenance");
+    out.open('{');
+    out.put("reason", drain->reason);
+    out.close('}');
+}
 
 std::optional<Drain> read_maintenance(const JsonReader& in) {
     const auto* found = in.find("maintenance");
@@ -249,32 +253,35 @@ std::optional<Drain> read_maintenance(const JsonReader& in) {
 
 std::string encode(const InstanceRecord& record, const NodeRecord* node) {
     const auto& service = record.service;
-    auto out = to_json(service);
-    for (auto& [key, value] : fields_json(record, &Keys::znode)) out[key] = std::move(value);
-    // A complete ServiceInstance of Curator, for programs that do not know our other fields.
-    out["id"] = instance_name(service.id, record.node);
-    out["address"] = valid_utf8(service.address.empty() ? record.node_address : service.address);
-    out["port"] = service.port;
-    out["sslPort"] = nullptr;
-    out["payload"] = nullptr;
-    out["registrationTimeUTC"] = record.registered_ms;
-    out["serviceType"] = record.external ? "STATIC" : "DYNAMIC";
-    out["uriSpec"] = nullptr;
-    out["enabled"] = aggregate(record, node) != Health::critical;
+    JsonWriter out;
+    // A complete ServiceInstance of Curator, for programs that do not know our other fields. It
+    // also has the fields that are left out as defaults.
+    out.put("id", instance_name(service.id, record.node));
+    out.put_fields(service, Defaults::left_out, "id");
+    out.put_fields(record);
+    if (service.address.empty()) out.put("address", record.node_address);
+    if (service.port == 0) out.put("port", 0);
+    out.put("sslPort", nullptr);
+    out.put("payload", nullptr);
+    if (record.registered_ms == 0) out.put("registrationTimeUTC", 0);
+    out.put("serviceType", record.external ? "STATIC" : "DYNAMIC");
+    out.put("uriSpec", nullptr);
+    out.put("enabled", aggregate(record, node) != Health::critical);
 
-    out["serviceId"] = valid_utf8(service.id);
-    if (!service.address.empty()) out["serviceAddress"] = valid_utf8(service.address);
+    out.put("serviceId", service.id);
+    if (!service.address.empty()) out.put("serviceAddress", service.address);
     put_maintenance(out, record.drain);
     put_checks(out, record);
-    return json::serialize(out);
+    return out.finish();
 }
 
 std::string encode(const NodeRecord& record) {
-    auto out = fields_json(record, &Keys::znode);
+    JsonWriter out;
+    out.put_fields(record);
     put_maintenance(out, record.drain);
     put_checks(out, record);
     put_problems(out, record.problems);
-    return json::serialize(out);
+    return out.finish();
 }
 
 Parsed<InstanceRecord> decode_instance(std::string_view text) {

@@ -7,6 +7,7 @@
 // Fails:   a reader keeps the first error and continues.
 
 #include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/json_writer.hpp"
 #include "agent/base/model/service.hpp"
 
 #include <boost/json/object.hpp>
@@ -24,12 +25,11 @@ enum class Secrets { kept, left_out };
 // Returns the check without these parts.
 CheckDefinition public_part(CheckDefinition check);
 
-boost::json::object to_json(const ServiceDefinition& service);  // without its checks
-boost::json::object to_json(const CheckDefinition& check, Secrets secrets);
-boost::json::object to_json(const Check& check, Secrets secrets, std::size_t output_bytes_max);
-boost::json::object to_json(const Drain& drain);
+void put_check(JsonWriter& out, const CheckDefinition& check, Secrets secrets);
+void put_status(JsonWriter& out, const CheckStatus& status, std::size_t output_bytes_max);
 // The drain in the format of the first release: `maintenance`, in znodes and in registrations.json.
-boost::json::object maintenance_json(const Drain& drain);
+void put_maintenance(JsonWriter& out, const std::optional<Drain>& drain);
+boost::json::object to_json(const Drain& drain);
 
 ServiceDefinition read_service(const JsonReader& in);  // without its checks
 // An unknown type is read as ttl.

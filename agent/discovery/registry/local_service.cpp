@@ -6,7 +6,6 @@
 #include "agent/base/model/record_json.hpp"
 
 #include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
 
 #include <algorithm>
 #include <array>
@@ -45,25 +44,28 @@ bool LocalService::belongs_to(const Owner& caller) const {
 }
 
 std::string encode(const LocalService& service, const std::optional<Drain>& drain) {
-    auto out = to_json(service.definition);
-    out["source"] = format(service.source);
-    out["registeredMs"] = service.registered_ms;
-    if (!service.owner.user.empty()) out["ownerUser"] = service.owner.user;
-    if (!service.owner.unit.empty()) out["ownerUnit"] = service.owner.unit;
+    JsonWriter out;
+    out.put_fields(service.definition);
+    out.put("source", format(service.source));
+    out.put("registeredMs", service.registered_ms);
+    if (!service.owner.user.empty()) out.put("ownerUser", service.owner.user);
+    if (!service.owner.unit.empty()) out.put("ownerUnit", service.owner.unit);
     const auto& seen = service.seen_port;
-    if (seen.was_open) out["portWasOpen"] = true;
-    if (seen.closed_ms != 0 && !seen.has_just_closed) out["portClosedMs"] = seen.closed_ms;
-    if (seen.renewed_ms != 0) out["renewedMs"] = seen.renewed_ms;
-    if (seen.has_expired) out["expired"] = true;
-    if (drain) out["maintenance"] = maintenance_json(*drain);  // For the first release.
-    return json::serialize(out);
+    if (seen.was_open) out.put("portWasOpen", true);
+    if (seen.closed_ms != 0 && !seen.has_just_closed) out.put("portClosedMs", seen.closed_ms);
+    if (seen.renewed_ms != 0) out.put("renewedMs", seen.renewed_ms);
+    if (seen.has_expired) out.put("expired", true);
+    put_maintenance(out, drain);
+    return out.finish();
 }
 
 std::string encode(const SavedCheck& saved) {
-    auto out = to_json(saved.check, Secrets::kept, output_bytes_published_max);
-    out["source"] = format(saved.check.definition.source);
-    if (saved.ttl_since_ms != 0) out["ttlSinceMs"] = saved.ttl_since_ms;
-    return json::serialize(out);
+    JsonWriter out;
+    put_check(out, saved.check.definition, Secrets::kept);
+    put_status(out, saved.check.status, output_bytes_published_max);
+    out.put("source", format(saved.check.definition.source));
+    if (saved.ttl_since_ms != 0) out.put("ttlSinceMs", saved.ttl_since_ms);
+    return out.finish();
 }
 
 Parsed<SavedService> decode_service(std::string_view json) {

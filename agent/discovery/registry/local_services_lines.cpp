@@ -8,13 +8,9 @@
 #include "agent/discovery/registry/local_services_file.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
 
-#include <boost/json/serialize.hpp>
-
 #include <utility>
 
 namespace agent::registry {
-
-namespace json = boost::json;
 
 void Registrations::each_line(
     const std::function<void(std::string_view, std::string_view)>& write) const {
@@ -50,7 +46,9 @@ std::optional<std::string> Registrations::line(const std::string& key) const {
     }
     if (key == node_key) {
         if (!drained_.host) return std::nullopt;
-        return json::serialize(json::object{{"maintenance", maintenance_json(*drained_.host)}});
+        JsonWriter out;
+        put_maintenance(out, drained_.host);
+        return out.finish();
     }
     if (key.starts_with(recent_drain_key)) {
         const auto id = key.substr(recent_drain_key.size());
