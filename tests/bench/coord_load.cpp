@@ -292,10 +292,12 @@ void fill(const Servers& servers, std::size_t znodes) {
     meter.stop();
     // Up to 800 requests too many were sent. Each creates the last znode again, and fails.
     if (pipeline.errors != made - znodes) throw std::runtime_error("some requests failed");
-    std::printf("{\"seconds\": %.6f, \"server_cpu\": %.6f, \"resident_mb\": %.1f}\n",
-                meter.seconds,
-                meter.server_cpu,
-                servers.resident_mb());
+    std::printf(
+        "{\"seconds\": %.6f, \"server_cpu\": %.6f, \"resident_mb\": %.1f, \"pause\": %.6f}\n",
+        meter.seconds,
+        meter.server_cpu,
+        servers.resident_mb(),
+        pipeline.pause);
     client.close();
 }
 
