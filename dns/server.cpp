@@ -46,9 +46,11 @@ namespace dns {
 namespace {
 
 constexpr int port_tries_max = 16;
-constexpr std::size_t template_matches_max = 256;        // waiting to be matched with templates
-constexpr std::size_t gap_slots = 256;                   // in each queue
-constexpr std::chrono::milliseconds between_slices{10};  // for the agent thread's other work
+constexpr std::size_t template_matches_max = 256;          // waiting to be matched with templates
+constexpr std::size_t gap_slots = 256;                     // in each queue
+constexpr std::chrono::milliseconds between_slices{10};    // for the agent thread's other work
+constexpr int draft_pause_factor = 19;                     // times as long as the last draft took
+constexpr std::chrono::milliseconds draft_pause_max{500};  // as between two serials
 
 std::uint64_t random_seed() {
     std::random_device device;
@@ -74,6 +76,7 @@ struct Server::Parts {
           statics(compile_records(options.config, grammar)),
           draft(grammar, options.config.transfer_records_max),
           keys(keyring_of(options.config)),
+          backlog(CompileBacklog::usual_slice, transferred() != nullptr),
           compiler(table,
                    grammar,
                    {.ttl = options.config.ttl,
@@ -85,7 +88,8 @@ struct Server::Parts {
                     .static_names = keys_of(statics),
                     .awaits_dynamic_names = options.updates.has_value(),
                     .exact_at = exact_at(),
-                    .draft = transferred()}),
+                    .draft = transferred(),
+                    .defers_draft = true}),
           responder(table, grammar, responder_options()) {
         const auto& config = options.config;
         if (config.forward.enabled) inbox.emplace();
@@ -100,6 +104,7 @@ struct Server::Parts {
         assert(options.agent_io != nullptr || (!options.updates && options.following == nullptr));
         if (options.updates) emplace_updater();
         if (options.agent_io != nullptr) next_slice.emplace(*options.agent_io);
+        if (options.agent_io != nullptr) next_draft.emplace(*options.agent_io);
         if (!config.tls_listen.empty()) tls = tls_context(io, config);
         metrics.add({coord::MetricKind::gauge, "roster_dns_names", "Names in the answer table."},
                     [this] { return table.names(); });
@@ -115,6 +120,7 @@ struct Server::Parts {
     void bind_tls(const boost::asio::ip::tcp::endpoint& endpoint);
     template <class Publication>
     void apply(const Publication& publication);
+    void draft_zones();
     void work_off_backlog();
     [[nodiscard]] decltype(ServerOptions::exact_at) exact_at() const {
         if (!options.exact_at) return {};
@@ -142,6 +148,9 @@ struct Server::Parts {
     CompileBacklog backlog;
     std::optional<boost::asio::steady_timer> next_slice;  // empty: there are no pauses
     bool is_pausing = false;                              // between two slices
+    std::optional<boost::asio::steady_timer> next_draft;  // empty: there are no pauses
+    std::chrono::steady_clock::time_point next_draft_at;
+    bool awaits_draft = false;
     bool is_stopped = false;
     std::function<void()> compiled;  // see when_compiled()
     AnswerCompiler compiler;
@@ -406,6 +415,7 @@ void Server::start() {
 void Server::stop() {
     parts_->is_stopped = true;
     if (parts_->next_slice) parts_->next_slice->cancel();
+    if (parts_->next_draft) parts_->next_draft->cancel();
     if (parts_->updater) parts_->updater->stop();
     if (parts_->gap_filler) parts_->gap_filler->stop();
     if (parts_->threads.empty()) return;
@@ -434,14 +444,34 @@ template <class Publication>
 void Server::Parts::apply(const Publication& publication) {
     const auto begin = std::chrono::steady_clock::now();
     compiler.apply(publication);
-    if (transfers && compiler.exact_at()) {
-        boost::asio::post(
-            io, [this, serial = serial_of(*compiler.exact_at()), changes = draft.take()]() mutable {
-                transfers->take(serial, std::move(changes));
-            });
-    }
+    if (transfers) draft_zones();
     compiles.add();
     compile_time.add(std::chrono::steady_clock::now() - begin);
+}
+
+// Secondaries get all names of a changed service. A pause after each version lets the changes of a
+// large service share that work.
+void Server::Parts::draft_zones() {
+    const auto begin = std::chrono::steady_clock::now();
+    if (next_draft && backlog.is_empty() && begin < next_draft_at) {
+        if (std::exchange(awaits_draft, true)) return;
+        next_draft->expires_at(next_draft_at);
+        return next_draft->async_wait(
+            [this, weak = std::weak_ptr(alive)](const auto& /*cancelled*/) {
+                if (weak.expired() || is_stopped) return;
+                awaits_draft = false;
+                draft_zones();
+            });
+    }
+    compiler.draft();
+    if (!compiler.exact_at()) return;
+    boost::asio::post(
+        io, [this, serial = serial_of(*compiler.exact_at()), changes = draft.take()]() mutable {
+            transfers->take(serial, std::move(changes));
+        });
+    const auto end = std::chrono::steady_clock::now();
+    next_draft_at = end + std::min<std::chrono::nanoseconds>(draft_pause_factor * (end - begin),
+                                                             draft_pause_max);
 }
 
 void Server::Parts::work_off_backlog() {

@@ -28,7 +28,8 @@ Labels AliasLoops::key_of(const Labels& name) const {
     if (!read_name(octets(name), 0, read)) return {};
     grammar_.locate(read, place);
     if (place.kind != Place::Kind::key || place.zone->space != Space::forward) return {};
-    if (cname_of(Labels(text(place.key))).empty()) Grammar::map_one_to_service(place);
+    const bool may_be_one = text(place.key).ends_with(Grammar::one_label);
+    if (may_be_one && cname_of(Labels(text(place.key))).empty()) Grammar::map_one_to_service(place);
     Labels key(text(place.key));
     if (!Grammar::is_query(place.key)) return key;
     return Grammar::service_key(service_of_query_(key)).value_or(key);
@@ -48,19 +49,23 @@ Labels AliasLoops::cname_of(const Labels& key) const {
     return cname == nullptr ? Labels() : Labels(text(cname->record(0).subspan(rdata_at)));
 }
 
-void AliasLoops::collect(const agent::catalog::InstanceView& instance, Aliases& aliases) const {
+bool AliasLoops::count(const Labels& service,
+                       const agent::catalog::InstanceView& instance,
+                       int by) {
     const auto address = instance.record.address();
     const auto name =
         address.empty() || parse_host_ip(address) ? std::nullopt : parse_hostname(address);
     const auto key = name ? key_of(*name) : Labels();
-    if (key.empty() || key.ends_with("\4node")) return;
-    aliases[std::string(address)].insert(tags_of(instance.record.tags()));
-}
-
-bool AliasLoops::set(const Labels& service, Aliases aliases) {
-    if (aliases.empty()) return services_.erase(service) > 0;
-    auto& known = services_[service];
-    return std::exchange(known, std::move(aliases)) != known;
+    if (key.empty() || key.ends_with("\4node")) return false;
+    auto& aliases = services_[service];
+    auto& groups = aliases[std::string(address)];
+    const auto group = groups.try_emplace(tags_of(instance.record.tags())).first;
+    group->second += by;
+    if (group->second > 0) return by > 0 && group->second == 1;
+    groups.erase(group);
+    if (groups.empty()) aliases.erase(std::string(address));
+    if (aliases.empty()) services_.erase(service);
+    return true;
 }
 
 bool AliasLoops::leads_to(const Labels& service, const std::string& address) const {
@@ -80,7 +85,7 @@ bool AliasLoops::leads_to(const Labels& service, const std::string& address) con
         const auto wanted = take_tags(key);
         const auto found = services_.find(key);
         if (found == services_.end()) continue;
-        const auto is_asked = [&](const Tags& tags) { return has_all(tags, wanted); };
+        const auto is_asked = [&](const auto& group) { return has_all(group.first, wanted); };
         for (const auto& [next, groups] : found->second) {
             if (std::none_of(groups.begin(), groups.end(), is_asked)) continue;
             if (key == service) return true;

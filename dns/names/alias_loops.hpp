@@ -1,7 +1,7 @@
 #pragma once
 // Finds the instances whose address is a name that leads back to their own service.
 //
-// Fed by:  ServiceNames, with the instances of each service; AnswerTable, with all other CNAMEs.
+// Fed by:  ServiceNames, with the instances that come and go; AnswerTable, with all other CNAMEs.
 // Read by: ServiceNames, which answers with the node's address for these instances.
 // Thread:  agent.
 // Holds:   the result does not depend on health, or on the order of registrations.
@@ -29,16 +29,16 @@ class AliasLoops {
 public:
     // Returns the service of the prepared query with this key; empty if there is none.
     using ServiceOfQuery = std::function<std::string(const Labels& key)>;
-    using Aliases = std::map<std::string, std::set<Tags>>;  // by address: its instances' tags
+    // By address, then by tags: the number of instances.
+    using Aliases = std::map<std::string, std::map<Tags, int>>;
     using Addresses = std::set<std::string, std::less<>>;
 
     AliasLoops(const AnswerTable& table, const Grammar& grammar, ServiceOfQuery service_of_query)
         : table_(table), grammar_(grammar), service_of_query_(std::move(service_of_query)) {}
 
-    // Adds the instance if its own address is a name in our domain that can lead to a service.
-    void collect(const agent::catalog::InstanceView& instance, Aliases& aliases) const;
-    // Sets the aliases of the service with this key. Returns whether they have changed.
-    bool set(const Labels& service, Aliases aliases);
+    // Adds (1) or removes (-1) an instance of the service with this key, if its own address is a name
+    // in our domain that can lead to a service. Returns whether that may change a loop.
+    bool count(const Labels& service, const agent::catalog::InstanceView& instance, int by);
     // Returns the addresses that lead back to the service.
     [[nodiscard]] Addresses find(const Labels& service) const;
     [[nodiscard]] const std::map<Labels, Aliases>& services() const { return services_; }

@@ -28,16 +28,23 @@ void write_pointer(std::uint8_t* to, std::size_t target) {
     to[1] = static_cast<std::uint8_t>(target);
 }
 
-// Appends TYPE, CLASS, TTL, RDLENGTH and RDATA.
+// The octets of a record between its owner's labels and its rdata.
+constexpr std::size_t record_head_bytes = 12;
+
+// Appends the pointer that ends the owner, then TYPE, CLASS, TTL, RDLENGTH and RDATA.
 void append_record(std::vector<std::uint8_t>& to,
                    std::uint16_t type,
                    std::uint32_t ttl,
                    Octets rdata) {
-    append_u16(to, type);
-    append_u16(to, 1);
-    append_u32(to, ttl);
-    append_u16(to, rdata.size());
-    append(to, rdata);
+    const auto at = to.size();
+    to.resize(at + record_head_bytes + rdata.size());
+    auto* const record = &to[at];
+    write_pointer(record, question_name_at);
+    write_u16(record + 2, type);
+    write_u16(record + 4, 1);
+    write_u32(record + 6, ttl);
+    write_u16(record + 10, rdata.size());
+    std::ranges::copy(rdata, record + record_head_bytes);
 }
 
 // Visits every index once, with a random start and a random stride. With a plain rotation, the next
@@ -90,9 +97,12 @@ bool Answer::operator==(const Answer& other) const {
                           a.extra_bytes_);
     };
     if (shape(*this) != shape(other)) return false;
-    const auto* const begin = reinterpret_cast<const std::uint8_t*>(this + 1);
+    return std::memcmp(this + 1, &other + 1, memory_bytes() - sizeof(Answer)) == 0;
+}
+
+std::size_t Answer::memory_bytes() const {
     const auto* const end = body() + answer_bytes_ + extra_bytes_;
-    return std::memcmp(begin, &other + 1, static_cast<std::size_t>(end - begin)) == 0;
+    return static_cast<std::size_t>(end - reinterpret_cast<const std::uint8_t*>(this));
 }
 
 Octets Answer::record(std::size_t i) const {
@@ -189,8 +199,6 @@ void Answer::copy_extras(std::span<std::uint8_t> room, Anchors anchors, Copied& 
 
 void AnswerBuilder::add(std::uint16_t type, std::uint32_t ttl, Octets rdata, std::uint16_t weight) {
     assert(ends_.size() < UINT16_MAX && rdata.size() <= UINT16_MAX);
-    answers_.push_back(0xC0);
-    answers_.push_back(question_name_at);
     append_record(answers_, type, ttl, rdata);
     ends_.push_back(static_cast<std::uint32_t>(answers_.size()));
     weights_.push_back(weight);
@@ -203,9 +211,18 @@ void AnswerBuilder::add_extra(std::string_view owner,
     assert(extra_ends_.size() < UINT16_MAX);
     append(extras_, octets(owner));
     const auto pointer_at = static_cast<std::uint32_t>(extras_.size());
-    append_u16(extras_, 0);
     append_record(extras_, type, ttl, rdata);
     extra_ends_.push_back({static_cast<std::uint32_t>(extras_.size()), pointer_at});
+}
+
+Octets AnswerBuilder::rdata(std::size_t i) const {
+    return Octets(answers_).first(ends_[i]).subspan((i == 0 ? 0 : ends_[i - 1]) +
+                                                    record_head_bytes);
+}
+
+Octets AnswerBuilder::extra_owner(std::size_t i) const {
+    const auto begin = i == 0 ? 0 : extra_ends_[i - 1].end;
+    return Octets(extras_).first(extra_ends_[i].pointer_at).subspan(begin);
 }
 
 // Returns the cumulative weights, or nothing if all weights are equal. Large totals are scaled down

@@ -1,7 +1,7 @@
 #pragma once
 // One precompiled answer: records in wire form that can follow any question for them.
 //
-// Fed by:  AnswerBuilder, on the writer's thread.
+// Fed by:  AnswerBuilder.
 // Read by: Responder, on any number of threads.
 // Thread:  any; immutable once built.
 // Holds:   position-independent: the owner of an answer record is a pointer to the queried name,
@@ -67,6 +67,7 @@ public:
     [[nodiscard]] std::uint16_t picked() const { return picked_; }
     // Returns an answer record, which starts with a pointer to the question's name.
     [[nodiscard]] Octets record(std::size_t i) const;
+    [[nodiscard]] std::size_t memory_bytes() const;
     bool operator==(const Answer& other) const;
 
 private:
@@ -126,6 +127,9 @@ public:
     [[nodiscard]] bool empty() const { return ends_.empty(); }
     [[nodiscard]] std::size_t count() const { return ends_.size(); }
     [[nodiscard]] std::size_t bytes() const { return answers_.size(); }
+    [[nodiscard]] Octets rdata(std::size_t i) const;
+    [[nodiscard]] std::size_t extra_count() const { return extra_ends_.size(); }
+    [[nodiscard]] Octets extra_owner(std::size_t i) const;
     // Returns null if nothing was added.
     [[nodiscard]] Answer::Pointer build() const;
 

@@ -52,6 +52,7 @@ void AnswerCompiler::apply(const agent::consul::ConsulPublication& publication) 
     queries_.apply(publication.queries);
     queries_.update(services_.review_loops(!publication.queries.empty()));
     publish_pointers();
+    if (!compilation_.options.defers_draft) draft();
     compilation_.table.commit_queries(queries_.has_templates());
 }
 
@@ -70,6 +71,7 @@ void AnswerCompiler::publish_pointers() {
 // A publication of the catalog does not know whether dynamic names are still pending, and vice
 // versa. Options::exact_at knows both.
 void AnswerCompiler::commit(std::optional<agent::CatalogIndex> published) {
+    if (!compilation_.options.defers_draft) draft();
     const auto& ask = compilation_.options.exact_at;
     exact_at_ = ask ? ask() : published;
     const bool is_whole = !lacks_dynamic_names();

@@ -6,7 +6,7 @@
 // Read by: Responder, through AnswerTable.
 // Thread:  agent.
 // Holds:   a target is published before the names that point to it, and removed after them. The
-//          cost of a change is proportional to the changed service or node.
+//          cost of a change is proportional to the changed instances and nodes.
 // Fails:   names that DNS cannot represent (a service name with a dot, a label of more than 63
 //          octets) and records above a limit are left out and counted.
 
@@ -32,6 +32,8 @@ public:
     void apply(const agent::catalog::Publication& publication);
     void apply(const agent::dns_updates::DynamicPublication& publication);
     void apply(const agent::consul::ConsulPublication& publication);
+    // Brings the draft up to date. That takes time for all instances of each changed service.
+    void draft() { services_.draft(); }
     // Publishes this name if the template of a prepared query matches it.
     void match_template(const Labels& key);
     [[nodiscard]] std::string service_of_query(const Labels& key) const {

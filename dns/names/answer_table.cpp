@@ -44,14 +44,18 @@ public:
     Registration& operator=(const Registration&) = delete;
 
     void enter() {
-        if (depth_++ == 0) urcu_qsbr_thread_online();
+        if (depth_++ > 0) return;
+        ++count_;
+        urcu_qsbr_thread_online();
     }
     void leave() {
         if (--depth_ == 0) urcu_qsbr_thread_offline();
     }
+    [[nodiscard]] std::uint64_t count() const { return count_; }
 
 private:
     int depth_ = 0;
+    std::uint64_t count_ = 0;
 };
 
 Registration& registration() {
@@ -74,7 +78,65 @@ bool is_wildcard(std::string_view key) { return key.starts_with("\1*"); }
 // ThreadSanitizer's handle for the grace period between the last read and the release.
 char grace_period = 0;
 
+Kinds kinds_of(const AnswerSet& answers) {
+    Kinds kinds;
+    for (std::size_t i = 0; i < slot_count; ++i) kinds[i] = answers.slots[i] != nullptr;
+    return kinds;
+}
+
+// Whether a name has a CNAME depends on its addresses.
+Kinds compiled_with(Slot slot) {
+    static_assert(Slot::a < Slot::aaaa && Slot::aaaa < Slot::cname && Slot::cname == Slot{2});
+    return slot <= Slot::cname ? 0b111U : 1U << static_cast<unsigned>(slot);
+}
+
 }  // namespace
+
+Answers::Answers(const Kinds& kinds, bool with_source) {
+    std::uint64_t state = 0;
+    std::uint64_t next = 0;
+    for (std::size_t i = 0; i < slot_count; ++i) state |= (kinds[i] ? next++ : no_place) << 4 * i;
+    if (with_source) state |= ~std::uint64_t{0} << unasked_at;
+    state_.store(state, std::memory_order_relaxed);
+}
+
+Answers::Sourced* Answers::sourced() const {
+    if (state_.load(std::memory_order_relaxed) >> has_source_at == 0) return nullptr;
+    return reinterpret_cast<Sourced*>(const_cast<Place*>(place_of(0)));
+}
+
+bool Answers::was_asked(Slot slot) const {
+    return !has(state_.load(std::memory_order_relaxed) >> unasked_at, slot);
+}
+
+// Threads may do this at the same time. Their answers are equal, and the first one stays.
+void Answers::compile(Slot slot) const {
+    if (!has(state_.load(std::memory_order_acquire) >> uncompiled_at, slot)) return;
+    const auto kinds = compiled_with(slot);
+    auto& [places, source] = *sourced();
+    auto answers = source->compile(kinds);
+    for (std::size_t i = 0; i < slot_count; ++i) {
+        if (!kinds[i]) continue;
+        const Answer* none = nullptr;
+        const auto* answer = answers.slots[i].release();
+        if (!places[i].compare_exchange_strong(none, answer)) Answer::Deleter()(answer);
+    }
+    state_.fetch_and(~(kinds.to_ullong() << uncompiled_at));
+}
+
+void Answers::ask(Slot slot) const {
+    compile(slot);
+    state_.fetch_and(~(compiled_with(slot).to_ullong() << unasked_at));
+}
+
+SourcedAnswers::SourcedAnswers(std::shared_ptr<const AnswerSource> source)
+    : Answers(all_kinds, true), sourced_{.source = std::move(source)} {
+    static_assert(sizeof(SourcedAnswers) == places_at + sizeof(Sourced));
+}
+
+SourcedAnswers::~SourcedAnswers() {
+    for (const auto& place : sourced_.places) Answer::Deleter()(place.load());
+}
 
 ReadSection::ReadSection() { registration().enter(); }
 
@@ -83,28 +145,44 @@ ReadSection::~ReadSection() {
     registration().leave();
 }
 
-// One allocation holds the object, the places of its answers, and the octets of its key.
+std::uint64_t ReadSection::count() { return registration().count(); }
+
+// One allocation holds the object, the places of its answers (or Sourced), and the octets of its key.
 struct AnswerTable::Node final : Answers {
     std::uint64_t hash = 0;
     std::uint32_t references = 0;  // for the writer: the names below this one, and retain()
     bool own = false;              // for the writer: put() was called and remove() was not
     Space space = Space::forward;
-    std::uint8_t places = 0;
+    std::uint8_t place_bytes = 0;
     std::uint8_t key_bytes = 0;
 
-    static Node* make(Space space, std::uint64_t hash, std::string_view key, const Kinds& kinds) {
-        assert(key.size() <= name_bytes_max);
-        const std::size_t bytes = sizeof(Node) + kinds.count() * sizeof(Place) + key.size();
-        auto* node = new (::operator new(bytes)) Node(kinds);
+    using Answers::compile;
+    using Answers::sourced;
+    using Answers::was_asked;
+
+    static Node* make(Space space,
+                      std::uint64_t hash,
+                      std::string_view key,
+                      const Kinds& kinds,
+                      std::shared_ptr<const AnswerSource> source = nullptr) {
+        assert(key.size() <= name_bytes_max && (!source || kinds.all()));
+        const auto bytes = source ? sizeof(Sourced) : kinds.count() * sizeof(Place);
+        auto* node =
+            new (::operator new(sizeof(Node) + bytes + key.size())) Node(kinds, source != nullptr);
         node->hash = hash;
         node->space = space;
+        node->place_bytes = static_cast<std::uint8_t>(bytes);
         node->key_bytes = static_cast<std::uint8_t>(key.size());
-        std::uninitialized_fill_n(reinterpret_cast<Place*>(node + 1), node->places, nullptr);
+        if (source)
+            new (static_cast<void*>(node + 1)) Sourced{.source = std::move(source)};
+        else
+            std::uninitialized_fill_n(reinterpret_cast<Place*>(node + 1), kinds.count(), nullptr);
         std::memcpy(node->key_octets(), key.data(), key.size());
         return node;
     }
     static void destroy(Node* node) {
         for (std::size_t i = 0; i < slot_count; ++i) Answer::Deleter()(node->at(i));
+        if (auto* part = node->sourced()) std::destroy_at(part);
         discard(node);
     }
     // Frees only the node: its answers have moved to another one.
@@ -138,13 +216,10 @@ struct AnswerTable::Node final : Answers {
     }
 
 private:
-    explicit Node(const Kinds& kinds)
-        : Answers(kinds), places(static_cast<std::uint8_t>(kinds.count())) {
+    Node(const Kinds& kinds, bool with_source) : Answers(kinds, with_source) {
         static_assert(sizeof(Node) == places_at && alignof(Node) >= alignof(Place));
     }
-    [[nodiscard]] char* key_octets() {
-        return reinterpret_cast<char*>(this + 1) + places * sizeof(Place);
-    }
+    [[nodiscard]] char* key_octets() { return reinterpret_cast<char*>(this + 1) + place_bytes; }
 };
 
 struct AnswerTable::Slots {
@@ -260,7 +335,23 @@ AnswerTable::Node* AnswerTable::find_node(Space space, std::string_view key) con
 }
 
 const Answers* AnswerTable::find(Space space, Octets key, std::uint64_t hash) const {
-    return find_node(space, key, hash);
+    const auto* node = find_node(space, key, hash);
+    if (space != Space::forward || (node != nullptr && node->place_bytes > 0)) return node;
+    // A name below a service is in the table only as the parent of a free name.
+    const auto* below = find_below(key);
+    return below != nullptr ? below : node;
+}
+
+const Answers* AnswerTable::find_below(Octets key) const {
+    const auto below = Grammar::split_at_service(text(key));
+    if (!below) return nullptr;
+    constexpr std::string_view kind{"\7service"};
+    std::array<char, 1 + label_bytes_max + kind.size()> above;
+    above[0] = static_cast<char>(below->service.size());
+    auto* end = std::ranges::copy(kind, std::ranges::copy(below->service, &above[1]).out).out;
+    const auto* service = find_node(Space::forward, std::string_view(above.data(), end));
+    const auto* sourced = service == nullptr ? nullptr : service->sourced();
+    return sourced == nullptr ? nullptr : sourced->source->find_below(text(key));
 }
 
 AnswerTable::Garbage& AnswerTable::garbage() {
@@ -283,6 +374,8 @@ void AnswerTable::make_room() {
 }
 
 void AnswerTable::insert(Node& node) {
+    const auto parent = node.key().substr(1U + static_cast<std::uint8_t>(node.key()[0]));
+    if (!parent.empty()) retain(node.space, parent);
     make_room();
     used_ += slots_.load(std::memory_order_relaxed)->put(node) ? 1U : 0U;
     names_.fetch_add(1, std::memory_order_relaxed);
@@ -298,30 +391,40 @@ void AnswerTable::erase(const Node& node) {
 
 // Returns the name's node with places for these kinds of answers. Creates it and its ancestors if
 // necessary.
-AnswerTable::Node&
-AnswerTable::open(Space space, std::string_view key, const std::bitset<slot_count>& kinds) {
+AnswerTable::Node& AnswerTable::open(Space space, std::string_view key, const Kinds& kinds) {
     assert(!key.empty());
     if (auto* node = find_node(space, key))
         return node->has_places(kinds) ? *node : enlarge(*node, kinds);
-    const std::string_view parent = key.substr(1U + static_cast<std::uint8_t>(key[0]));
-    if (!parent.empty()) ++open(space, parent).references;
     auto* node = Node::make(space, hash(space, octets(key)), key, kinds);
     insert(*node);
     return *node;
 }
 
-// Replaces the node with a larger one that has the same answers. Readers may still use the old one.
-AnswerTable::Node& AnswerTable::enlarge(Node& node, const std::bitset<slot_count>& kinds) {
+// Readers may still use `before`.
+AnswerTable::Node& AnswerTable::replace(const Node& before, Node& after) {
+    after.references = before.references;
+    after.own = before.own;
+    const auto& slots = *slots_.load(std::memory_order_relaxed);
+    slots.slot_of(before).store(Slots::word_of(after), std::memory_order_release);
+    return after;
+}
+
+// Replaces the node with a larger one that has the same answers.
+AnswerTable::Node& AnswerTable::enlarge(Node& node, const Kinds& kinds) {
     auto* after = Node::make(node.space, node.hash, node.key(), kinds | node.kinds());
-    after->references = node.references;
-    after->own = node.own;
     for (std::size_t i = 0; i < slot_count; ++i) {
         if (const auto* answer = node.at(i)) after->exchange(i, Answer::Pointer(answer)).reset();
     }
-    const auto& slots = *slots_.load(std::memory_order_relaxed);
-    slots.slot_of(node).store(Slots::word_of(*after), std::memory_order_release);
     garbage().shells.push_back(&node);
-    return *after;
+    return replace(node, *after);
+}
+
+// Replaces a node that has a source with one that has these answers.
+void AnswerTable::replace_source(Node& node, AnswerSet answers) {
+    auto* after = Node::make(node.space, node.hash, node.key(), kinds_of(answers));
+    set(*after, std::move(answers));
+    garbage().nodes.push_back(&node);
+    replace(node, *after);
 }
 
 void AnswerTable::close_unneeded(Node& node) {
@@ -335,6 +438,7 @@ void AnswerTable::close_unneeded(Node& node) {
 
 // Keeps unchanged answers, so that they stay in the readers' caches.
 void AnswerTable::set(Node& node, AnswerSet answers) {
+    if (node.sourced() != nullptr) return replace_source(node, std::move(answers));
     for (std::size_t i = 0; i < slot_count; ++i) {
         const Answer* before = node.at(i);
         const Answer* after = answers.slots[i].get();
@@ -346,19 +450,34 @@ void AnswerTable::set(Node& node, AnswerSet answers) {
 }
 
 void AnswerTable::put(Space space, std::string_view key, AnswerSet answers) {
-    std::bitset<slot_count> kinds;
-    for (std::size_t i = 0; i < slot_count; ++i) kinds[i] = answers.slots[i] != nullptr;
-    Node& node = open(space, key, kinds);
+    Node& node = open(space, key, kinds_of(answers));
     node.own = true;
     set(node, std::move(answers));
+}
+
+void AnswerTable::put_source(Space space,
+                             std::string_view key,
+                             std::shared_ptr<const AnswerSource> source) {
+    auto* after = Node::make(space, hash(space, octets(key)), key, all_kinds, std::move(source));
+    after->own = true;
+    auto* before = find_node(space, octets(key), after->hash);
+    if (before == nullptr) return insert(*after);
+    for (const auto slot : {Slot::a, Slot::srv}) {
+        if (before->sourced() != nullptr && before->was_asked(slot)) after->compile(slot);
+    }
+    before->own = true;
+    garbage().nodes.push_back(before);
+    replace(*before, *after);
 }
 
 void AnswerTable::remove(Space space, std::string_view key) {
     Node* node = find_node(space, key);
     assert(node != nullptr && node->own);
     node->own = false;
-    if (node->references > 0) set(*node, {});
-    close_unneeded(*node);
+    if (node->references > 0)
+        set(*node, {});
+    else
+        close_unneeded(*node);
 }
 
 void AnswerTable::retain(Space space, std::string_view key) { ++open(space, key).references; }

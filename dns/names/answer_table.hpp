@@ -10,6 +10,8 @@
 // Holds:   every ancestor of a name exists, so a miss means NXDOMAIN. A name exists while it has
 //          answers, names below it, or a retain(). The table uses open addressing. A slot is one
 //          word with a pointer and 16 bits of the hash, so a miss costs one cache line.
+//          A name can have an AnswerSource instead of answers. Then the thread that first asks for a
+//          type compiles it, for all threads.
 // Source:  Desnoyers et al., "User-Level Implementations of Read-Copy Update" (2012).
 
 #include "dns/names/answer.hpp"
@@ -29,6 +31,10 @@ namespace dns {
 enum class Slot : std::uint8_t { a, aaaa, cname, ptr, txt, srv, svcb, https, dhcid };
 inline constexpr std::size_t slot_count = 9;
 
+using Kinds = std::bitset<slot_count>;  // by Slot
+inline constexpr Kinds all_kinds{(1U << slot_count) - 1};
+inline bool has(const Kinds& kinds, Slot slot) { return kinds[static_cast<std::size_t>(slot)]; }
+
 struct AnswerSet {
     std::array<Answer::Pointer, slot_count> slots;  // null: no records of this type
 
@@ -39,12 +45,33 @@ struct AnswerSet {
 // or current.
 enum class Freshness : std::uint8_t { unsynced, stale, current };
 
+class Answers;
+
+// Compiles the answers of a name when they are asked for. Any number of threads call it at once.
+class AnswerSource {
+public:
+    AnswerSource() = default;
+    AnswerSource(const AnswerSource&) = delete;
+    AnswerSource& operator=(const AnswerSource&) = delete;
+    virtual ~AnswerSource() = default;
+
+    // A, AAAA and CNAME are always wanted together. Answers of other kinds are ignored.
+    [[nodiscard]] virtual AnswerSet compile(const Kinds& wanted) const = 0;
+    // The source of <service>.service also has the names below the service. Null: there is no such
+    // name. The result is valid until the ReadSection ends.
+    [[nodiscard]] virtual const Answers* find_below(std::string_view /*key*/) const {
+        return nullptr;
+    }
+};
+
 // The answers of one name. Most names have one or two kinds of records, so there are places only
 // for the kinds that the name has had.
 class Answers {
 public:
     [[nodiscard]] const Answer* find(Slot slot) const {
-        const auto* place = place_of(static_cast<std::size_t>(slot));
+        const auto number = static_cast<std::size_t>(slot);
+        if ((state_.load(std::memory_order_acquire) >> unasked_at >> number & 1U) != 0) ask(slot);
+        const auto* place = place_of(number);
         return place == nullptr ? nullptr : place->load(std::memory_order_acquire);
     }
 
@@ -66,26 +93,49 @@ public:
 
 protected:
     using Place = std::atomic<const Answer*>;
-    using Kinds = std::bitset<slot_count>;
     static constexpr std::size_t places_at = 24;  // from the start of the object
 
-    explicit Answers(const Kinds& kinds) {
-        std::uint64_t next = 0;
-        for (std::size_t i = 0; i < slot_count; ++i) {
-            order_ |= (kinds[i] ? next++ : no_place) << 4 * i;
-        }
-    }
+    // What follows at `places_at` if the name has a source.
+    struct Sourced {
+        std::array<Place, slot_count> places{};
+        std::shared_ptr<const AnswerSource> source;
+    };
+
+    explicit Answers(const Kinds& kinds, bool with_source);
     [[nodiscard]] const Place* place_of(std::size_t slot) const {
-        const auto number = order_ >> 4 * slot & no_place;
+        const auto number = state_.load(std::memory_order_relaxed) >> 4 * slot & no_place;
         if (number == no_place) return nullptr;
         const auto* places = reinterpret_cast<const char*>(this) + places_at;
         return reinterpret_cast<const Place*>(places) + number;
     }
+    [[nodiscard]] Sourced* sourced() const;  // null: the name has no source
+    [[nodiscard]] bool was_asked(Slot slot) const;
+    void compile(Slot slot) const;  // unless that has been done
 
 private:
     static constexpr std::uint64_t no_place = 15;
+    static constexpr std::size_t unasked_at = 4 * slot_count;
+    static constexpr std::size_t uncompiled_at = 5 * slot_count;
+    static constexpr std::size_t has_source_at = 6 * slot_count;
 
-    std::uint64_t order_ = 0;  // the place of each slot, in four bits
+    void ask(Slot slot) const;
+
+    // The place of each slot, in four bits. With a source, also a bit for each slot that nobody has
+    // asked for, and one for each that has not been compiled.
+    mutable std::atomic<std::uint64_t> state_{0};
+};
+
+// The answers of a name that has a source, and is not in the table.
+class SourcedAnswers final : public Answers {
+public:
+    explicit SourcedAnswers(std::shared_ptr<const AnswerSource> source);
+    ~SourcedAnswers();
+    SourcedAnswers(const SourcedAnswers&) = delete;
+    SourcedAnswers& operator=(const SourcedAnswers&) = delete;
+
+private:
+    [[maybe_unused]] std::array<char, places_at - sizeof(Answers)> padding_{};
+    Sourced sourced_;
 };
 
 class ReadSection {
@@ -94,6 +144,9 @@ public:
     ~ReadSection();
     ReadSection(const ReadSection&) = delete;
     ReadSection& operator=(const ReadSection&) = delete;
+
+    // How many outermost sections this thread has begun.
+    static std::uint64_t count();
 };
 
 class AnswerTable {
@@ -105,6 +158,9 @@ public:
 
     // Sets the answers of a name. The name exists even if all are null.
     void put(Space space, std::string_view key, AnswerSet answers);
+    // If the former source of the name was asked for addresses or SRV, they are compiled now. So
+    // the clients of a busy name never wait for that, and a name that nobody asks costs nothing.
+    void put_source(Space space, std::string_view key, std::shared_ptr<const AnswerSource> source);
     void remove(Space space, std::string_view key);
     // Keeps the name in existence, even without answers, until release() was called as often.
     void retain(Space space, std::string_view key);
@@ -165,8 +221,11 @@ private:
     void insert(Node& node);
     void erase(const Node& node);
     void make_room();
-    Node& open(Space space, std::string_view key, const std::bitset<slot_count>& kinds = {});
-    Node& enlarge(Node& node, const std::bitset<slot_count>& kinds);
+    [[nodiscard]] const Answers* find_below(Octets key) const;
+    Node& open(Space space, std::string_view key, const Kinds& kinds = {});
+    Node& replace(const Node& before, Node& after);
+    Node& enlarge(Node& node, const Kinds& kinds);
+    void replace_source(Node& node, AnswerSet answers);
     void close_unneeded(Node& node);
     void set(Node& node, AnswerSet answers);
     Garbage& garbage();

@@ -20,7 +20,7 @@ constexpr std::uint16_t ipv4hint = 4;
 constexpr std::uint16_t ipv6hint = 6;
 }  // namespace param
 
-std::uint16_t port_of(const Selected& selected) { return selected.instance->record.port(); }
+std::uint16_t port_of(const Selected& selected) { return selected.candidate->port; }
 
 // Whether all first instances have an IP address and the same port and protocols.
 bool are_alike(const Selection& selection) {
@@ -72,8 +72,7 @@ std::vector<Binding> bindings_of(const Selection& selection, const Grammar& gram
     for (const auto& selected : selection.instances) {
         const auto& settings = selected.candidate->binding;
         if (!settings) continue;
-        const auto& instance = *selected.instance;
-        const auto target = find_target(grammar, instance, instance.address());
+        const auto& target = selected.candidate->target(grammar);
         if (!target) continue;
         Binding binding{*settings, selected.priority, port_of(selected)};
         if (has_zero && binding.priority < UINT16_MAX) ++binding.priority;

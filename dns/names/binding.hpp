@@ -6,7 +6,7 @@
 //   _<scheme>.<service>.service,
 //   _<port>._<scheme>.<service>.service        SVCB   for any other scheme
 //
-// Fed by:  ServiceNames, with the selected instances.
+// Fed by:  ServiceRecords, with the selected instances.
 // Read by: NameRecords.
 // Thread:  any; pure functions.
 // Holds:   if all instances have the same port and protocols, one record points to the service's

@@ -3,7 +3,7 @@
 //
 // Fed by:  Server, with the configuration.
 // Read by: AnswerCompiler and its parts; Server (the counters).
-// Thread:  agent; counters can be read on any thread.
+// Thread:  the writer: agent. All else: any, because the threads that answer compile, too.
 
 #include "coord/base/metrics.hpp"
 #include "dns/names/answer_table.hpp"
@@ -11,6 +11,7 @@
 #include "dns/names/name_writer.hpp"
 #include "dns/names/selection.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -18,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace dns {
@@ -43,24 +45,44 @@ struct CompilerOptions {
     // empty, each publication has its own value.
     std::function<std::optional<agent::CatalogIndex>()> exact_at = {};
     ZoneDraft* draft = nullptr;  // for zone transfers; null: there are none
+    bool defers_draft = false;   // Services reach the draft only by AnswerCompiler::draft().
+};
+
+// A counter to which several threads add.
+class SharedCounter {
+public:
+    SharedCounter(coord::MetricSet& set, std::string name, std::string help) {
+        set.add({coord::MetricKind::counter, std::move(name), std::move(help)},
+                [this] { return static_cast<double>(value()); });
+    }
+
+    void add(std::uint64_t n = 1) {
+        if (n > 0) count_.fetch_add(n, std::memory_order_relaxed);
+    }
+    [[nodiscard]] std::uint64_t value() const { return count_.load(std::memory_order_relaxed); }
+
+private:
+    std::atomic<std::uint64_t> count_{0};
 };
 
 struct CompilerCounters {
     coord::MetricSet metrics;
     coord::Counter rebuilt{
         metrics, "roster_dns_rebuilt_total", "Services and nodes whose answers were recompiled."};
-    coord::Counter unpublishable{metrics,
-                                 "roster_dns_unpublishable_total",
-                                 "Names and addresses left out because DNS cannot represent them."};
-    coord::Counter records_left_out{metrics,
-                                    "roster_dns_records_left_out_total",
-                                    "Records left out because an answer would exceed its limit."};
-    coord::Counter tags_left_out{metrics,
-                                 "roster_dns_tags_left_out_total",
-                                 "Tags and sets of tags left out because a service has too many."};
-    coord::Counter ports_left_out{metrics,
-                                  "roster_dns_ports_left_out_total",
-                                  "Named ports left out because a service has too many."};
+    SharedCounter unpublishable{metrics,
+                                "roster_dns_unpublishable_total",
+                                "Names and addresses left out because DNS cannot represent them."};
+    SharedCounter records_left_out{metrics,
+                                   "roster_dns_records_left_out_total",
+                                   "Records left out because an answer would exceed its limit."};
+    SharedCounter tags_left_out{metrics,
+                                "roster_dns_tags_left_out_total",
+                                "Tags and sets of tags left out because a service has too many."};
+    SharedCounter ports_left_out{metrics,
+                                 "roster_dns_ports_left_out_total",
+                                 "Named ports left out because a service has too many."};
+    SharedCounter instances_read{
+        metrics, "roster_dns_instances_read_total", "Instances that were read to compile answers."};
     coord::Counter settings_ignored{
         metrics,
         "roster_dns_settings_ignored_total",
@@ -72,7 +94,6 @@ struct Compilation {
     const Grammar& grammar;
     CompilerOptions options;
     CompilerCounters counters = {};
-    std::uint64_t targets_left_out = 0;  // of the records left out, those that lead to an instance
 };
 
 }  // namespace dns

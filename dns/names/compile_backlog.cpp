@@ -5,10 +5,6 @@
 namespace dns {
 namespace {
 
-std::size_t work_of(const coord::Change<agent::catalog::ServiceView>& service) {
-    return 1 + service.either().instances.size();
-}
-
 agent::catalog::Publication without_changes(const agent::catalog::Publication& publication) {
     return {.index = publication.index,
             .synced = publication.synced,
@@ -22,6 +18,14 @@ agent::catalog::Publication without_changes(const agent::catalog::Publication& p
 }
 
 }  // namespace
+
+std::size_t
+CompileBacklog::work_of(const coord::Change<agent::catalog::ServiceView>& service) const {
+    const bool is_whole = compiles_whole_ || !service.before || !service.after ||
+                          services_.contains(service.after->name);
+    return 1 + (is_whole ? service.either().instances.size()
+                         : agent::catalog::changed_instances(service).size());
+}
 
 std::shared_ptr<const CompileBacklog::Publication>
 CompileBacklog::take(std::shared_ptr<const Publication> publication) {
@@ -45,12 +49,13 @@ CompileBacklog::take(std::shared_ptr<const Publication> publication) {
     work = 0;
     for (const auto& service : publication->services) {
         const auto& name = service.either().name;
+        const auto its_work = work_of(service);
         services_.erase(name);
         if (work < slice_)
             slice.services.push_back(service);
         else
             services_.emplace(name, service);
-        work += work_of(service);
+        work += its_work;
     }
     return finish(std::move(slice));
 }

@@ -22,8 +22,12 @@ class CompileBacklog {
 public:
     using Publication = agent::catalog::Publication;
 
-    // A slice ends with the service that reaches this size. A service is never cut.
-    explicit CompileBacklog(std::size_t slice_instances = 20'000) : slice_(slice_instances) {}
+    static constexpr std::size_t usual_slice = 20'000;
+
+    // A slice ends with the service that reaches this many changed instances. A service is never cut.
+    // `compiles_whole`: the unchanged instances of a changed service count, too.
+    explicit CompileBacklog(std::size_t slice_instances = usual_slice, bool compiles_whole = false)
+        : slice_(slice_instances), compiles_whole_(compiles_whole) {}
 
     // A saved catalog has been compiled. Its answers hold until the slices replace them.
     void restored() { is_synced_ = true; }
@@ -35,8 +39,11 @@ public:
 
 private:
     std::shared_ptr<const Publication> finish(Publication slice);
+    [[nodiscard]] std::size_t
+    work_of(const coord::Change<agent::catalog::ServiceView>& service) const;
 
     std::size_t slice_;
+    bool compiles_whole_;
     std::map<std::string, coord::Change<agent::catalog::ServiceView>> services_;
     std::map<std::string, coord::Change<agent::catalog::NodeView>> removed_nodes_;
     std::string last_service_;  // Slices go round the names, so that none waits for ever.

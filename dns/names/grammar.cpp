@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 #include <stdexcept>
+#include <utility>
 
 namespace dns {
 
@@ -195,6 +196,19 @@ std::string_view Grammar::virtual_service(Octets key) {
     if (!labels.ends_with(virtual_label) || key.size() != 1U + key[0] + virtual_label.size())
         return {};
     return labels.substr(1, key[0]);
+}
+
+std::optional<BelowService> Grammar::split_at_service(std::string_view key) {
+    std::size_t name_at = 0;
+    std::size_t kind_at = 0;
+    for (std::size_t at = 0; at < key.size(); at += 1U + static_cast<std::uint8_t>(key[at]))
+        name_at = std::exchange(kind_at, at);
+    if (name_at == 0) return std::nullopt;
+    const auto name = key.substr(name_at + 1, kind_at - name_at - 1);
+    const auto kind = key.substr(kind_at);
+    if (kind == service_label) return BelowService{key.substr(0, name_at), name};
+    if (kind != "\4_tcp" || !name.starts_with('_')) return std::nullopt;
+    return BelowService{key.substr(0, name_at), name.substr(1), true};
 }
 
 void Grammar::locate(const QueryName& name, Place& place) const {

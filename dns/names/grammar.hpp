@@ -66,6 +66,13 @@ struct Place {
     std::array<std::uint8_t, 272> composed;
 };
 
+// A key below <service>.service or _<service>._tcp.
+struct BelowService {
+    std::string_view labels;   // before those; never empty
+    std::string_view service;  // without an underscore
+    bool is_browsed = false;   // below _<service>._tcp
+};
+
 class Grammar {
 public:
     Grammar(std::string_view domain,
@@ -83,6 +90,7 @@ public:
     static constexpr std::string_view virtual_label{"\7virtual"};
     // Returns the service in the key <service>.virtual; empty for any other key.
     static std::string_view virtual_service(Octets key);
+    static std::optional<BelowService> split_at_service(std::string_view key);
     // Whether the address's reverse name is in our zones.
     [[nodiscard]] bool is_ours(const IpAddress& address) const;
 

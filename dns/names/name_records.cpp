@@ -1,19 +1,18 @@
 #include "dns/names/name_records.hpp"
 
-#include "dns/wire/query.hpp"
-
 #include <algorithm>
+#include <cassert>
+#include <cstring>
 #include <vector>
 
 namespace dns {
 
 namespace {
 
-// The room that a TCP message has besides the longest question and OPT.
-constexpr std::size_t answer_bytes_max = 65'535 - header_bytes - name_bytes_max - 4 - opt_bytes_max;
 // Prevents one node's metadata from filling a message.
 constexpr std::size_t txt_bytes_max = 4096;
 constexpr std::size_t attributes_bytes_max = 1300;  // RFC 6763 §6.2
+constexpr std::uint64_t index_seed = 0x9E37'79B9'7F4A'7C15;
 
 std::string replaced(std::string_view text, char what, std::string_view with) {
     std::string result;
@@ -73,17 +72,60 @@ Attributes attributes_of(const std::map<std::string, std::string>& meta) {
     return made;
 }
 
-std::vector<std::uint8_t>
-srv_rdata(const Selected& selected, std::uint16_t port, const Target& target) {
-    std::vector<std::uint8_t> rdata;
-    append_u16(rdata, selected.priority);
-    append_u16(rdata, selected.weight);
-    append_u16(rdata, port);
-    append(rdata, octets(target.name));
-    return rdata;
-}
+class SrvRdata {
+public:
+    SrvRdata(const Selected& selected, std::uint16_t port, const Target& target)
+        : size_(6 + target.name.size()) {
+        assert(size_ <= bytes_.size());
+        write_u16(bytes_.data(), selected.priority);
+        write_u16(&bytes_[2], selected.weight);
+        write_u16(&bytes_[4], port);
+        std::memcpy(&bytes_[6], target.name.data(), target.name.size());
+    }
+    [[nodiscard]] Octets octets() const { return Octets(bytes_).first(size_); }
+
+private:
+    std::array<std::uint8_t, 6 + name_bytes_max> bytes_;
+    std::size_t size_;
+};
 
 }  // namespace
+
+bool fits_txt(const std::map<std::string, std::string>& meta, bool is_browsed) {
+    if (is_browsed) return attributes_of(meta).left_out == 0;
+    return std::ranges::all_of(meta, [](const auto& entry) {
+        return text_rdata(txt_text(entry.first, entry.second)).size() <= txt_bytes_max;
+    });
+}
+
+template <NameRecords::Index::OctetsOf octets_of>
+std::size_t NameRecords::Index::find(const AnswerBuilder& builder,
+                                     Octets wanted,
+                                     std::size_t next,
+                                     bool is_added) {
+    if (2 * used_ >= entries_.size()) grow();
+    const auto hash = static_cast<std::uint32_t>(hash_octets(wanted, index_seed)) | 1U << 31U;
+    const auto mask = entries_.size() - 1;
+    auto i = hash & mask;
+    for (; entries_[i].hash != 0; i = (i + 1) & mask) {
+        const auto [its_hash, number] = entries_[i];
+        if (its_hash == hash && text((builder.*octets_of)(number)) == text(wanted)) return number;
+    }
+    if (!is_added) return next;
+    entries_[i] = {hash, static_cast<std::uint32_t>(next)};
+    ++used_;
+    return next;
+}
+
+void NameRecords::Index::grow() {
+    const auto size = std::max<std::size_t>(64, 8 * entries_.size());
+    for (const auto& entry : std::exchange(entries_, std::vector<Entry>(size))) {
+        if (entry.hash == 0) continue;
+        auto i = entry.hash & (size - 1);
+        while (entries_[i].hash != 0) i = (i + 1) & (size - 1);
+        entries_[i] = entry;
+    }
+}
 
 NameRecords::NameRecords(Compilation& compilation, std::chrono::seconds ttl)
     : compilation_(compilation), ttl_(count_of(ttl)) {}
@@ -91,16 +133,26 @@ NameRecords::NameRecords(Compilation& compilation, std::chrono::seconds ttl)
 void NameRecords::add_address(const std::string& text, std::uint16_t weight) {
     if (text.empty()) return;
     if (const auto ip = parse_host_ip(text)) {
-        add(ip->is_v4() ? Slot::a : Slot::aaaa,
-            ip->is_v4() ? rr::a : rr::aaaa,
-            ip->octets(),
-            weight);
+        add_ip(*ip, weight);
     } else if (const auto host = parse_hostname(text)) {
         add(Slot::cname, rr::cname, octets(*host), weight);
     } else {
         compilation_.counters.unpublishable.add();
-        ++compilation_.targets_left_out;
     }
+}
+
+void NameRecords::add_addresses(const Candidate& candidate, std::uint16_t weight) {
+    if (const auto& ips = candidate.ips()) {
+        for (const auto& ip : *ips)
+            if (ip.size != 0) add_ip(ip, weight);
+    } else {
+        for (const auto& address : agent::catalog::lan_addresses(*candidate.choice.instance))
+            add_address(address, weight);
+    }
+}
+
+void NameRecords::add_ip(const IpAddress& ip, std::uint16_t weight) {
+    add(ip.is_v4() ? Slot::a : Slot::aaaa, ip.is_v4() ? rr::a : rr::aaaa, ip.octets(), weight);
 }
 
 void NameRecords::add_txt(const std::map<std::string, std::string>& meta) {
@@ -110,17 +162,24 @@ void NameRecords::add_txt(const std::map<std::string, std::string>& meta) {
         if (rdata.size() <= txt_bytes_max) {
             add(Slot::txt, rr::txt, rdata);
         } else {
-            compilation_.counters.records_left_out.add();
+            ++left_out_;
         }
     }
 }
 
 void NameRecords::add_srv(const Selected& selected, const agent::TaggedAddress& at_port) {
     const auto target = find_target(compilation_.grammar, *selected.instance, at_port.address);
-    if (!target) return;
-    if (add(Slot::srv, rr::srv, srv_rdata(selected, at_port.port, *target))) {
-        add_address_of(*target, Slot::srv);
-    }
+    if (target) add_srv(selected, at_port.port, *target);
+}
+
+void NameRecords::add_srv(const Selected& selected) {
+    const auto& target = selected.candidate->target(compilation_.grammar);
+    if (target) add_srv(selected, selected.candidate->port, *target);
+}
+
+void NameRecords::add_srv(const Selected& selected, std::uint16_t port, const Target& target) {
+    if (add(Slot::srv, rr::srv, SrvRdata(selected, port, target).octets()))
+        add_address_of(target, Slot::srv);
 }
 
 void NameRecords::add_ptr(const Labels& target) {
@@ -141,9 +200,10 @@ void NameRecords::add_instance(const Labels& name, const Selected& selected, boo
         return;
     const auto& instance = *selected.instance;
     auto& pointers = at(Slot::ptr);
-    const auto target = find_target(compilation_.grammar, instance, instance.address());
+    const auto& target = selected.candidate->target(compilation_.grammar);
     if (!target) return;
-    pointers.add_extra(name, rr::srv, ttl_, srv_rdata(selected, instance.record.port(), *target));
+    pointers.add_extra(
+        name, rr::srv, ttl_, SrvRdata(selected, instance.record.port(), *target).octets());
     pointers.add_extra(name, rr::txt, ttl_, attributes_of(instance.record.meta()).rdata);
     add_address_of(*target, Slot::ptr);
 }
@@ -151,10 +211,11 @@ void NameRecords::add_instance(const Labels& name, const Selected& selected, boo
 void NameRecords::add_attributes(const std::map<std::string, std::string>& meta) {
     const auto made = attributes_of(meta);
     add(Slot::txt, rr::txt, made.rdata);
-    compilation_.counters.records_left_out.add(made.left_out);
+    left_out_ += made.left_out;
 }
 
 AnswerSet NameRecords::build() {
+    compilation_.counters.records_left_out.add(std::exchange(left_out_, 0));
     AnswerSet set;
     // A name has either a CNAME or addresses (RFC 2181 §10.1). Addresses take precedence.
     if (!at(Slot::a).empty() || !at(Slot::aaaa).empty()) at(Slot::cname) = {};
@@ -166,28 +227,31 @@ AnswerSet NameRecords::build() {
 // If two instances have the same record, it is published once with the sum of their weights.
 bool NameRecords::add(Slot slot, std::uint16_t type, Octets rdata, std::uint16_t weight) {
     auto& builder = at(slot);
-    const auto [seen, is_new] =
-        seen_.try_emplace(std::pair(slot, std::string(text(rdata))), builder.count());
-    if (!is_new) {
-        if (seen->second < builder.count()) builder.add_weight(seen->second, weight);
+    const bool fits = !is_full(slot) && builder.bytes() + 12 + rdata.size() <= answer_bytes_max;
+    const auto number = rdata_[static_cast<std::size_t>(slot)].find<&AnswerBuilder::rdata>(
+        builder, rdata, builder.count(), fits);
+    if (number < builder.count()) {
+        builder.add_weight(number, weight);
         return false;
     }
-    if (builder.count() >= compilation_.options.records_max ||
-        builder.bytes() + 12 + rdata.size() > answer_bytes_max) {
-        seen->second = SIZE_MAX;
-        compilation_.counters.records_left_out.add();
-        if (slot != Slot::txt) ++compilation_.targets_left_out;
-        return false;
-    }
-    builder.add(type, ttl_, rdata, weight);
-    return true;
+    if (fits)
+        builder.add(type, ttl_, rdata, weight);
+    else
+        ++left_out_;
+    return fits;
 }
 
 void NameRecords::add_address_of(const Target& target, Slot beside) {
-    if (!target.ip || !owners_.emplace(beside, target.owner).second) return;
+    if (!target.ip) return;
+    auto& builder = at(beside);
+    // The name begins with the owner, and is in the processor's cache already.
+    const auto owner = std::string_view(target.name).substr(0, target.owner.size());
+    const auto next = builder.extra_count();
+    auto& owners = owners_[static_cast<std::size_t>(beside)];
+    if (owners.find<&AnswerBuilder::extra_owner>(builder, octets(owner), next, true) != next)
+        return;
     const auto ttl = count_of(compilation_.options.ttl);
-    const auto& ip = *target.ip;
-    at(beside).add_extra(target.owner, ip.is_v4() ? rr::a : rr::aaaa, ttl, ip.octets());
+    builder.add_extra(owner, target.ip->is_v4() ? rr::a : rr::aaaa, ttl, target.ip->octets());
 }
 
 }  // namespace dns

@@ -11,6 +11,7 @@
 #include "dns/names/zone_draft.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -21,15 +22,12 @@ class NameWriter {
 public:
     NameWriter(AnswerTable& table, ZoneDraft* draft = nullptr) : table_(table), draft_(draft) {}
 
-    // Selects where put() writes. The table gets this agent's own view, with near instances first;
-    // the draft gets the view that is the same on all agents. Removals always apply to both.
-    enum class Aim { both, table, draft };
-    void aim(Aim at) { aim_ = at; }
-    [[nodiscard]] bool has_draft() const { return draft_ != nullptr; }
-
     void put(Space space, std::string_view key, AnswerSet answers) {
-        if (draft_ != nullptr && aim_ != Aim::table) draft_->put(space, key, answers);
-        if (aim_ != Aim::draft) table_.put(space, key, std::move(answers));
+        if (draft_ != nullptr) draft_->put(space, key, answers);
+        table_.put(space, key, std::move(answers));
+    }
+    void put_in_table(std::string_view key, std::shared_ptr<const AnswerSource> source) {
+        table_.put_source(Space::forward, key, std::move(source));
     }
     void remove(Space space, std::string_view key) {
         if (draft_ != nullptr) draft_->remove(space, key);
@@ -50,7 +48,6 @@ public:
 private:
     AnswerTable& table_;
     ZoneDraft* draft_;
-    Aim aim_ = Aim::both;
 };
 
 }  // namespace dns

@@ -15,36 +15,39 @@ NodeNames::NodeNames(Compilation& compilation, ReverseNames& reverse)
 void NodeNames::update(const std::shared_ptr<const agent::catalog::NodeView>& view) {
     const auto key = Grammar::node_key(view->record.name);
     if (!key) return compilation_.counters.unpublishable.add();
-    auto& node = nodes_[*key];
-    node.views[view->record.name] = view;
-    rebuild(*key, node);
-    if (view->record.name == compilation_.options.node) publish_name_server();
+    change(*key, view->record.name, view);
 }
 
 void NodeNames::remove(std::string_view name) {
     const auto key = Grammar::node_key(name);
     const auto node = key ? nodes_.find(*key) : nodes_.end();
-    if (node == nodes_.end() || node->second.views.erase(std::string(name)) == 0) return;
-    if (node->second.views.empty()) {
-        reverse_.track(ReverseNames::Side::node, *key, node->second.addresses, {});
-        compilation_.table.remove(Space::forward, *key);
-        nodes_.erase(node);
+    if (node != nodes_.end() && node->second.views.contains(name)) change(*key, name, nullptr);
+}
+
+// Sets one spelling of the node. Null removes it.
+void NodeNames::change(const Labels& key, std::string_view name, const View& view) {
+    auto& node = nodes_[key];
+    count_addresses(key, node, -1);
+    if (view)
+        node.views[std::string(name)] = view;
+    else
+        node.views.erase(std::string(name));
+    count_addresses(key, node, 1);
+    if (node.views.empty()) {
+        compilation_.table.remove(Space::forward, key);
+        nodes_.erase(key);
     } else {
-        rebuild(*key, node->second);
+        compilation_.counters.rebuilt.add();
+        compilation_.table.put(Space::forward, key, compile(node));
     }
     if (name == compilation_.options.node) publish_name_server();
 }
 
-void NodeNames::rebuild(const Labels& key, Node& node) {
-    compilation_.counters.rebuilt.add();
-    compilation_.table.put(Space::forward, key, compile(node));
-    std::set<IpAddress> addresses;
+void NodeNames::count_addresses(const Labels& key, const Node& node, int by) {
     for (const auto& [name, view] : node.views) {
-        reverse_.collect(view->record.address, addresses);
-        for (const auto& address : agent::catalog::lan_addresses(view->record))
-            reverse_.collect(address, addresses);
+        const auto lan_addresses = agent::catalog::lan_addresses(view->record);
+        reverse_.count(ReverseNames::Side::node, key, view->record.address, lan_addresses, by);
     }
-    reverse_.track(ReverseNames::Side::node, key, node.addresses, std::move(addresses));
 }
 
 AnswerSet NodeNames::compile(const Node& node) {

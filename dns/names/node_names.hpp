@@ -14,7 +14,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -30,13 +29,14 @@ public:
     [[nodiscard]] std::optional<Labels> reverse_target(const Labels& key) const;
 
 private:
+    using View = std::shared_ptr<const agent::catalog::NodeView>;
     struct Node {
         // Nodes whose names differ only in case share one DNS name, which answers for all of them.
-        std::map<std::string, std::shared_ptr<const agent::catalog::NodeView>, std::less<>> views;
-        std::set<IpAddress> addresses;  // that have reverse names
+        std::map<std::string, View, std::less<>> views;
     };
 
-    void rebuild(const Labels& key, Node& node);
+    void change(const Labels& key, std::string_view name, const View& view);
+    void count_addresses(const Labels& key, const Node& node, int by);
     [[nodiscard]] AnswerSet compile(const Node& node);
     void publish_name_server();
 

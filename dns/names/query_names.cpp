@@ -9,6 +9,10 @@ namespace {
 
 constexpr std::string_view query_label = "\5query";
 
+Labels key_of_service(const agent::consul::PreparedQuery& query) {
+    return Grammar::service_key(query.service.service).value_or("");
+}
+
 }  // namespace
 
 QueryNames::QueryNames(Compilation& compilation, ServiceNames& services, IsTaken is_taken)
@@ -31,6 +35,10 @@ void QueryNames::apply(const std::vector<coord::Change<agent::consul::PreparedQu
         publish(query, query->id);
         if (!query->name.empty()) publish(query, query->name);
     }
+    if (changes.empty()) return;
+    by_service_.clear();
+    for (const auto& [key, queries] : names_)
+        by_service_.emplace(key_of_service(*queries.begin()->second), key);
 }
 
 void QueryNames::publish(const std::shared_ptr<const agent::consul::PreparedQuery>& query,
@@ -77,17 +85,14 @@ void QueryNames::forget(const std::string& id) {
 
 void QueryNames::update(const std::set<Labels>& services) {
     if (services.empty()) return;
-    const auto has_changed = [&](const agent::consul::PreparedQuery& query) {
-        return services.contains(Grammar::service_key(query.service.service).value_or(""));
-    };
-    for (const auto& [key, queries] : names_) {
-        const auto& query = *queries.begin()->second;
-        if (has_changed(query)) put(key, query);
+    for (const auto& service : services) {
+        for (auto [name, end] = by_service_.equal_range(service); name != end; ++name)
+            put(name->second, *names_.at(name->second).begin()->second);
     }
     std::size_t kept = 0;
     std::erase_if(matches_, [&](const auto& found) {
         const auto& [key, query] = found;
-        if (!has_changed(query)) return false;
+        if (!services.contains(key_of_service(query))) return false;
         if (++kept > matches_followed_max)
             remove(key);
         else
@@ -115,11 +120,7 @@ void QueryNames::remove(const Labels& key) {
 }
 
 void QueryNames::put(const Labels& key, const agent::consul::PreparedQuery& query) {
-    if (is_taken_(key)) return;
-    auto& table = compilation_.table;
-    table.aim(NameWriter::Aim::table);
-    table.put(Space::forward, key, services_.answer(query));
-    table.aim(NameWriter::Aim::both);
+    if (!is_taken_(key)) compilation_.table.put_in_table(key, services_.source_of(query));
 }
 
 }  // namespace dns

@@ -6,7 +6,7 @@
 // Read by: Responder, through AnswerTable.
 // Thread:  agent.
 // Holds:   a template matches any number of names, so each name is compiled when a client first
-//          queries it. When a service changes, matches_followed_max of its names are compiled again
+//          queries it. When a service changes, matches_followed_max of its names are put again
 //          and the others are dropped, because clients can query any number of names. Names of the
 //          configuration and of DNS UPDATE take precedence. Secondaries do not get these names,
 //          because a changed query does not change the serial.
@@ -60,8 +60,9 @@ private:
     const IsTaken is_taken_;
     // Queries whose names differ only in case share one DNS name, which answers for the first id.
     std::map<Labels, Queries> names_;
-    std::multimap<std::string, Labels> keys_;                 // by id
-    agent::consul::PreparedQueries templates_;                // their names in lower case
+    std::multimap<Labels, Labels> by_service_;  // the keys of names_, by the key of their service
+    std::multimap<std::string, Labels> keys_;   // by id
+    agent::consul::PreparedQueries templates_;  // their names in lower case
     std::map<Labels, agent::consul::PreparedQuery> matches_;  // by key: names that match a template
 };
 

@@ -7,26 +7,24 @@
 
 namespace dns {
 
-void ReverseNames::collect(std::string_view address, std::set<IpAddress>& addresses) const {
-    const auto ip = parse_host_ip(address);
-    if (ip && compilation_.grammar.is_ours(*ip)) addresses.insert(*ip);
+void ReverseNames::count(Side side,
+                         const Labels& key,
+                         std::string_view address,
+                         const agent::catalog::LanAddresses& lan_addresses,
+                         int by) {
+    count(side, key, address, by);
+    for (const auto& other : lan_addresses)
+        if (!other.empty() && other != address) count(side, key, other, by);
 }
 
-void ReverseNames::track(Side side,
-                         const Labels& key,
-                         std::set<IpAddress>& before,
-                         std::set<IpAddress> after) {
-    for (const auto& ip : before) {
-        if (after.contains(ip)) continue;
-        owners_.at(ip).of(side).erase(key);
-        changed_.insert(ip);
-    }
-    for (const auto& ip : after) {
-        if (before.contains(ip)) continue;
-        owners_[ip].of(side).insert(key);
-        changed_.insert(ip);
-    }
-    before = std::move(after);
+void ReverseNames::count(Side side, const Labels& key, std::string_view address, int by) {
+    const auto ip = parse_host_ip(address);
+    if (!ip || !compilation_.grammar.is_ours(*ip)) return;
+    auto& owners = owners_[*ip].of(side);
+    const auto [owner, is_new] = owners.try_emplace(key);
+    owner->second += by;
+    if (is_new || owner->second == 0) changed_.insert(*ip);
+    if (owner->second == 0) owners.erase(owner);
 }
 
 void ReverseNames::put(const IpAddress& ip, AnswerSet answers) {
@@ -56,7 +54,7 @@ void ReverseNames::publish(const TargetOf& target_of) {
         NameRecords records(compilation_, compilation_.options.ttl);
         const auto side = owners.nodes.empty() ? Side::service : Side::node;
         std::size_t left = compilation_.options.records_max;
-        for (const auto& owner : owners.of(side)) {
+        for (const auto& [owner, uses] : owners.of(side)) {
             if (left-- == 0) {
                 compilation_.counters.records_left_out.add();
                 break;

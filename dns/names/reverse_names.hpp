@@ -1,7 +1,7 @@
 #pragma once
 // Publishes the reverse names of the addresses of nodes and services.
 //
-// Fed by:  AnswerCompiler, whenever a node or service is rebuilt; DynamicAnswers.
+// Fed by:  AnswerCompiler, with the addresses that come and go; DynamicAnswers.
 // Read by: Responder, through AnswerTable.
 // Thread:  agent.
 // Holds:   only addresses in the configured prefixes have reverse names. Records from DNS UPDATE
@@ -28,11 +28,13 @@ public:
     // Returns the target of a PTR record, relative to the domain; nothing if it is too long.
     using TargetOf = std::function<std::optional<Labels>(Side, const Labels& key)>;
 
-    // Adds the address if its reverse name is in our zones.
-    void collect(std::string_view address, std::set<IpAddress>& addresses) const;
-    // Replaces the addresses `before` of `key` with `after`, then sets `before` to `after`.
-    void
-    track(Side side, const Labels& key, std::set<IpAddress>& before, std::set<IpAddress> after);
+    // Adds (1) or removes (-1) a use of these addresses by the node or service with this key. If
+    // its uses drop to none, the name is compiled again, with the spelling that the key has then.
+    void count(Side side,
+               const Labels& key,
+               std::string_view address,
+               const agent::catalog::LanAddresses& lan_addresses,
+               int by);
     // Sets or removes records from DNS UPDATE, which take precedence.
     void put(const IpAddress& ip, AnswerSet answers);
     void remove(const IpAddress& ip);
@@ -40,15 +42,17 @@ public:
     void publish(const TargetOf& target_of);
 
 private:
-    // The nodes and services that have an address, by key.
+    // The nodes and services that have an address, by key: how often.
     struct Owners {
-        std::set<Labels> nodes;
-        std::set<Labels> services;
+        std::map<Labels, int> nodes;
+        std::map<Labels, int> services;
         bool published = false;
         bool updated = false;  // has records from DNS UPDATE
 
-        std::set<Labels>& of(Side side) { return side == Side::node ? nodes : services; }
+        std::map<Labels, int>& of(Side side) { return side == Side::node ? nodes : services; }
     };
+
+    void count(Side side, const Labels& key, std::string_view address, int by);
 
     Compilation& compilation_;
     std::map<IpAddress, Owners> owners_;

@@ -51,9 +51,19 @@ void keep_lowest(std::optional<T>& lowest, const std::optional<T>& other) {
 
 }  // namespace
 
-Candidate::Candidate(const agent::catalog::InstanceView& of) : choice{.instance = &of} {
+Tags tags_of(const std::vector<std::string_view>& tags) {
+    Tags folded;
+    folded.reserve(tags.size());
+    for (const auto& tag : tags) folded.push_back(fold(tag));
+    std::ranges::sort(folded);
+    folded.erase(std::unique(folded.begin(), folded.end()), folded.end());
+    return folded;
+}
+
+Candidate::Candidate(const agent::catalog::InstanceView& of)
+    : choice{.instance = &of}, weight(agent::catalog::weight_of(of)), port(of.record.port()) {
+    if (!agent::catalog::may_have_settings(of)) return;
     const auto meta = of.record.meta();
-    if (meta.empty()) return;
     faults = agent::catalog::read_settings(meta, choice);
     const auto read = [&](std::string_view key, auto take) {
         const auto found = meta.find(std::string(key));
@@ -79,6 +89,28 @@ Candidate::Candidate(const agent::catalog::InstanceView& of) : choice{.instance 
     });
 }
 
+const std::optional<Candidate::Ips>& Candidate::ips() const {
+    if (ips_) return *ips_;
+    const auto texts = agent::catalog::lan_addresses(*choice.instance);
+    Ips parsed;
+    for (std::size_t i = 0; i < texts.size(); ++i) {
+        if (texts[i].empty()) continue;
+        const auto ip = parse_host_ip(texts[i]);
+        if (!ip) return ips_.emplace();
+        parsed[i] = *ip;
+    }
+    return ips_.emplace(parsed);
+}
+
+const std::optional<Target>& Candidate::target(const Grammar& grammar) const {
+    if (target_) return *target_;
+    return target_.emplace(find_target(grammar, *choice.instance, choice.instance->address()));
+}
+
+const Tags& Candidate::tags() const {
+    return tags_ ? *tags_ : tags_.emplace(tags_of(choice.instance->record.tags()));
+}
+
 bool is_setting(std::string_view meta_key) {
     constexpr std::array keys{ttl_key,
                               priority_key,
@@ -101,11 +133,8 @@ Selection select(const std::vector<const Candidate*>& candidates,
         const auto& choice = choices[i];
         if (!agent::catalog::is_in(choice.rule)) continue;
         const bool first = agent::catalog::is_first(choice.rule);
-        selection.instances.push_back({candidates[i],
-                                       choice.instance,
-                                       choice.priority,
-                                       agent::catalog::weight_of(*choice.instance),
-                                       first});
+        selection.instances.push_back(
+            {candidates[i], choice.instance, choice.priority, candidates[i]->weight, first});
         keep_lowest(selection.ttl, candidates[i]->ttl);
         keep_lowest(selection.addresses, candidates[i]->addresses);
     }

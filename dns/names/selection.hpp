@@ -1,8 +1,8 @@
 #pragma once
 // The DNS settings of the instances that agent::catalog::select() chooses: priority, weight, TTL, bindings.
 //
-// Fed by:  ServiceNames, with all instances that have a name, healthy or not.
-// Thread:  any; pure functions.
+// Fed by:  ServiceRecords, with all instances that have a name, healthy or not.
+// Thread:  any, but one for each Candidate.
 // Fails:   malformed settings are ignored and counted in `faults`.
 //
 // Besides the settings that decide whether it is selected, an instance can have these in its Meta:
@@ -10,7 +10,9 @@
 //   dns-scheme = "https"       the scheme of these records; "https" if only dns-alpn is set
 
 #include "agent/discovery/catalog/selection.hpp"
+#include "dns/names/target.hpp"
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -29,15 +31,33 @@ struct BindingSettings {
     bool operator==(const BindingSettings&) const = default;
 };
 
-// An instance with its settings.
-struct Candidate {
+using Tags = std::vector<std::string>;  // lower-case, sorted, unique
+
+Tags tags_of(const std::vector<std::string_view>& tags);
+
+// An instance with its settings. What its records need is derived at the first use, and kept.
+class Candidate {
+public:
     explicit Candidate(const agent::catalog::InstanceView& of);
+
+    using Ips = std::array<IpAddress, 2>;  // An absent one has the size 0.
+    // Returns its lan_addresses(); nothing if one of them is not an IP address.
+    [[nodiscard]] const std::optional<Ips>& ips() const;
+    [[nodiscard]] const std::optional<Target>& target(const Grammar& grammar) const;
+    [[nodiscard]] const Tags& tags() const;
 
     agent::catalog::Choice choice;  // the input of agent::catalog::select()
     std::optional<std::chrono::seconds> ttl;
     std::optional<std::uint16_t> addresses = {};  // per reply; Answer::no_limit: all
+    std::uint16_t weight;
+    std::uint16_t port;
     std::optional<BindingSettings> binding = {};
     std::size_t faults = 0;
+
+private:
+    mutable std::optional<std::optional<Ips>> ips_;
+    mutable std::optional<std::optional<Target>> target_;
+    mutable std::optional<Tags> tags_;
 };
 
 using agent::catalog::priority_key;

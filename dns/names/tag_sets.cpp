@@ -33,33 +33,11 @@ bool add_larger(const Tags& tags,
     return true;
 }
 
-// Returns the single tags that get a name.
-std::set<Tags> choose_tags(std::string_view service,
-                           const std::set<Tags>& groups,
-                           const CompilerOptions& options,
-                           CompilerCounters& counters) {
-    std::set<std::string> singles;
-    for (const auto& tags : groups) singles.insert(tags.begin(), tags.end());
-    std::set<Tags> chosen;
-    for (const auto& tag : singles) {
-        // A leading underscore would turn the tag into a port or protocol.
-        if (tag.starts_with('_') || !Grammar::tags_key({tag}, service)) {
-            counters.unpublishable.add();
-        } else if (chosen.size() >= options.tags_max) {
-            counters.tags_left_out.add();
-        } else {
-            chosen.insert({tag});
-        }
-    }
-    return chosen;
-}
-
 }  // namespace
 
-Tags tags_of(const std::vector<std::string_view>& tags) {
-    std::set<std::string> folded;
-    for (const auto& tag : tags) folded.insert(fold(tag));
-    return {folded.begin(), folded.end()};
+// A leading underscore would turn the tag into a port or protocol.
+bool can_be_name(const std::string& tag, std::string_view service) {
+    return !tag.starts_with('_') && Grammar::tags_key({tag}, service);
 }
 
 bool has_all(const Tags& all, const Tags& some) {
@@ -67,21 +45,22 @@ bool has_all(const Tags& all, const Tags& some) {
 }
 
 std::set<Tags> choose_tag_sets(std::string_view service,
+                               const Tags& singles,
                                const std::set<Tags>& groups,
-                               const CompilerOptions& options,
-                               CompilerCounters& counters) {
-    auto chosen = choose_tags(service, groups, options, counters);
+                               Compilation& compilation) {
     // An instance may have thousands of tags, but only a few of them have a name.
     std::set<Tags> named;
     for (const auto& all : groups) {
         Tags tags;
         std::copy_if(all.begin(), all.end(), std::back_inserter(tags), [&](const auto& tag) {
-            return chosen.contains({tag});
+            return std::ranges::binary_search(singles, tag);
         });
         if (tags.size() > 1) named.insert(std::move(tags));
     }
-    std::set<Tags> smaller = chosen;
-    std::size_t room = options.tag_sets_max;
+    std::set<Tags> chosen;
+    std::set<Tags> smaller;
+    for (const auto& tag : singles) smaller.insert({tag});
+    std::size_t room = compilation.options.tag_sets_max;
     for (std::size_t size = 2; size <= Grammar::tags_together_max; ++size) {
         std::set<Tags> larger;
         for (const auto& tags : named) {
@@ -90,7 +69,7 @@ std::set<Tags> choose_tag_sets(std::string_view service,
                 return Grammar::tags_key(set, service).has_value();
             };
             if (add_larger(tags, smaller, is_name, room, larger)) continue;
-            counters.tags_left_out.add();
+            compilation.counters.tags_left_out.add();
             chosen.merge(larger);
             return chosen;
         }

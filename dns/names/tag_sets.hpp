@@ -1,7 +1,7 @@
 #pragma once
 // Selects the tags and the combinations of tags that get a name.
 //
-// Fed by:  ServiceNames, with the tags of all instances of a service.
+// Fed by:  ServiceNames and ServiceRecords, with the tags of all instances of a service.
 // Thread:  any; pure except for the counters.
 // Holds:   tags are combined only if an instance has all of them. If there are too many sets, the
 //          largest ones are left out first.
@@ -16,16 +16,16 @@
 
 namespace dns {
 
-using Tags = std::vector<std::string>;  // lower-case, sorted, unique
-
-Tags tags_of(const std::vector<std::string_view>& tags);
+// Whether DNS can represent this lower-case tag.
+bool can_be_name(const std::string& tag, std::string_view service);
 // Whether `all` includes `some`.
 bool has_all(const Tags& all, const Tags& some);
 
-// `groups` has the different sets of tags that instances have.
+// Returns the sets of several tags. `singles` are the tags that have a name. `groups` has the
+// different sets of tags that instances have.
 std::set<Tags> choose_tag_sets(std::string_view service,
+                               const Tags& singles,
                                const std::set<Tags>& groups,
-                               const CompilerOptions& options,
-                               CompilerCounters& counters);
+                               Compilation& compilation);
 
 }  // namespace dns

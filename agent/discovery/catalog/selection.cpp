@@ -25,25 +25,17 @@ bool has_tags(const InstanceView& instance, const std::vector<std::string>& tags
         tags.begin(), tags.end(), [&](const auto& tag) { return has_tag(instance, tag); });
 }
 
-Rule judge(const InstanceView& instance, const Question& question) {
-    if (!has_tags(instance, question.tags)) return Rule::other_tag;
-    if (question.worst == Health::critical) return Rule::chosen;
-    if (instance.maintenance) return Rule::maintenance;
-    if (instance.draining) return Rule::draining;
-    if (instance.health <= question.worst) return Rule::chosen;
-    return instance.health == Health::critical ? Rule::critical : Rule::warning;
-}
-
 bool is_unhealthy(Rule rule) { return rule == Rule::warning || rule == Rule::critical; }
 
 // Whether to prefer the zone: it needs enough healthy instances, and at least one.
-bool prefers_zone(const std::vector<Choice>& choices, const Question& question) {
+bool prefers_zone(std::vector<Choice>& choices, const Question& question) {
     if (question.zone.empty()) return false;
     std::size_t registered = 0;
     std::size_t healthy = 0;
-    for (const auto& choice : choices) {
-        const bool counts = is_in(choice.rule) || is_unhealthy(choice.rule);
-        if (!counts || choice.instance->zone() != question.zone) continue;
+    for (auto& choice : choices) {
+        if (!is_in(choice.rule) && !is_unhealthy(choice.rule)) continue;
+        if (!choice.is_near) choice.is_near = choice.instance->zone() == question.zone;
+        if (!*choice.is_near) continue;
         ++registered;
         if (is_in(choice.rule)) ++healthy;
     }
@@ -63,7 +55,7 @@ void fail_open(std::vector<Choice>& choices) {
 }
 
 // Priority comes before zone: a stand-by also waits for the instances of other zones.
-void rank(std::vector<Choice>& choices, const std::string* zone) {
+void rank(std::vector<Choice>& choices, bool by_zone) {
     std::uint16_t least = UINT16_MAX;
     std::uint16_t least_rank = UINT16_MAX;
     for (const auto& choice : choices)
@@ -74,8 +66,8 @@ void rank(std::vector<Choice>& choices, const std::string* zone) {
         choice.rule = choice.priority != least ? Rule::stand_by
                       : is_held                ? Rule::held
                                                : Rule::chosen;
-        if (zone != nullptr) {
-            const unsigned here = choice.instance->zone() == *zone ? 1 : 0;
+        if (by_zone) {
+            const unsigned here = *choice.is_near ? 1 : 0;
             const unsigned shift = least == 0 ? 1 : 0;  // There is no priority below 0.
             choice.priority = static_cast<std::uint16_t>(2U * choice.priority + shift - here);
         }
@@ -141,6 +133,10 @@ Question dns_question(const config::DnsConfig& config, const std::string& zone) 
             .zone_healthy_percent_min = config.zone_healthy_percent_min};
 }
 
+bool may_have_settings(const InstanceView& instance) {
+    return instance.record.octets().find("dns-") != std::string_view::npos;
+}
+
 std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice& choice) {
     std::size_t faults = 0;
     if (const auto found = meta.find(std::string(priority_key)); found != meta.end()) {
@@ -156,11 +152,20 @@ std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice
     return faults;
 }
 
+Rule judge(const InstanceView& instance, const Question& question) {
+    if (!has_tags(instance, question.tags)) return Rule::other_tag;
+    if (question.worst == Health::critical) return Rule::chosen;
+    if (instance.maintenance) return Rule::maintenance;
+    if (instance.draining) return Rule::draining;
+    if (instance.health <= question.worst) return Rule::chosen;
+    return instance.health == Health::critical ? Rule::critical : Rule::warning;
+}
+
 void select(std::vector<Choice>& choices, const Question& question) {
     for (auto& choice : choices) choice.rule = judge(*choice.instance, question);
     const bool by_zone = prefers_zone(choices, question);
     fail_open(choices);
-    rank(choices, by_zone ? &question.zone : nullptr);
+    rank(choices, by_zone);
 }
 
 void add_choices(const ServiceView& service,
@@ -169,7 +174,8 @@ void add_choices(const ServiceView& service,
     choices.reserve(choices.size() + service.instances.size());
     for (const auto& instance : service.instances) {
         choices.push_back({.instance = &instance});
-        if (question.minds_meta) read_settings(instance.record.meta(), choices.back());
+        if (question.minds_meta && may_have_settings(instance))
+            read_settings(instance.record.meta(), choices.back());
     }
 }
 
@@ -211,6 +217,7 @@ std::chrono::seconds configured_ttl(const ServiceTtls& configured,
 std::chrono::seconds longest_ttl(const config::DnsConfig& config, const ServiceView& service) {
     auto longest = configured_ttl(config.service_ttl, service.name, config.ttl);
     for (const auto& instance : service.instances) {
+        if (!may_have_settings(instance)) continue;
         const auto meta = instance.record.meta();
         const auto own = meta.find(std::string(ttl_key));
         if (own == meta.end()) continue;

@@ -70,14 +70,20 @@ Question dns_question(const config::DnsConfig& config, const std::string& zone);
 
 struct Choice {
     const InstanceView* instance = nullptr;
-    std::uint16_t priority = 1;  // its dns-priority; select() makes it the priority of SRV
-    bool fail_open = false;      // its dns-none-healthy is "all"
-    Rule rule = Rule::chosen;    // written by select()
+    std::uint16_t priority = 1;        // its dns-priority; select() makes it the priority of SRV
+    bool fail_open = false;            // its dns-none-healthy is "all"
+    Rule rule = Rule::chosen;          // written by select()
+    std::optional<bool> is_near = {};  // it is in Question::zone; if empty, select() finds out
 };
+
+// False only if its Meta has no key that begins with "dns-". Much cheaper than reading that.
+bool may_have_settings(const InstanceView& instance);
 
 // Reads both settings; returns how many of them are malformed, and ignored.
 std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice& choice);
 
+// Decides about an instance by itself. select() also minds the others.
+Rule judge(const InstanceView& instance, const Question& question);
 // Appends the service's instances in their order, with their settings.
 void add_choices(const ServiceView& service,
                  const Question& question,

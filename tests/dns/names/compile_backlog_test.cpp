@@ -43,6 +43,21 @@ TEST_F(CompileBacklogTest, a_small_publication_is_not_copied) {
     EXPECT_TRUE(backlog.is_empty());
 }
 
+TEST_F(CompileBacklogTest, unchanged_instances_count_only_if_services_are_compiled_whole) {
+    auto step = support::publication(1);
+    for (const auto* name : {"a", "b"}) {
+        std::vector<support::Instance> instances(9);
+        const auto before = support::make_service(name, instances);
+        instances[4].health = agent::Health::critical;
+        step.services.push_back({before, support::make_service(name, instances)});
+    }
+    CompileBacklog whole(4, true);
+
+    EXPECT_THAT(services_of(take(step)), ElementsAre("a", "b"));
+    EXPECT_THAT(services_of(whole.take(std::make_shared<const Publication>(step))),
+                ElementsAre("a"));
+}
+
 TEST_F(CompileBacklogTest, only_the_last_slice_of_the_first_read_is_synced) {
     const auto first = take(with({"a", "b", "c", "d", "e"}));
     const auto second = backlog.next();

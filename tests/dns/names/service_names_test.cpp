@@ -182,6 +182,8 @@ TEST(ServiceNamingLimits, apply_to_the_named_ports_of_a_service) {
 
     face.publish({make_service("web", {many})});
 
+    EXPECT_EQ(face.ask("_p8._tcp.web.service.roster.internal", rr::srv).answers.size(), 1U);
+    EXPECT_EQ(face.ask("_p9._tcp.web.service.roster.internal", rr::srv).answers.size(), 0U);
     EXPECT_EQ(face.compiler.counters().ports_left_out.value(), 1U);
 }
 

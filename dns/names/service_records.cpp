@@ -1,0 +1,392 @@
+#include "dns/names/service_records.hpp"
+
+#include "agent/base/net/duration.hpp"
+#include "dns/names/browse_names.hpp"
+#include "dns/names/tag_sets.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace dns {
+
+namespace {
+
+constexpr std::string_view web_scheme = "https";
+constexpr std::string_view subtypes_label = "\4_sub";
+// Up to this number of instances, a PTR answer includes their SRV and TXT records, which saves
+// clients further queries.
+constexpr std::size_t described_max = 16;
+
+// Tagged addresses with a port are named ports, except Consul's own tags.
+bool is_port_name(std::string_view tag, const agent::TaggedAddress& address) {
+    return address.port != 0 && tag != "lan" && tag != "wan" && agent::is_dns_label(tag);
+}
+
+// Returns the address and port that an instance has under this lower-case name.
+agent::TaggedAddress endpoint(const agent::catalog::InstanceView& instance, std::string_view port) {
+    for (auto [tag, tagged] : instance.record.tagged_addresses()) {
+        if (fold(tag) != port || !is_port_name(tag, tagged)) continue;
+        if (tagged.address.empty()) tagged.address = instance.address();
+        return tagged;
+    }
+    return {};
+}
+
+std::vector<std::string> split_labels(std::string_view labels) {
+    std::vector<std::string> split;
+    for (; !labels.empty(); labels.remove_prefix(1 + split.back().size()))
+        split.emplace_back(labels.substr(1, static_cast<std::uint8_t>(labels.front())));
+    return split;
+}
+
+// Returns the tag of _<tag>._sub; nothing for any other labels.
+std::optional<std::string> subtype_tag(std::string_view labels) {
+    const auto split = split_labels(labels);
+    if (split.size() != 2 || split[1] != "_sub" || !split[0].starts_with('_')) return std::nullopt;
+    return split[0].substr(1);
+}
+
+// The keys that clients query for a scheme, and for a URL with a port (RFC 9460 §2.3).
+std::vector<std::optional<Labels>>
+keys_of_binding(const BindingSettings& settings, std::uint16_t port, std::string_view service) {
+    std::vector<std::optional<Labels>> keys;
+    if (settings.scheme != web_scheme)
+        keys.push_back(Grammar::binding_key(0, settings.scheme, service));
+    if (port != 0) keys.push_back(Grammar::binding_key(port, settings.scheme, service));
+    return keys;
+}
+
+// A, AAAA and CNAME cannot express priorities, so only the first instances get them.
+void add_addresses(const Selection& selection, std::string_view port, NameRecords& records) {
+    records.pick_addresses(selection.addresses.value_or(0));
+    const bool weighted = std::ranges::any_of(selection.instances, [&](const auto& selected) {
+        return selected.weight != selection.instances.front().weight;
+    });
+    for (const auto& selected : selection.instances) {
+        if (!selected.first) continue;
+        const std::uint16_t weight = weighted ? selected.weight : 1;
+        const auto address = port.empty() ? "" : endpoint(*selected.instance, port).address;
+        if (port.empty() || address == selected.instance->address())
+            records.add_addresses(*selected.candidate, weight);
+        else
+            records.add_address(address, weight);
+    }
+}
+
+}  // namespace
+
+std::size_t ServiceContent::instances() const {
+    std::size_t count = 0;
+    for (const auto& view : views) count += view->instances.size();
+    return count;
+}
+
+bool ServiceContent::has_tag(std::string_view tag) const {
+    return tags && std::binary_search(tags->begin(), tags->end(), tag);
+}
+
+bool ServiceContent::may_have_below(std::string_view key) const {
+    const auto below = Grammar::split_at_service(key).value();
+    const auto labels = split_labels(below.labels);
+    if (below.is_browsed) {
+        const auto tag = subtype_tag(below.labels);
+        return is_browsable && (tag ? has_tag(*tag) : labels.size() == 1);
+    }
+    if (labels.back().starts_with('_')) return labels.size() <= 2;
+    return std::ranges::all_of(labels, [&](const auto& tag) { return has_tag(tag); });
+}
+
+std::optional<agent::catalog::InstanceView>
+ServiceContent::without_loop(const agent::catalog::InstanceView& instance) const {
+    if (looping.empty() || !looping.contains(instance.record.address())) return std::nullopt;
+    auto record = instance.record.unpack();
+    record.service.address.clear();
+    auto copy = instance;
+    copy.record = agent::PackedRecord(record);
+    return copy;
+}
+
+ServiceRecords::ServiceRecords(Compilation& compilation,
+                               const ServiceContent& content,
+                               agent::catalog::Question question,
+                               const ServiceRecords* earlier)
+    : compilation_(compilation),
+      content_(content),
+      question_(std::move(question)),
+      looping_(content.looping) {
+    std::unordered_map<const Views*, std::shared_ptr<const Block>> known;
+    if (earlier != nullptr && earlier->looping_ == looping_) {
+        for (const auto& block : earlier->blocks_) known.emplace(block->instances.get(), block);
+    }
+    all_.reserve(content.instances());
+    for (const auto& view : content.views) {
+        for (const auto& block : view->instances.blocks()) {
+            const auto found = known.find(block.instances.get());
+            blocks_.push_back(found != known.end() ? found->second : read(block.instances));
+            for (const auto& candidate : blocks_.back()->candidates) all_.push_back(&candidate);
+        }
+    }
+}
+
+std::shared_ptr<const ServiceRecords::Block>
+ServiceRecords::read(std::shared_ptr<const Views> instances) const {
+    compilation_.counters.instances_read.add(instances->size());
+    auto block = std::make_shared<Block>();
+    block->candidates.reserve(instances->size());
+    for (const auto& instance : *instances) {
+        const auto* used = &instance;
+        if (auto copy = content_.without_loop(instance)) {
+            block->copies.push_back(
+                std::make_unique<agent::catalog::InstanceView>(std::move(*copy)));
+            used = block->copies.back().get();
+        }
+        auto& choice = block->candidates.emplace_back(*used).choice;
+        if (!question_.zone.empty()) choice.is_near = used->zone() == question_.zone;
+    }
+    block->instances = std::move(instances);
+    return block;
+}
+
+AnswerSet ServiceRecords::compile_own(const Kinds& wanted) {
+    auto records = collect(selection(), wanted);
+    if (content_.is_browsable && has(wanted, Slot::ptr)) add_pointers(selection(), records);
+    return records.build();
+}
+
+AnswerSet ServiceRecords::compile_query(const agent::consul::PreparedQuery& query,
+                                        const Kinds& wanted) {
+    Candidates chosen;
+    for (const auto* candidate : all_) {
+        if (asks_for(query.service, *candidate->choice.instance)) chosen.push_back(candidate);
+    }
+    auto question = question_;
+    question.worst = agent::Health::critical;  // asks_for() has already checked their health.
+    auto selected = select(chosen, question);
+    if (const auto ttl = agent::net::parse_duration(query.ttl))
+        selected.ttl = std::chrono::floor<std::chrono::seconds>(*ttl);
+    return collect(selected, wanted).build();
+}
+
+bool ServiceRecords::has_below(std::string_view key) {
+    const auto below = Grammar::split_at_service(key).value();
+    if (below.is_browsed) {
+        if (const auto tag = subtype_tag(below.labels)) return subtype_of(*tag).has_value();
+        const auto has_subtype = [&](const auto& tag) { return subtype_of(tag).has_value(); };
+        const bool is_parent = below.labels == subtypes_label && content_.tags &&
+                               std::ranges::any_of(*content_.tags, has_subtype);
+        return is_parent || instances().contains(Labels(key));
+    }
+    const auto labels = split_labels(below.labels);
+    if (labels.back().starts_with('_')) return ports().contains(key);
+    return labels.size() == 1 || tag_sets().contains(labels);
+}
+
+AnswerSet ServiceRecords::compile_below(std::string_view key, const Kinds& wanted) {
+    const auto below = Grammar::split_at_service(key).value();
+    if (below.is_browsed) return compile_browsed(key, below.labels, wanted);
+    const auto labels = split_labels(below.labels);
+    if (!labels.back().starts_with('_')) return collect(select_tagged(labels), wanted).build();
+    const auto& having = ports().find(key)->second;
+    if (!having.empty())
+        return collect(select(having, question_), wanted, labels.front().substr(1)).build();
+    const bool is_wanted = has(wanted, Slot::https) || has(wanted, Slot::svcb);
+    return is_wanted && binding_keys().contains(key) ? compile_binding(key) : AnswerSet();
+}
+
+std::set<Labels> ServiceRecords::keys_below() {
+    std::set<Labels> keys(binding_keys().begin(), binding_keys().end());
+    for (const auto& [key, having] : ports())
+        if (!having.empty()) keys.insert(key);
+    if (content_.is_browsable)
+        for (const auto& [key, selected] : instances()) keys.insert(key);
+    if (!content_.tags) return keys;
+    for (const auto& tags : tag_sets())
+        keys.insert(Grammar::tags_key(tags, content_.name()).value());
+    for (const auto& tag : *content_.tags) {
+        keys.insert(Grammar::tags_key({tag}, content_.name()).value());
+        if (auto key = subtype_of(tag)) keys.insert(std::move(*key));
+    }
+    return keys;
+}
+
+const Selection& ServiceRecords::selection() {
+    return selection_ ? *selection_ : selection_.emplace(select(all_, question_));
+}
+
+const ServiceRecords::Groups& ServiceRecords::groups() {
+    if (groups_) return *groups_;
+    auto& groups = groups_.emplace();
+    for (const auto* candidate : all_) groups[&candidate->tags()].push_back(candidate);
+    return groups;
+}
+
+const std::set<Tags>& ServiceRecords::tag_sets() {
+    if (tag_sets_) return *tag_sets_;
+    std::set<Tags> kinds;
+    for (const auto& [tags, having] : groups()) kinds.insert(kinds.end(), *tags);
+    return tag_sets_.emplace(choose_tag_sets(content_.name(), *content_.tags, kinds, compilation_));
+}
+
+const ServiceRecords::Ports& ServiceRecords::ports() {
+    if (ports_) return *ports_;
+    Ports named;
+    add_named_ports(named);
+    for (const auto& key : binding_keys()) named[key];
+    auto& ports = ports_.emplace(named);
+    for (const auto& [key, having] : named) {
+        const auto parent = key.substr(1U + static_cast<std::uint8_t>(key.front()));
+        if (Grammar::split_at_service(parent)) ports[parent];
+    }
+    return ports;
+}
+
+void ServiceRecords::add_named_ports(Ports& ports) {
+    std::map<std::string, Candidates> by_port;
+    for (const auto* candidate : all_) {
+        for (const auto& [port, address] : candidate->choice.instance->record.tagged_addresses()) {
+            if (!is_port_name(port, address)) continue;
+            auto& having = by_port[fold(port)];
+            if (having.empty() || having.back() != candidate) having.push_back(candidate);
+        }
+    }
+    for (auto& [port, having] : by_port) {
+        const auto key = Grammar::port_key(port, content_.name());
+        if (!key)
+            compilation_.counters.unpublishable.add();
+        else if (ports.size() >= compilation_.options.ports_max)
+            compilation_.counters.ports_left_out.add();
+        else
+            ports.emplace(*key, std::move(having));
+    }
+}
+
+const std::set<Labels, std::less<>>& ServiceRecords::binding_keys() {
+    if (binding_keys_) return *binding_keys_;
+    auto& keys = binding_keys_.emplace();
+    for (const auto* candidate : all_) {
+        if (!candidate->binding) continue;
+        for (const auto& key :
+             keys_of_binding(*candidate->binding, candidate->port, content_.name())) {
+            if (!key)
+                compilation_.counters.unpublishable.add();
+            else if (keys.size() < compilation_.options.ports_max)
+                keys.insert(*key);
+            else if (!keys.contains(*key))
+                compilation_.counters.ports_left_out.add();
+        }
+    }
+    return keys;
+}
+
+// Instances whose names differ only in case share one DNS name.
+const ServiceRecords::Instances& ServiceRecords::instances() {
+    if (instances_) return *instances_;
+    auto& names = instances_.emplace();
+    const auto type = Grammar::type_of(content_.name()).value();
+    const auto& selected = selection().instances;  // in the order of all_
+    auto next = selected.begin();
+    for (const auto* candidate : all_) {
+        const bool is_selected = next != selected.end() && next->candidate == candidate;
+        const auto* own = is_selected ? &*next++ : nullptr;
+        const auto name = browse_name(compilation_.grammar, *candidate->choice.instance, type);
+        if (!name) {
+            compilation_.counters.unpublishable.add();
+            continue;
+        }
+        const auto found = names.size() < compilation_.options.records_max
+                               ? names.try_emplace(fold(*name)).first
+                               : names.find(fold(*name));
+        if (found == names.end())
+            compilation_.counters.records_left_out.add();
+        else if (is_selected)
+            found->second.push_back(own);
+    }
+    return names;
+}
+
+// RFC 6763 §7.1: a single tag is also published as a DNS-SD subtype.
+std::optional<Labels> ServiceRecords::subtype_of(std::string_view tag) const {
+    if (!content_.is_browsable) return std::nullopt;
+    auto key = Grammar::subtype_key(tag, content_.name());
+    if (!key || !compilation_.grammar.fits(*key)) return std::nullopt;
+    return key;
+}
+
+Selection ServiceRecords::select_tagged(const Tags& tags) {
+    Candidates tagged;
+    for (const auto& [all, having] : groups())
+        if (has_all(*all, tags)) tagged.insert(tagged.end(), having.begin(), having.end());
+    return select(tagged, question_);
+}
+
+AnswerSet ServiceRecords::compile_binding(std::string_view key) {
+    const auto own = compilation_.grammar.service_target(content_.name());
+    if (!own) return {};
+    NameRecords records(compilation_, ttl_of(selection()));
+    for (const auto& binding : bindings_of(selection(), compilation_.grammar)) {
+        const auto slot = binding.settings.scheme == web_scheme ? Slot::https : Slot::svcb;
+        for (const auto& its_key : keys_of_binding(binding.settings, binding.port, content_.name()))
+            if (its_key == key) records.add_binding(slot, binding, *own);
+    }
+    return records.build();
+}
+
+AnswerSet ServiceRecords::compile_browsed(std::string_view key,
+                                          std::string_view labels,
+                                          const Kinds& wanted) {
+    if (const auto tag = subtype_tag(labels)) {
+        if (!has(wanted, Slot::ptr)) return {};
+        const auto tagged = select_tagged({*tag});
+        NameRecords records(compilation_, ttl_of(tagged));
+        add_pointers(tagged, records);
+        return records.build();
+    }
+    const auto found = instances().find(Labels(key));
+    if (found == instances().end()) return {};  // the parent of the subtypes
+    NameRecords records(compilation_, ttl_of(selection()));
+    for (const auto* selected : found->second) {
+        if (has(wanted, Slot::srv)) records.add_srv(*selected);
+        if (has(wanted, Slot::txt)) records.add_attributes(selected->instance->record.meta());
+    }
+    return records.build();
+}
+
+NameRecords
+ServiceRecords::collect(const Selection& selection, const Kinds& wanted, std::string_view port) {
+    NameRecords records(compilation_, ttl_of(selection));
+    if (has(wanted, Slot::a)) add_addresses(selection, port, records);
+    if (has(wanted, Slot::srv)) {
+        for (const auto& selected : selection.instances) {
+            if (port.empty())
+                records.add_srv(selected);
+            else
+                records.add_srv(selected, endpoint(*selected.instance, port));
+        }
+    }
+    if (has(wanted, Slot::txt)) {
+        for (const auto& selected : selection.instances)
+            records.add_txt(selected.instance->record.meta());
+    }
+    if (has(wanted, Slot::https) && port.empty()) {
+        for (const auto& binding : bindings_of(selection, compilation_.grammar))
+            if (binding.settings.scheme == web_scheme) records.add_binding(Slot::https, binding);
+    }
+    return records;
+}
+
+void ServiceRecords::add_pointers(const Selection& selection, NameRecords& records) const {
+    const auto type = Grammar::type_of(content_.name()).value();
+    const bool described = selection.instances.size() <= described_max;
+    for (const auto& selected : selection.instances) {
+        const auto name = browse_name(compilation_.grammar, *selected.instance, type);
+        if (name) records.add_instance(*name, selected, described);
+    }
+}
+
+std::chrono::seconds ServiceRecords::ttl_of(const Selection& selection) const {
+    const auto& options = compilation_.options;
+    return selection.ttl.value_or(
+        agent::catalog::configured_ttl(options.service_ttl, content_.name(), options.ttl));
+}
+
+}  // namespace dns

@@ -1,0 +1,180 @@
+#include "dns/names/service_version.hpp"
+
+#include <atomic>
+#include <functional>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace dns {
+
+namespace {
+
+// A service of this size is read again for its own name, so that it takes no room in a cache.
+constexpr std::size_t uncached_instances_max = 24;
+constexpr std::size_t cached_name_overhead_bytes = 320;  // besides its answers and its key
+constexpr std::size_t cached_service_overhead_instances = 2;
+
+std::uint64_t next_version_number() {
+    static std::atomic<std::uint64_t> last{0};
+    return last.fetch_add(1, std::memory_order_relaxed) + 1;
+}
+
+// The names below services that one thread has been asked for.
+class NameCache {
+public:
+    static NameCache& of_thread() {
+        thread_local NameCache mine;
+        return mine;
+    }
+
+    // Returns null unless it has the name, of this version.
+    const Answers* find(std::string_view key, std::uint64_t version) {
+        tidy();
+        const auto found = names_.find(key);
+        if (found == names_.end() || found->second.version != version) return nullptr;
+        return found->second.answers.get();
+    }
+
+    const Answers*
+    add(std::string_view key, std::uint64_t version, std::shared_ptr<const AnswerSource> source) {
+        auto& name = names_[Labels(key)];
+        if (name.answers) replaced_.push_back(std::move(name.answers));
+        bytes_ -= name.bytes;
+        name = {version, 0, std::make_unique<SourcedAnswers>(std::move(source))};
+        charge(key, cached_name_overhead_bytes + 2 * key.size());
+        return name.answers.get();
+    }
+
+    // The cache must have the name.
+    void charge(std::string_view key, std::size_t bytes) {
+        names_.find(key)->second.bytes += bytes;
+        bytes_ += bytes;
+    }
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+
+private:
+    struct Name {
+        std::uint64_t version = 0;
+        std::size_t bytes = 0;
+        std::unique_ptr<SourcedAnswers> answers;
+    };
+    struct Hash : std::hash<std::string_view> {
+        using is_transparent = void;
+    };
+
+    // Answers are in use until their ReadSection ends.
+    void tidy() {
+        const auto section = ReadSection::count();
+        if (std::exchange(section_, section) == section) return;
+        replaced_.clear();
+        if (bytes_ <= cached_name_bytes_max) return;
+        names_.clear();
+        bytes_ = 0;
+    }
+
+    std::unordered_map<Labels, Name, Hash, std::equal_to<>> names_;
+    std::vector<std::unique_ptr<SourcedAnswers>> replaced_;
+    std::size_t bytes_ = 0;
+    std::uint64_t section_ = 0;
+};
+
+// The services that one thread has read.
+struct RecordsCache {
+    struct Service {
+        std::uint64_t version = 0;
+        std::size_t instances = 0;
+        std::unique_ptr<ServiceRecords> records;
+    };
+
+    std::unordered_map<std::uint64_t, Service> services;  // by their first version
+    std::size_t instances = 0;
+};
+
+}  // namespace
+
+// It is used only while its version is the one in the table, or was in this ReadSection.
+class ServiceVersion::NameSource final : public AnswerSource {
+public:
+    NameSource(const ServiceVersion& service, std::string_view key)
+        : service_(service), key_(key) {}
+
+    [[nodiscard]] AnswerSet compile(const Kinds& wanted) const override {
+        auto answers = service_.cached_records().compile_below(key_, wanted);
+        for (const auto& answer : answers.slots)
+            if (answer) NameCache::of_thread().charge(key_, answer->memory_bytes());
+        return answers;
+    }
+
+private:
+    const ServiceVersion& service_;
+    const Labels key_;
+};
+
+template <class Compile>
+AnswerSet ServiceVersion::compile_with(Compile compile) const {
+    if (content_.instances() > uncached_instances_max) return compile(cached_records());
+    ServiceRecords records(compilation_, content_, compilation_.options.selection);
+    return compile(records);
+}
+
+class ServiceVersion::QuerySource final : public AnswerSource {
+public:
+    QuerySource(std::shared_ptr<const ServiceVersion> service, agent::consul::PreparedQuery query)
+        : service_(std::move(service)), query_(std::move(query)) {}
+
+    [[nodiscard]] AnswerSet compile(const Kinds& wanted) const override {
+        if (!service_) return {};
+        return service_->compile_with(
+            [&](ServiceRecords& records) { return records.compile_query(query_, wanted); });
+    }
+
+private:
+    const std::shared_ptr<const ServiceVersion> service_;
+    const agent::consul::PreparedQuery query_;
+};
+
+ServiceVersion::ServiceVersion(Compilation& compilation,
+                               ServiceContent content,
+                               const ServiceVersion* earlier)
+    : compilation_(compilation),
+      content_(std::move(content)),
+      number_(next_version_number()),
+      first_number_(earlier != nullptr ? earlier->first_number_ : number_) {}
+
+AnswerSet ServiceVersion::compile(const Kinds& wanted) const {
+    return compile_with([&](ServiceRecords& records) { return records.compile_own(wanted); });
+}
+
+const Answers* ServiceVersion::find_below(std::string_view key) const {
+    auto& cache = NameCache::of_thread();
+    if (const auto* answers = cache.find(key, number_)) return answers;
+    if (!content_.may_have_below(key) || !cached_records().has_below(key)) return nullptr;
+    return cache.add(key, number_, std::make_shared<const NameSource>(*this, key));
+}
+
+// The result is valid until the thread's next call.
+ServiceRecords& ServiceVersion::cached_records() const {
+    thread_local RecordsCache cache;
+    auto& known = cache.services[first_number_];
+    if (known.version == number_) return *known.records;
+    RecordsCache::Service read{
+        number_,
+        content_.instances() + cached_service_overhead_instances,
+        std::make_unique<ServiceRecords>(
+            compilation_, content_, compilation_.options.selection, known.records.get())};
+    cache.instances -= known.instances;
+    if (cache.instances > cached_instances_max) cache = {};
+    cache.instances += read.instances;
+    return *(cache.services[first_number_] = std::move(read)).records;
+}
+
+std::shared_ptr<const AnswerSource>
+ServiceVersion::source_of(std::shared_ptr<const ServiceVersion> service,
+                          agent::consul::PreparedQuery query) {
+    return std::make_shared<const QuerySource>(std::move(service), std::move(query));
+}
+
+std::size_t ServiceVersion::cached_name_bytes() { return NameCache::of_thread().bytes(); }
+
+}  // namespace dns

@@ -1,0 +1,57 @@
+#pragma once
+// A service between two changes: the source of all its names.
+//
+// Fed by:  ServiceNames.
+// Read by: AnswerTable, on the thread that asks for a name.
+// Thread:  any; immutable. Each thread has a cache of its own, so none waits for another.
+// Holds:   the answers of <service>.service stay in the table until the service changes. Those of
+//          the names below it are in the cache of the thread that asked. So are the instances that
+//          were read for them, of which a later version shares all unchanged blocks.
+// Fails:   never: a full cache is emptied.
+
+#include "agent/consul/query.hpp"
+#include "dns/names/answer_table.hpp"
+#include "dns/names/compilation.hpp"
+#include "dns/names/service_records.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+namespace dns {
+
+// The limits of a thread's cache. The service that was read last does not count.
+inline constexpr std::size_t cached_name_bytes_max = std::size_t{16} << 20U;
+inline constexpr std::size_t cached_instances_max = 50'000;
+
+class ServiceVersion final : public AnswerSource {
+public:
+    // `earlier`: any earlier version of the service; null if it is new.
+    ServiceVersion(Compilation& compilation, ServiceContent content, const ServiceVersion* earlier);
+
+    [[nodiscard]] AnswerSet compile(const Kinds& wanted) const override;
+    [[nodiscard]] const Answers* find_below(std::string_view key) const override;
+    [[nodiscard]] const ServiceContent& content() const { return content_; }
+
+    // Returns the source of a prepared query's name. `service` is null if there is none.
+    static std::shared_ptr<const AnswerSource>
+    source_of(std::shared_ptr<const ServiceVersion> service, agent::consul::PreparedQuery query);
+    // The memory that the names in this thread's cache take.
+    static std::size_t cached_name_bytes();
+
+private:
+    class NameSource;
+    class QuerySource;
+
+    [[nodiscard]] ServiceRecords& cached_records() const;
+    template <class Compile>
+    [[nodiscard]] AnswerSet compile_with(Compile compile) const;
+
+    Compilation& compilation_;
+    const ServiceContent content_;
+    const std::uint64_t number_;        // unique in the process
+    const std::uint64_t first_number_;  // of the service's first version
+};
+
+}  // namespace dns

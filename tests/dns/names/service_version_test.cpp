@@ -1,0 +1,154 @@
+#include "dns/names/service_version.hpp"
+
+#include "tests/support/compiled_names.hpp"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace dns {
+namespace {
+
+class ServiceVersions : public support::CompiledNames {
+protected:
+    // The instance number i has the address 10.1.<i / 250>.<i % 250>.
+    void publish_web(int count, const std::vector<std::string>& tags) {
+        std::vector<support::Instance> many;
+        for (int i = 0; i < count; ++i) {
+            const auto address = "10.1." + std::to_string(i / 250) + "." + std::to_string(i % 250);
+            many.push_back({.node = host1, .address = address, .tags = tags});
+        }
+        auto instances = support::make_service("web", many)->instances.to_vector();
+        std::ranges::sort(instances, agent::catalog::in_order);
+        publish(std::move(instances));
+    }
+    void set_health(std::size_t place, agent::Health health) {
+        auto instance = web->instances[place];
+        instance.health = health;
+        publish(web->instances.changed({&web->instances[place]}, {instance}));
+    }
+    void publish(agent::catalog::Instances instances) {
+        web = std::make_shared<const agent::catalog::ServiceView>(
+            agent::catalog::ServiceView{.name = "web", .instances = std::move(instances)});
+        face.publish({web});
+    }
+    // The number of answer records, asked on any thread.
+    std::size_t count(const std::string& name, Slot slot) const {
+        const ReadSection section;
+        auto key = parse_name(name).value();
+        key.pop_back();
+        const auto* answers = face.table.find(Space::forward, octets(key));
+        const auto* answer = answers == nullptr ? nullptr : answers->find(slot);
+        return answer == nullptr ? 0 : answer->count();
+    }
+    std::uint64_t newly_read() {
+        const auto all = face.compiler.counters().instances_read.value();
+        return all - std::exchange(read, all);
+    }
+
+    std::shared_ptr<const agent::catalog::ServiceView> web;
+    std::uint64_t read = 0;
+};
+
+TEST_F(ServiceVersions, a_change_reads_only_the_instance_that_changed) {
+    publish_web(900, {"a"});
+    newly_read();
+
+    set_health(500, agent::Health::critical);
+
+    EXPECT_EQ(newly_read(), 2U) << "as it was, and as it is";
+    EXPECT_EQ(count("web.service", Slot::a), 899U);
+}
+
+TEST_F(ServiceVersions, answers_after_a_change_read_only_its_block) {
+    publish_web(900, {"a"});
+    ASSERT_EQ(count("web.service", Slot::srv), 900U);
+    newly_read();
+
+    set_health(500, agent::Health::critical);
+
+    EXPECT_EQ(count("web.service", Slot::srv), 899U);
+    EXPECT_EQ(count("a.web.service", Slot::a), 899U);
+    EXPECT_LT(newly_read(), 100U);
+}
+
+TEST_F(ServiceVersions, a_name_is_compiled_ahead_only_while_it_is_asked) {
+    publish_web(3, {});
+    ASSERT_EQ(count("web.service", Slot::a), 3U);
+
+    set_health(0, agent::Health::critical);
+    newly_read();
+    EXPECT_EQ(count("web.service", Slot::a), 2U);
+    EXPECT_EQ(newly_read(), 0U);
+
+    set_health(1, agent::Health::critical);
+    newly_read();
+    set_health(1, agent::Health::passing);
+    EXPECT_EQ(newly_read(), 2U);
+}
+
+TEST_F(ServiceVersions, a_flood_of_names_takes_limited_memory) {
+    std::vector<std::string> tags;
+    for (int i = 0; i < 250; ++i) tags.push_back(std::to_string(i));
+    publish_web(900, tags);
+    const auto before = ServiceVersion::cached_name_bytes();
+    for (const auto& tag : tags) ASSERT_EQ(count("no" + tag + "._web._tcp", Slot::srv), 0U);
+    EXPECT_LE(ServiceVersion::cached_name_bytes(), before) << "missing names take none";
+
+    std::size_t most = 0;
+    for (const auto& tag : tags) {
+        ASSERT_EQ(count(tag + ".web.service", Slot::srv), 900U);
+        most = std::max(most, ServiceVersion::cached_name_bytes());
+    }
+
+    EXPECT_GT(most, cached_name_bytes_max) << "the flood is large enough";
+    EXPECT_LT(most, cached_name_bytes_max + 200'000);
+}
+
+TEST_F(ServiceVersions, answers_stay_valid_in_their_section_when_the_service_changes) {
+    publish_web(3, {"a"});
+    const ReadSection section;
+    const auto* before = face.table.find(Space::forward, octets("\1a\3web\7service"));
+
+    set_health(0, agent::Health::critical);
+
+    EXPECT_EQ(count("a.web.service", Slot::a), 2U);
+    EXPECT_EQ(before->find(Slot::srv)->count(), 3U);
+    EXPECT_EQ(count("a.web.service", Slot::srv), 2U);
+}
+
+TEST_F(ServiceVersions, threads_never_get_an_older_answer_than_was_published) {
+    constexpr std::size_t all = 100;
+    publish_web(all, {"a"});
+    std::atomic<std::size_t> healthy = all;
+    std::atomic<std::size_t> rounds = 0;
+    const auto keep_asking = [&] {
+        for (std::size_t most = all; most > 1; ++rounds, rounds.notify_all()) {
+            most = healthy;
+            for (const auto* name : {"web.service", "a.web.service"}) {
+                for (const auto slot : {Slot::a, Slot::srv}) {
+                    const auto found = count(name, slot);
+                    EXPECT_TRUE(found <= most && found + 1 >= healthy) << name << " " << found;
+                }
+            }
+            EXPECT_LE(count("_a._sub._web._tcp", Slot::ptr), most);
+            EXPECT_GE(count("_services._dns-sd._udp", Slot::ptr), 1U);
+        }
+    };
+    const std::jthread one(keep_asking);
+    const std::jthread two(keep_asking);
+
+    for (std::size_t place = 0; place + 1 < all; ++place) {
+        rounds.wait(rounds);
+        set_health(place, agent::Health::critical);
+        --healthy;
+        face.publish({support::make_service("other" + std::to_string(place), {})});
+    }
+}
+
+}  // namespace
+}  // namespace dns
