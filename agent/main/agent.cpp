@@ -117,9 +117,12 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         observation_.restore(*restored_);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
-    registrar_.on_checks_changed([this](const auto& checks) {
-        runner_.set_checks(checks);
-        declared_.set_checks(checks);
+    registrar_.on_checks_changed([this](const auto& ids) {
+        for (const auto& id : ids) {
+            const auto check = registrar_.checks().get(id);
+            check ? runner_.put(*check) : runner_.remove(id);
+        }
+        declared_.update_checks(ids);
     });
     registrar_.on_ttl_reported(
         [this](const auto& id) { runner_.reported(id, registrar_.checks().at(id).status); });

@@ -174,8 +174,8 @@ void Observation::look_at_process(const std::string& service_id, diagnosis::Sigh
     if (service == services.end()) return;
     const auto& definition = service->second.definition;
     std::vector<std::string> checked_units;
-    for (const auto& [id, check] : around_.registrar.checks()) {
-        if (check.definition.service_id != service_id) continue;
+    for (const auto& id : around_.registrar.checks_of(service_id)) {
+        const auto check = around_.registrar.checks().at(id);
         if (!check.definition.systemd.empty()) checked_units.push_back(check.definition.systemd);
         if (check.status.health != Health::critical) continue;
         saw.is_late = saw.is_late || around_.runner.timed_out(id);

@@ -19,8 +19,7 @@ repair::Observations collect_observations(const Surroundings& around,
                                   .has_full_disk = observation.has_full_disk()};
     const auto& checks = around.registrar.checks();
     for (const auto& id : repairable.checks)
-        if (const auto found = checks.find(id); found != checks.end())
-            observed.checks.push_back(&found->second);
+        if (auto found = checks.get(id)) observed.checks.push_back(std::move(*found));
     return observed;
 }
 

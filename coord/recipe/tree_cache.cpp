@@ -250,7 +250,7 @@ Task<Result<void>> TreeCache::State::reached(Zxid zxid, std::chrono::millisecond
     if (reported >= zxid && choices_read == choices) co_return Result<void>();
     const auto waiter = std::make_shared<Waiter>(client.io(), zxid, patience);
     waiter->choices = choices;
-    waiters.push_back(waiter);
+    const auto place = waiters.insert(waiters.end(), waiter);
     if (must_list()) begin_soon();
     // The write may be from another client: our server may not have it yet, or no event may report
     // it.
@@ -258,7 +258,7 @@ Task<Result<void>> TreeCache::State::reached(Zxid zxid, std::chrono::millisecond
         spawn(client.io(), "tree_cache", [self] { return self->catch_up(); });
     }
     const auto is_reached = co_await waiter->reached.wait();
-    waiters.remove(waiter);
+    waiters.erase(place);
     if (!is_reached) co_return Errc::operation_timeout;
     co_return Result<void>();
 }

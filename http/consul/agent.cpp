@@ -47,10 +47,8 @@ json::array local_checks_of(const Api& api, const agent::registry::LocalService*
     const auto owner = owner_of(api, service);
     json::array out;
     if (drain) out.emplace_back(encode_drain(*drain, owner));
-    for (const auto& [id, check] : registrar.checks()) {
-        if (check.definition.service_id != owner.service_id) continue;
-        out.emplace_back(encode_local(check, owner));
-    }
+    for (const auto& id : registrar.checks_of(std::string(owner.service_id)))
+        out.emplace_back(encode_local(registrar.checks().at(id), owner));
     return out;
 }
 

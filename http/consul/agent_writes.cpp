@@ -232,10 +232,11 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
     Response done;
     warn_of_name(api, service.name, done);
     for (const auto& check : service.checks) warn_of_times(check, done);
+    agent::registry::DrainTarget target{{}, service.id.empty() ? service.name : service.id};
     Write write = [&api,
                    who = request.principal,
-                   service,
-                   replace]() -> coord::Task<agent::registry::Verdict> {
+                   service = std::move(service),
+                   replace]() mutable -> coord::Task<agent::registry::Verdict> {
         if (auto refused = refuse_name(api, *who, service.name)) co_return refused;
         // Check ids are unique on the host: a known check moves to this service.
         for (const auto& check : service.checks) {
@@ -244,10 +245,9 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
         }
         auto owner = who->owner();
         co_return co_await api.stores.registrar.register_service(
-            service, agent::Source::api, replace, std::move(owner));
+            std::move(service), agent::Source::api, replace, std::move(owner));
     };
-    const auto& id = service.id.empty() ? service.name : service.id;
-    write = if_permitted(api, request, {{}, id}, std::move(write));
+    write = if_permitted(api, request, std::move(target), std::move(write));
     co_return co_await carry_out(api, std::move(write), std::move(done));
 }
 

@@ -59,15 +59,12 @@ public:
     Host(const Host&) = delete;
     Host& operator=(const Host&) = delete;
 
-    std::map<std::string, agent::CheckStatus>
-    run(const std::map<std::string, agent::Check>& checks) {
-        std::vector<agent::Check> tamed;
+    std::map<std::string, agent::CheckStatus> run(const agent::registry::LocalChecks& checks) {
         std::set<std::string> awaited;
         for (const auto& [id, check] : checks) {
-            tamed.push_back(tame(check));
+            runner_.put(tame(check));
             if (check.definition.kind != agent::CheckKind::ttl) awaited.insert(id);
         }
-        runner_.set_checks(tamed);
         const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
         while (found_.size() < awaited.size()) {
             expect(std::chrono::steady_clock::now() < deadline);
@@ -150,8 +147,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         }
     }
 
-    const auto& service = restored.services().begin()->second;
-    const auto znode = restored.znode(restored.path_of(service));
+    const auto service = restored.services().begin();
+    const auto znode = restored.znode(restored.path_of(service->second));
     expect(znode.has_value() && znode->size() < 1'000'000);
     const auto read = agent::decode_instance(*znode);
     expect(read.value.has_value() && encode(*read.value) == *znode);

@@ -1,6 +1,7 @@
 #include "agent/discovery/checks/check_runner.hpp"
 
 #include "agent/base/model/check_rules.hpp"
+#include "agent/base/model/packed.hpp"
 #include "agent/discovery/checks/check_schedule.hpp"
 #include "agent/discovery/checks/check_state.hpp"
 #include "agent/discovery/checks/pace.hpp"
@@ -66,17 +67,28 @@ struct Counters {
 
 // One check with its state and timers.
 struct Slot {
-    Slot(asio::io_context& io, CheckDefinition given, CheckState begun)
-        : definition(std::move(given)), state(std::move(begun)), timer(io), critical_timer(io) {}
+    Slot(asio::io_context& io, const CheckDefinition& given, CheckState begun)
+        : id(given.id),
+          service_id(given.service_id),
+          kind(given.kind),
+          period(is_polled(kind) ? given.interval : given.ttl),
+          definition(given),
+          state(std::move(begun)),
+          timer(io) {}
 
-    CheckDefinition definition;
+    std::string id;
+    std::string service_id;
+    CheckKind kind;
+    milliseconds period;  // its interval, or its time to live
+    Packed<CheckDefinition> definition;
     CheckState state;
-    std::unique_ptr<Probe> probe;       // null before the first run
-    asio::steady_timer timer;           // the next run; for a TTL check, its expiry
-    asio::steady_timer critical_timer;  // deregistration, once it has been critical for too long
-    Clock::time_point deregisters_at;   // the first attempt
-    Clock::time_point started;          // of the current run
-    Clock::time_point passed;           // when the last run began, if it was not critical
+    std::unique_ptr<Probe> probe;  // null before the first run
+    asio::steady_timer timer;      // the next run; for a TTL check, its expiry
+    // For the deregistration after it has been critical for too long; null: none is to come.
+    std::unique_ptr<asio::steady_timer> critical_timer;
+    Clock::time_point deregisters_at;  // the first attempt
+    Clock::time_point started;         // of the current run
+    Clock::time_point passed;          // when the last run began, if it was not critical
     bool is_running = false;
     bool is_removed = false;
     bool has_timed_out = false;  // the last run
@@ -94,32 +106,31 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
           pace(context),
           random(options.seed != 0 ? options.seed : std::random_device{}()) {}
 
-    void set_checks(const std::vector<Check>& checks) {
-        std::unordered_map<std::string, SlotPtr> next;
-        std::vector<SlotPtr> added;
-        for (const auto& check : checks) {
-            auto definition = effective(check.definition);
-            const auto known = slots.find(definition.id);
-            if (known != slots.end() && known->second->definition == definition) {
-                next.insert(slots.extract(known));
-                continue;
-            }
-            const auto raised = describe_raised_times(check.definition);
-            if (!raised.empty())
-                coord::logger("agent.checks")
-                    .warn("check's times raised check={} why=\"{}\"", definition.id, raised);
-            CheckState begun(definition, check.status, Clock::now());
-            const auto id = definition.id;
-            auto slot = std::make_shared<Slot>(io, std::move(definition), std::move(begun));
-            if (next.emplace(id, slot).second) added.push_back(std::move(slot));
-        }
-        for (const auto& [id, slot] : slots) {
-            remove(*slot);
-            if (options.quarantine != nullptr) options.quarantine->clear(id);
-        }
-        slots = std::move(next);
+    void put(const Check& check) {
+        const auto definition = effective(check.definition);
+        const auto known = slots.find(definition.id);
+        if (known != slots.end() && known->second->definition.unpack() == definition) return;
+        remove(definition.id);
+        const auto raised = describe_raised_times(check.definition);
+        if (!raised.empty())
+            coord::logger("agent.checks")
+                .warn("check's times raised check={} why=\"{}\"", definition.id, raised);
+        if (const auto why = find_sandbox_fault(definition, options.sandbox); !why.empty())
+            coord::logger("agent.checks")
+                .error("check cannot run check={} why=\"{}\"", definition.id, why);
+        const auto slot = std::make_shared<Slot>(
+            io, definition, CheckState(definition, check.status, Clock::now()));
+        slots.emplace(slot->id, slot);
         counters.checks.set(slots.size());
-        for (const auto& slot : added) begin(slot);
+        begin(slot);
+    }
+
+    void remove(const std::string& id) {
+        const auto known = slots.extract(id);
+        if (known.empty()) return;
+        cancel(*known.mapped());
+        if (options.quarantine != nullptr) options.quarantine->clear(id);
+        counters.checks.set(slots.size());
     }
 
     [[nodiscard]] CheckDefinition effective(CheckDefinition definition) const {
@@ -132,23 +143,17 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     void begin(const SlotPtr& slot) {
-        const auto& interval = slot->definition.interval;
-        if (const auto why = find_sandbox_fault(slot->definition, options.sandbox); !why.empty())
-            coord::logger("agent.checks")
-                .error("check cannot run check={} why=\"{}\"", slot->definition.id, why);
-        if (is_polled(slot->definition.kind))
-            run_after(slot, first_delay(interval, slot->state.has_run(), chance()));
+        if (is_polled(slot->kind))
+            run_after(slot, first_delay(slot->period, slot->state.has_run(), chance()));
         else
-            await_report(slot,
-                         options.ttl_left ? options.ttl_left(slot->definition.id)
-                                          : slot->definition.ttl);
+            await_report(slot, options.ttl_left ? options.ttl_left(slot->id) : slot->period);
         watch_critical(slot);
     }
 
-    static void remove(Slot& slot) {
+    static void cancel(Slot& slot) {
         slot.is_removed = true;
         slot.timer.cancel();
-        slot.critical_timer.cancel();
+        slot.critical_timer.reset();
         if (slot.is_running && slot.probe) slot.probe->cancel();
     }
 
@@ -174,7 +179,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
 
     [[nodiscard]] bool has_passed(const std::string& id, Clock::time_point since) const {
         const auto found = slots.find(id);
-        if (found == slots.end() || !is_polled(found->second->definition.kind)) return true;
+        if (found == slots.end() || !is_polled(found->second->kind)) return true;
         return found->second->passed >= since;
     }
 
@@ -211,7 +216,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     coord::Task<ProbeResult> look(Slot& slot) {
-        const auto& definition = slot.definition;
+        const auto definition = slot.definition.unpack();
         ProbeResult result;
         result.status.output = why_not(definition);
         if (slot.is_removed || !result.status.output.empty()) co_return result;
@@ -246,7 +251,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     void ended(const SlotPtr& slot, const ProbeResult& result) {
-        const auto kind = slot->definition.kind;
+        const auto kind = slot->kind;
         slot->is_running = false;
         counters.running.add(-1);
         counters.runs[kind].add();
@@ -260,7 +265,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
 
         const auto now = Clock::now();
         const auto took = std::chrono::duration_cast<milliseconds>(now - slot->started);
-        run_after(slot, next_delay(slot->definition.interval, took, chance()));
+        run_after(slot, next_delay(slot->period, took, chance()));
         const auto before = slot->state.status().health;
         const auto status = slot->state.decide(result.status, now);
         if (status)
@@ -282,14 +287,14 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         if (status.health != before) {
             coord::logger("agent.checks")
                 .debug("check flipped check={} service={} from={} to={} output=\"{}\"",
-                       slot->definition.id,
-                       slot->definition.service_id,
+                       slot->id,
+                       slot->service_id,
                        format(before),
                        format(status.health),
                        first_line(status.output));
         }
         watch_critical(slot);
-        reports.status(slot->definition.id, status);
+        reports.status(slot->id, status);
     }
 
     static std::string_view first_line(std::string_view text) {
@@ -297,7 +302,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     void await_report(const SlotPtr& slot, milliseconds patience) {
-        if (slot->definition.kind != CheckKind::ttl) return;
+        if (slot->kind != CheckKind::ttl) return;
         slot->timer.expires_after(patience);
         slot->timer.async_wait([self = shared_from_this(), slot](const auto& error) {
             if (!error && !slot->is_removed) self->expire(slot);
@@ -316,20 +321,20 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
 
     void reported(const std::string& id, CheckStatus status) {
         const auto found = slots.find(id);
-        if (found == slots.end() || is_polled(found->second->definition.kind)) return;
+        if (found == slots.end() || is_polled(found->second->kind)) return;
         const auto slot = found->second;
-        counters.runs[slot->definition.kind].add();
+        counters.runs[slot->kind].add();
         slot->has_timed_out = false;
         slot->state.set(std::move(status), Clock::now());
-        await_report(slot, slot->definition.ttl);
+        await_report(slot, slot->period);
         watch_critical(slot);
     }
 
     void watch_critical(const SlotPtr& slot) {
         const auto at = slot->state.deregister_at();
-        const bool is_armed = slot->critical_timer.expiry() > Clock::now();
-        if (!at || slot->definition.service_id.empty()) {
-            slot->critical_timer.expires_at(Clock::time_point::min());
+        const bool is_armed = slot->critical_timer && slot->critical_timer->expiry() > Clock::now();
+        if (!at || slot->service_id.empty()) {
+            slot->critical_timer.reset();
         } else if (!is_armed || *at != slot->deregisters_at) {
             slot->deregisters_at = *at;
             deregister_at(slot, std::max(*at, Clock::now()));
@@ -337,21 +342,19 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     void deregister_at(const SlotPtr& slot, Clock::time_point at) {
-        slot->critical_timer.expires_at(at);
-        slot->critical_timer.async_wait([self = shared_from_this(), slot](const auto& error) {
+        slot->critical_timer = std::make_unique<asio::steady_timer>(io, at);
+        slot->critical_timer->async_wait([self = shared_from_this(), slot](const auto& error) {
             if (error || slot->is_removed || !slot->state.deregister_at()) return;
             coord::logger("agent.checks")
-                .info("critical for too long check={} service={}",
-                      slot->definition.id,
-                      slot->definition.service_id);
+                .info("critical for too long check={} service={}", slot->id, slot->service_id);
             // If the deregistration fails, the check still exists: try again later.
             self->deregister_at(slot, Clock::now() + self->options.deregister_retry);
-            self->reports.deregister(slot->definition.service_id);
+            self->reports.deregister(slot->service_id);
         });
     }
 
     void stop() {
-        for (const auto& [id, slot] : slots) remove(*slot);
+        for (const auto& [id, slot] : slots) cancel(*slot);
         slots.clear();
         waiting.clear();
     }
@@ -361,8 +364,8 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     CheckReports reports;
     Pace pace;
     std::mt19937_64 random;
-    std::unordered_map<std::string, SlotPtr> slots;
-    std::deque<SlotPtr> waiting;  // each check at most once
+    std::unordered_map<std::string_view, SlotPtr> slots;  // by Slot::id
+    std::deque<SlotPtr> waiting;                          // each check at most once
     Counters counters;
 };
 
@@ -371,7 +374,9 @@ CheckRunner::CheckRunner(asio::io_context& io, CheckRunnerOptions options, Check
 
 CheckRunner::~CheckRunner() { stop(); }
 
-void CheckRunner::set_checks(const std::vector<Check>& checks) { state_->set_checks(checks); }
+void CheckRunner::put(const Check& check) { state_->put(check); }
+
+void CheckRunner::remove(const std::string& check_id) { state_->remove(check_id); }
 
 void CheckRunner::reported(const std::string& check_id, CheckStatus status) {
     state_->reported(check_id, std::move(status));
@@ -394,8 +399,8 @@ coord::Task<CheckStatus> CheckRunner::try_once(std::string check_id) {
     const auto state = state_;
     const auto found = state->slots.find(check_id);
     if (found == state->slots.end()) co_return CheckStatus{Health::passing, {}};
-    Slot extra(state->io, found->second->definition, found->second->state);
-    if (!is_polled(extra.definition.kind)) co_return extra.state.status();
+    Slot extra(state->io, found->second->definition.unpack(), found->second->state);
+    if (!is_polled(extra.kind)) co_return extra.state.status();
     auto result = co_await State::look_safely(state, extra);
     co_return std::move(result.status);
 }

@@ -1,7 +1,7 @@
 #pragma once
 // Runs every check of this agent on its interval, applies the thresholds, and reports.
 //
-// Fed by:  Registrar, with the set of checks whenever it changes.
+// Fed by:  Registrar, with each check that is new, gone or defined differently.
 // Read by: Registrar, through `report`.
 // Thread:  agent.
 // Holds:   a check has at most one scheduled run at a time, and at most `running_max` run at once.
@@ -59,7 +59,9 @@ public:
     CheckRunner(const CheckRunner&) = delete;
     CheckRunner& operator=(const CheckRunner&) = delete;
 
-    void set_checks(const std::vector<Check>& checks);
+    // Runs the check, instead of another with its id.
+    void put(const Check& check);
+    void remove(const std::string& check_id);
     // Takes the reported status of a TTL check, whose time to live starts again, or of a systemd
     // check.
     void reported(const std::string& check_id, CheckStatus status = {Health::passing, {}});

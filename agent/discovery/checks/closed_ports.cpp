@@ -5,28 +5,54 @@
 
 namespace agent::checks {
 
-std::map<std::string, registry::SeenPort>
-ClosedPorts::review(const std::map<std::string, registry::LocalService>& services,
-                    const std::string& node_address,
-                    const HostNetwork& network,
-                    Moment at) {
-    std::map<std::string, registry::SeenPort> changes;
-    auto earlier = std::exchange(absences_, {});
+ClosedPorts::Changes ClosedPorts::review(const registry::LocalServices& services,
+                                         const std::string& node_address,
+                                         const HostNetwork& network,
+                                         Moment at) {
+    Changes changes;
+    std::erase_if(absences_, [&](const auto& one) { return !services.contains(one.first); });
     due_ = Time::max();
-    for (const auto& [id, service] : services) {
-        const auto& known = service.seen_port;
-        const auto found = find_socket(service.definition, node_address, network);
-        const bool is_missed = found == Socket::none || (known.was_open && found == Socket::other);
-        registry::SeenPort seen{.was_open = found == Socket::tcp};
-        if (is_missed && (known.was_open || service.definition.ephemeral)) {
-            absences_.insert(earlier.extract(id));
-            auto& absence = absences_.try_emplace(id, Absence{at, at.now}).first->second;
-            seen = judge(service, absence, at.now);
-        }
-        if (seen != known) changes.emplace(id, seen);
-    }
+    for (const auto& [id, service] : services)
+        review_one(service, find_socket(service.definition, node_address, network), at, changes);
     is_first_ = false;
     return changes;
+}
+
+ClosedPorts::Changes ClosedPorts::review(std::set<std::string> ids,
+                                         const registry::LocalServices& services,
+                                         const std::string& node_address,
+                                         const HostNetwork& network,
+                                         Moment at) {
+    if (at.now >= due_) {
+        for (const auto& [id, absence] : absences_) ids.insert(id);
+        due_ = Time::max();
+    }
+    Changes changes;
+    for (const auto& id : ids) {
+        if (const auto service = services.get(id))
+            review_one(
+                *service, find_socket(service->definition, node_address, network), at, changes);
+        else
+            absences_.erase(id);
+    }
+    return changes;
+}
+
+void ClosedPorts::review_one(const registry::LocalService& service,
+                             Socket found,
+                             Moment at,
+                             Changes& changes) {
+    const auto& id = service.definition.id;
+    const auto& known = service.seen_port;
+    const bool is_missed = found == Socket::none || (known.was_open && found == Socket::other);
+    registry::SeenPort seen{.was_open = found == Socket::tcp};
+    if (is_missed && (known.was_open || service.definition.ephemeral)) {
+        auto& absence = absences_.try_emplace(id, Absence{at, at.now}).first->second;
+        seen = judge(service, absence, at.now);
+    } else {
+        absences_.erase(id);
+    }
+    if (seen != known) changes.emplace(id, seen);
 }
 
 registry::SeenPort

@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 namespace agent::checks {
@@ -31,12 +32,18 @@ public:
         Time now;
         std::int64_t now_ms = 0;  // since 1970
     };
-    // Returns the changes, by service id.
-    std::map<std::string, registry::SeenPort>
-    review(const std::map<std::string, registry::LocalService>& services,
-           const std::string& node_address,
-           const HostNetwork& network,
-           Moment at);
+    using Changes = std::map<std::string, registry::SeenPort>;  // by service id
+    // Reviews all services: for a network that has changed.
+    Changes review(const registry::LocalServices& services,
+                   const std::string& node_address,
+                   const HostNetwork& network,
+                   Moment at);
+    // Reviews the services with these ids, and those whose port is missed if due() has come.
+    Changes review(std::set<std::string> ids,
+                   const registry::LocalServices& services,
+                   const std::string& node_address,
+                   const HostNetwork& network,
+                   Moment at);
     // When the next review is due, even if nothing changes.
     [[nodiscard]] Time due() const { return due_; }
 
@@ -47,6 +54,8 @@ private:
         std::int64_t renewed_ms = 0;
     };
 
+    void
+    review_one(const registry::LocalService& service, Socket found, Moment at, Changes& changes);
     registry::SeenPort judge(const registry::LocalService& service, Absence& absence, Time now);
     bool has_come(Time deadline, Time now);
 

@@ -59,14 +59,16 @@ ReachWatch::ReachWatch(boost::asio::io_context& io,
       registrar_(registrar),
       runner_(runner),
       options_(std::move(options)),
+      is_on_loopback_(net::is_loopback_host(registrar.node().address)),
       timer_(io),
       listeners_timer_(io) {}
 
 void ReachWatch::start() {
-    registrar_.on_registered([this] {
+    registrar_.on_registered([this](const auto& id) {
+        unexamined_.insert(id);
         const auto soon = std::chrono::steady_clock::now() + 4 * reach_soon;
         if (probers_ == 0 && timer_.expiry() > soon) look_after(4 * reach_soon);
-        is_review_due_ = true;
+        if (options_.watches_listeners) unreviewed_.insert(id);
         if (listeners_timer_.expiry() > rests_until_) watch_listeners_at(rests_until_);
     });
     // Before the registrar writes: a program may have died while no agent ran.
@@ -163,7 +165,7 @@ void ReachWatch::watch_listeners() {
     const auto before = used_thread_time();
     if (!registrar_.services().empty()) read_tcp_listeners();
     const auto cost = used_thread_time() - before;
-    const bool is_idle = !is_review_due_;
+    const bool is_idle = !is_review_due_ && unreviewed_.empty();
     review_ports();
     const auto now = std::chrono::steady_clock::now();
     rests_until_ = now + std::max<nanoseconds>(reach_soon, 3 * (used_thread_time() - before));
@@ -176,11 +178,16 @@ void ReachWatch::watch_listeners() {
 }
 
 void ReachWatch::review_ports() {
+    auto ids = std::exchange(unreviewed_, {});
+    if (tcp_error_) is_review_due_ = true;
     if (!options_.watches_listeners || tcp_error_) return;
-    if (!std::exchange(is_review_due_, false) && tcp_read_.now < closed_ports_.due()) return;
     const auto& services = registrar_.services();
-    for (const auto& [id, seen] :
-         closed_ports_.review(services, registrar_.node().address, network_, tcp_read_)) {
+    const auto& node = registrar_.node().address;
+    const auto changes =
+        std::exchange(is_review_due_, false)
+            ? closed_ports_.review(services, node, network_, tcp_read_)
+            : closed_ports_.review(std::move(ids), services, node, network_, tcp_read_);
+    for (const auto& [id, seen] : changes) {
         log_port(id, services.at(id).seen_port, seen);
         registrar_.set_seen_port(id, seen);
     }
@@ -201,45 +208,40 @@ bool ReachWatch::is_unit_active(const std::string& id) const {
     return check != registrar_.checks().end() && check->second.status.health == Health::passing;
 }
 
-// By service id.
-std::map<std::string, Reach> ReachWatch::find_suspects() {
-    std::map<std::string, Reach> suspects;
-    on_loopback_.clear();
-    if (registrar_.services().empty()) return suspects;
+// Adds it to the suspects if its clients may not reach it.
+void ReachWatch::examine(const registry::LocalService& local) {
+    const auto& service = local.definition;
+    const auto& id = service.id;
     const auto& node = registrar_.node().address;
-    const bool has_other_hosts = !distant_hosts_.empty() || !net::is_loopback_host(node);
-    const auto& now = network_;
-    for (const auto& [id, local] : registrar_.services()) {
-        const auto& service = local.definition;
-        const auto at = published_at(service, node);
-        if (has_other_hosts && on_loopback_.size() < reach_problems_max &&
-            net::is_loopback_host(at.host)) {
-            const bool is_meant = !service.address.empty();
-            on_loopback_.push_back(
-                {.name = "address_loopback",
-                 .text = fmt::format("{} is published with {}, which other hosts cannot reach{}",
-                                     id,
-                                     at.host,
-                                     is_meant ? "" : ": set \"address\" in roster.toml"),
-                 .severity = is_meant ? Severity::notice : Severity::problem,
-                 .about = id,
-                 .service = service.name});
-        }
-        const bool must_listen = !service.unit.empty() && is_unit_active(id);
-        if (now.lost.empty() && !now.listeners.contains(at.port) && !must_listen) continue;
-        auto reach = judge_reach(service, node, now);
-        if (reach.listening == Listening::there) seen_open_.insert(at.port);
-        // A unit that starts may not listen yet. If it listens elsewhere, waiting does not help.
-        const bool is_closed = reach.listening == Listening::nowhere && must_listen &&
-                               !starts_.contains(id) && !local.seen_port.was_open;
-        if (is_closed || reach.listening == Listening::not_there) suspects[id] = std::move(reach);
+    const auto at = published_at(service, node);
+    if (on_loopback_.size() < reach_problems_max && (!distant_hosts_.empty() || !is_on_loopback_) &&
+        net::is_loopback_host(at.host)) {
+        const bool is_meant = !service.address.empty();
+        on_loopback_.push_back(
+            {.name = "address_loopback",
+             .text = fmt::format("{} is published with {}, which other hosts cannot reach{}",
+                                 id,
+                                 at.host,
+                                 is_meant ? "" : ": set \"address\" in roster.toml"),
+             .severity = is_meant ? Severity::notice : Severity::problem,
+             .about = id,
+             .service = service.name});
     }
-    return suspects;
+    const bool must_listen = !service.unit.empty() && is_unit_active(id);
+    if (network_.lost.empty() && !network_.listeners.contains(at.port) && !must_listen) return;
+    auto reach = judge_reach(service, node, network_);
+    if (reach.listening == Listening::there) seen_open_.insert(at.port);
+    // A unit that starts may not listen yet. If it listens elsewhere, waiting does not help.
+    const bool is_closed = reach.listening == Listening::nowhere && must_listen &&
+                           !starts_.contains(id) && !local.seen_port.was_open;
+    if (is_closed || reach.listening == Listening::not_there) suspects_[id] = std::move(reach);
 }
 
-void ReachWatch::look() {
-    if (!registrar_.services().empty() && network() == nullptr) return look_after(reach_every);
-    suspects_ = find_suspects();
+void ReachWatch::examine_all() {
+    all_due_ = Time::max();
+    unexamined_.clear();
+    on_loopback_.clear();
+    for (const auto& [id, local] : registrar_.services()) examine(local);
     earlier_attempts_ = std::exchange(attempts_, {});
     std::vector<std::string> well;
     for (const auto& [id, why] : faults_)
@@ -249,9 +251,39 @@ void ReachWatch::look() {
         tell(id);
     }
     std::erase_if(silent_, [&](const auto& id) { return !suspects_.contains(id); });
+}
+
+void ReachWatch::examine_registered() {
+    const auto ids = std::exchange(unexamined_, {});
+    std::erase_if(on_loopback_, [&](const auto& problem) { return ids.contains(problem.about); });
+    for (const auto& id : ids) {
+        if (const auto local = registrar_.services().get(id)) examine(*local);
+        if (suspects_.contains(id)) continue;
+        silent_.erase(id);
+        if (faults_.erase(id) > 0) tell(id);
+    }
+}
+
+void ReachWatch::look() {
+    if (!registrar_.services().empty() && network() == nullptr) {
+        unexamined_.clear();
+        all_due_ = {};
+        return look_after(reach_every);
+    }
+    if (std::chrono::steady_clock::now() >= all_due_)
+        examine_all();
+    else
+        examine_registered();
     probers_ = std::min(suspects_.size(), reach_probes_max);
-    if (probers_ == 0) return look_after(reach_every);
+    if (probers_ == 0) return look_again();
     for (auto left = probers_; left > 0; --left) coord::spawn(io_, "reach", try_suspects());
+}
+
+void ReachWatch::look_again() {
+    const auto now = std::chrono::steady_clock::now();
+    if (all_due_ == Time::max()) all_due_ = now + reach_every;
+    const auto pause = std::chrono::ceil<std::chrono::milliseconds>(all_due_ - now);
+    look_after(unexamined_.empty() ? pause : 4 * reach_soon);
 }
 
 coord::Task<void> ReachWatch::try_suspects() {
@@ -270,7 +302,7 @@ coord::Task<void> ReachWatch::try_suspects() {
         attempts_[key] = earlier_attempts_[key] = attempt;
         judge_suspect(suspect.key(), suspect.mapped(), at.port, attempt.is_accepted);
     }
-    if (--probers_ == 0) look_after(reach_every);
+    if (--probers_ == 0) look_again();
 }
 
 void ReachWatch::judge_suspect(const std::string& id,
@@ -372,7 +404,7 @@ coord::Task<std::string> ReachWatch::find_old_result(std::string id, Time since)
 // ---- problems
 
 void ReachWatch::publish(const catalog::Publication& publication) {
-    if (!net::is_loopback_host(registrar_.node().address)) return;
+    if (!is_on_loopback_) return;
     for (const auto& [before, after] : publication.nodes) {
         if (before) distant_hosts_.erase(before->record.name);
         if (!after || after->record.external || distant_hosts_.size() >= reach_problems_max)

@@ -77,7 +77,10 @@ private:
     void
     judge_suspect(const std::string& id, const Reach& reach, std::uint16_t port, bool is_accepted);
     [[nodiscard]] bool is_unit_active(const std::string& id) const;
-    std::map<std::string, Reach> find_suspects();
+    void examine(const registry::LocalService& local);
+    void examine_all();
+    void examine_registered();
+    void look_again();
     // Returns null if the kernel gives no list.
     const HostNetwork* network();
     coord::Task<bool> accepts(net::HostPort at);
@@ -90,6 +93,7 @@ private:
     registry::Registrar& registrar_;
     CheckRunner& runner_;
     const ReachWatchOptions options_;
+    const bool is_on_loopback_;  // the address of this host
     boost::asio::steady_timer timer_;
     boost::asio::steady_timer listeners_timer_;
     std::vector<host::Listener> tcp_;
@@ -100,7 +104,11 @@ private:
     HostNetwork network_;
     Time network_read_;
     ClosedPorts closed_ports_;
-    bool is_review_due_ = true;          // the network or the services have changed
+    bool is_review_due_ = true;  // the network has changed
+    // Ids of the services that have been registered since the last review, and since the last look.
+    std::set<std::string> unreviewed_;
+    std::set<std::string> unexamined_;
+    Time all_due_;                       // the next look at all services; max() during one
     Time rests_until_;                   // no list is read for a registration or a deadline before
     std::set<std::uint16_t> seen_open_;  // ports of services
     // By service id.

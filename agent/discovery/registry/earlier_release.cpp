@@ -100,6 +100,7 @@ EarlierRelease::take_over(const std::map<std::string, std::string>& lines) {
         for (auto& [id, drain] : found->services) drain = *complete(drain, known_.find(id));
         wanted_ = std::move(found);
         file_.put(wanted_key, encode(*wanted_));
+        file_.flush();
     }
     return wanted_ ? std::optional(DrainChange{known_, *wanted_}) : std::nullopt;
 }
@@ -108,6 +109,7 @@ void EarlierRelease::confirm(const Drained& drained) {
     if (!known_.become(drained) && !wanted_) return;
     file_.put(known_key, encode(known_));
     if (std::exchange(wanted_, std::nullopt)) file_.erase(wanted_key);
+    file_.flush();
 }
 
 }  // namespace agent::registry

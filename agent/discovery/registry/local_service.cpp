@@ -3,6 +3,7 @@
 #include "agent/base/model/addresses.hpp"
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/field_json.hpp"
+#include "agent/base/model/packer.hpp"
 #include "agent/base/model/record_json.hpp"
 
 #include <boost/json/parse.hpp>
@@ -10,6 +11,8 @@
 #include <algorithm>
 #include <array>
 #include <utility>
+
+template class agent::Packed<agent::registry::LocalService>;
 
 namespace agent::registry {
 

@@ -6,6 +6,7 @@
 // Holds:   what was encoded is decoded as it was, and so are the lines of earlier releases.
 // Fails:   an error text for a line that makes no sense: see Parsed.
 
+#include "agent/base/model/packed.hpp"
 #include "agent/base/model/service.hpp"
 
 #include <cstdint>
@@ -45,6 +46,9 @@ struct LocalService {
     // Always false for services that files or units declare: their authors own them.
     [[nodiscard]] bool belongs_to(const Owner& caller) const;
 };
+
+using LocalServices = PackedMap<LocalService>;  // by id
+using LocalChecks = PackedMap<Check>;           // by id
 
 struct SavedService {
     LocalService service;

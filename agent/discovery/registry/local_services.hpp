@@ -48,9 +48,10 @@ inline constexpr std::size_t progress_session_percent = 10;
 using Verdict = std::optional<Rejection>;
 
 struct Changes {
-    std::set<std::string> paths;  // znodes whose content should change
-    std::set<std::string> keys;   // changed lines of the file
-    bool checks = false;          // whether the set of checks changed
+    std::set<std::string> paths;       // znodes whose content should change
+    std::set<std::string> keys;        // changed lines of the file
+    std::set<std::string> checks;      // ids of those that are new, gone or defined differently
+    std::set<std::string> registered;  // ids of services, also of those that stay the same
 };
 
 enum class Outputs { first_lines, whole };  // of checks, in znodes
@@ -144,9 +145,10 @@ public:
     [[nodiscard]] std::optional<std::string> line(const std::string& key) const;
     std::vector<std::string> restore(const std::map<std::string, std::string>& lines);
 
-    [[nodiscard]] const std::map<std::string, LocalService>& services() const { return services_; }
-    [[nodiscard]] const std::map<std::string, Check>& checks() const { return checks_; }
-    [[nodiscard]] const std::set<std::string>& checks_of(const std::string& service_id) const;
+    [[nodiscard]] const LocalServices& services() const { return services_; }
+    [[nodiscard]] const LocalChecks& checks() const { return checks_; }
+    // The ids, in order; those of the node for an empty `service_id`.
+    [[nodiscard]] std::vector<std::string> checks_of(const std::string& service_id) const;
     [[nodiscard]] const NodeRecord& node() const { return node_; }
     [[nodiscard]] const Drained& drained() const { return drained_; }
     [[nodiscard]] Health service_health(const std::string& id) const;
@@ -163,26 +165,30 @@ private:
                        const std::set<std::string>& but_checks);
     [[nodiscard]] Verdict refuse_service(const ServiceDefinition& service, bool replace) const;
     [[nodiscard]] bool has_room_for(const ServiceDefinition& service) const;
-    [[nodiscard]] Verdict refuse_check(const CheckDefinition& check) const;
+    [[nodiscard]] static Rejection over_limit(std::string_view what, std::size_t max);
     void store_service(ServiceDefinition service, Source source, std::int64_t now_ms);
     void renew(LocalService& local, const ServiceDefinition& service, std::int64_t now_ms);
     void store_check(CheckDefinition check, std::int64_t now_ms);
+    void attach(const CheckDefinition& check);
+    void detach(const CheckDefinition& check);
+    void restart_ttl(const CheckDefinition& check, std::int64_t now_ms);
     void erase_service(const std::string& id);
     void erase_check(const std::string& id);
     void leave(const std::string& path);
-    // Adds to the usage of the service's owner.
-    void count(const std::string& service_id, std::ptrdiff_t services, std::ptrdiff_t checks);
+    // Adds to the usage of the owner.
+    void count(const Owner& owner, std::ptrdiff_t services, std::ptrdiff_t checks);
     void touch_owner(const std::string& service_id);
     void drain_service(const std::string& id, std::optional<Drain> drain);
     void touch_node();
     void drain_node();
     void refresh_node_checks();
-    [[nodiscard]] InstanceRecord instance(const LocalService& service) const;
+    [[nodiscard]] std::optional<LocalService> find_service_at(std::string_view path) const;
+    [[nodiscard]] InstanceRecord instance(LocalService service) const;
     template <class Record>
     [[nodiscard]] Record for_others(Record record) const;
     void shorten(std::string& output, std::size_t replaced) const;
     void forget_published(const std::string& check_id);
-    void mark_published(const std::string& service_id);
+    void mark_published(const std::string& check_id);
 
     // Return an error text; empty if the line is valid.
     std::string restore_service(const std::string& key, std::string_view text);
@@ -200,16 +206,15 @@ private:
     coord::EphemeralRoom room_;
     std::size_t path_bytes_ = 0;  // of all services
     Outputs outputs_;
-    std::map<std::string, LocalService> services_;
-    std::map<std::string, Check> checks_;
+    LocalServices services_;
+    LocalChecks checks_;
     // By check id: the status in znode and file, if the current one is newer.
     std::map<std::string, CheckStatus> published_;
     std::size_t output_bytes_ = 0;                   // of current and published outputs
     std::map<std::string, std::int64_t> ttl_since_;  // by check id, in milliseconds since 1970
-    std::map<std::string, std::set<std::string>> checks_of_;  // check ids; of the node under ""
-    std::map<std::string, Usage> usage_;                      // by user
-    std::map<std::string, std::string> service_at_;           // service id by path
-    std::set<std::string> outdated_;                          // outdated lines found by restore()
+    PackedMap<std::vector<std::string>> checks_of_;  // check ids; of the node under ""
+    std::map<std::string, Usage> usage_;             // by user
+    std::set<std::string> outdated_;                 // outdated lines found by restore()
     std::set<std::string> leaving_;  // unwanted paths whose removal is not confirmed
     std::set<std::string> stale_outputs_;
     Changes changes_;

@@ -1,6 +1,6 @@
 #include "agent/discovery/registry/local_services_file.hpp"
 
-#include "agent/base/model/field_json.hpp"
+#include "agent/base/model/json_writer.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/file.hpp"
@@ -70,11 +70,14 @@ coord::Error sync_folder_of(const std::filesystem::path& path) {
 }
 
 // `value` is JSON text already.
-std::string to_line(std::string_view key, std::string_view value) {
-    std::string line = "{\"key\":" + json::serialize(valid_utf8(key)) + ",\"value\":";
-    line += value;
-    line += "}\n";
-    return line;
+void add_line(std::string& to, std::string_view key, std::string_view value) {
+    JsonWriter begin;
+    begin.put("key", key);
+    to += begin.finish();
+    to.back() = ',';
+    to += "\"value\":";
+    to += value;
+    to += "}\n";
 }
 
 }  // namespace
@@ -85,7 +88,7 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
 
     [[noreturn]] void refuse(std::size_t line, const std::string& why) const;
     void take(std::string_view line, std::size_t number, std::map<std::string, std::string>& into);
-    void append(const std::string& line);
+    void append(const std::string& lines);
     [[nodiscard]] std::string text() const;
     void replace();
     void put_in_place(Written next);
@@ -101,6 +104,7 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     coord::Error failed;                // of the last write; a later line rewrites the file
     std::chrono::steady_clock::time_point failed_at;
     coord::Fault fault{"agent.registrar", "registrations_not_saved", coord::Severity::soon};
+    std::string unwritten;  // lines since the last flush()
     std::size_t bytes = 0;
     std::size_t bytes_replaced = 0;  // size after the last rewrite
 
@@ -137,18 +141,18 @@ void RegistrationsFile::State::take(std::string_view line,
         into[name] = json::serialize(*kept);
 }
 
-void RegistrationsFile::State::append(const std::string& line) {
+void RegistrationsFile::State::append(const std::string& lines) {
     if (path.empty()) return;
     if (added) {
-        *added += line;
+        *added += lines;
     } else if (failed) {
         if (std::chrono::steady_clock::now() - failed_at >= replace_again_after) replace();
         return;
     } else if (!file) {
         return replace();
     }
-    failed = attempt([&] { file->write_at(bytes, line); });
-    bytes += line.size();
+    failed = attempt([&] { file->write_at(bytes, lines); });
+    bytes += lines.size();
     if (failed) complain();
     is_wasteful = !added && bytes > 2 * bytes_replaced + waste_bytes_min;
     if (is_wasteful) start_syncing();
@@ -157,11 +161,11 @@ void RegistrationsFile::State::append(const std::string& line) {
 std::string RegistrationsFile::State::text() const {
     std::string text(heading);
     text += '\n';
-    everything([&](std::string_view key, std::string_view value) { text += to_line(key, value); });
+    everything([&](std::string_view key, std::string_view value) { add_line(text, key, value); });
     return text;
 }
 
-// Rewrites a file that is missing or could not be written. everything() includes the new line.
+// Rewrites a file that is missing or could not be written. everything() includes the new lines.
 void RegistrationsFile::State::replace() {
     put_in_place(write_next(path, text()));
     if (!failed) failed = sync_folder_of(path);
@@ -261,10 +265,16 @@ std::map<std::string, std::string> RegistrationsFile::load() {
 }
 
 void RegistrationsFile::put(std::string_view key, std::string_view json) {
-    state_->append(to_line(key, json));
+    add_line(state_->unwritten, key, json);
 }
 
-void RegistrationsFile::erase(std::string_view key) { state_->append(to_line(key, "null")); }
+void RegistrationsFile::erase(std::string_view key) { put(key, "null"); }
+
+void RegistrationsFile::flush() {
+    std::string lines;
+    lines.swap(state_->unwritten);
+    if (!lines.empty()) state_->append(lines);
+}
 
 coord::Task<coord::Result<void>> RegistrationsFile::durable() {
     const auto state = state_;

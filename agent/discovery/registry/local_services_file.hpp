@@ -5,7 +5,7 @@
 // Fed by:  Registrar, one line per change.
 // Read by: Registrar, at its start.
 // Thread:  agent. A separate thread waits for the disk; concurrent writers share one fdatasync.
-// Holds:   a line survives a crash of the agent once put() returns (it is in the page cache), and a
+// Holds:   a line survives a crash of the agent once flush() returns (it is in the page cache), and a
 //          power failure once durable() completes. When most lines are outdated, the file is
 //          replaced atomically: a new file is written, synced and renamed. An incomplete last line
 //          was never durable and is dropped.
@@ -58,6 +58,8 @@ public:
     // Call it after the change: everything() must already include it.
     void put(std::string_view key, std::string_view json);
     void erase(std::string_view key);
+    // Writes the lines of these calls together. Call it before the next change.
+    void flush();
     coord::Task<coord::Result<void>> durable();
 
 private:

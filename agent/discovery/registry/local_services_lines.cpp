@@ -30,15 +30,14 @@ std::optional<std::string> Registrations::line(const std::string& key) const {
     }
     if (key.starts_with(check_key)) {
         const auto id = key.substr(check_key.size());
-        const auto found = checks_.find(id);
-        if (found == checks_.end()) return std::nullopt;
+        auto check = checks_.get(id);
+        if (!check) return std::nullopt;
         const auto published = published_.find(id);
         // The status in the znode, so that a restart changes nothing.
-        const auto& [definition, status] = found->second;
+        if (published != published_.end()) check->status = published->second;
         const auto since = ttl_since_.find(id);
-        return encode(SavedCheck{
-            .check = {definition, published == published_.end() ? status : published->second},
-            .ttl_since_ms = since == ttl_since_.end() ? 0 : since->second});
+        return encode(SavedCheck{.check = std::move(*check),
+                                 .ttl_since_ms = since == ttl_since_.end() ? 0 : since->second});
     }
     if (key.starts_with(leaving_key)) {
         const auto is_leaving = leaving_.contains(key.substr(leaving_key.size()));
@@ -81,10 +80,9 @@ std::vector<std::string> Registrations::restore(const std::map<std::string, std:
         node_.drain = drained_.host;
     }
     // A path may have been removed and registered again.
-    for (const auto& [path, id] : service_at_) leaving_.erase(path);
+    std::erase_if(leaving_, [&](const auto& path) { return find_service_at(path).has_value(); });
     changes_.paths.insert(leaving_.begin(), leaving_.end());
     touch_node();
-    changes_.checks = true;
     // The second release drains and undrains without updating `maintenance`.
     if (drained_.host.has_value() != lines.contains(std::string(node_key)))
         outdated_.emplace(node_key);
@@ -102,10 +100,9 @@ std::string Registrations::restore_service(const std::string& key, std::string_v
     auto& [service, has_maintenance] = *saved.value;
     const auto id = service.definition.id;
     if (key != to_key(service_key, id)) return "it holds another id: " + id;
-    const auto path = path_of(service);
-    if (service_at_.insert_or_assign(path, id).second) path_bytes_ += path.size();
-    services_[id] = std::move(service);
-    count(id, 1, 0);
+    path_bytes_ += path_of(service).size();
+    services_.put(id, service);
+    count(service.owner, 1, 0);
     if (has_maintenance) outdated_.insert(key);
     return {};
 }
@@ -121,11 +118,11 @@ std::string Registrations::restore_check(const std::string& key, std::string_vie
         outdated_.insert(key);
         return {};
     }
-    checks_of_[service_id].insert(id);
+    attach(check.definition);
     if (ttl_since_ms > 0) ttl_since_[id] = ttl_since_ms;
     output_bytes_ += check.status.output.size();
-    count(service_id, 0, 1);
-    checks_[id] = std::move(check);
+    checks_.put(id, check);
+    changes_.checks.insert(id);
     return {};
 }
 

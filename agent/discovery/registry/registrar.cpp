@@ -1,332 +1,16 @@
 #include "agent/discovery/registry/registrar.hpp"
 
-#include "agent/discovery/expectations/failures.hpp"
-#include "agent/discovery/registry/earlier_release.hpp"
 #include "agent/discovery/registry/external_entries.hpp"
-#include "agent/discovery/registry/local_services_file.hpp"
-#include "coord/base/fault.hpp"
+#include "agent/discovery/registry/registrar_state.hpp"
 #include "coord/base/log.hpp"
-#include "coord/base/owner.hpp"
-#include "coord/recipe/reconciler.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <cassert>
-#include <set>
-#include <stdexcept>
 #include <utility>
 
 namespace agent::registry {
-namespace {
 
-namespace asio = boost::asio;
-
-// The minimum interval between reports of all checks: there may be thousands.
-constexpr std::chrono::milliseconds checks_told_every{50};
-
-std::filesystem::path file_in(const std::filesystem::path& data_dir) {
-    return data_dir.empty() ? data_dir : data_dir / "registrations.json";
-}
-
-Rejection not_committed(const std::string& what, const std::optional<NodeRecord>& namesake) {
-    if (namesake) {
-        return {Rejection::Kind::unavailable,
-                what + " is accepted, but not written: the agent at " + namesake->address +
-                    " has the same node name; rename or stop one of them"};
-    }
-    return {Rejection::Kind::unavailable,
-            what + " is accepted, but the coordination core has not committed it yet; the agent "
-                   "keeps trying"};
-}
-
-}  // namespace
-
-struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
-    State(asio::io_context& io, coord::Client& of_agent, RegistrarOptions given)
-        : options(std::move(given)),
-          client(of_agent),
-          registrations(options.node, options.services_max, options.checks_max, options.outputs),
-          file(io,
-               file_in(options.data_dir),
-               [this](const auto& write) { registrations.each_line(write); }),
-          earlier(io, options.data_dir),
-          reconciler(
-              io,
-              client,
-              {.session_percent = services_session_percent,
-               .parent_mode = parent_mode,
-               .logger = "agent.registrar",
-               .claim = node_path(options.node.name),
-               .on_rival = [this](const auto& mine,
-                                  const auto& theirs) { note_namesake(mine, theirs); },
-               .on_claimed = [this] { forget_namesake(); }},
-              [this](const auto& path) { return wanted(path); },
-              [this](const auto& path) {
-                  registrations.confirm_gone(path);
-                  write_lines(registrations.take_changes());
-              }),
-          drains(client,
-                 options.node.name,
-                 options.clock_ms,
-                 [this](const auto& drained, const auto* changed) {
-                     set_drained(drained, changed);
-                     apply();
-                     if (!drains.is_amending()) confirm_drains_soon();
-                     if (!std::exchange(drained_known, true)) reconciler.on_session_state(session);
-                 }),
-          failures(client, options.node.name),
-          checks_timer(io),
-          outputs_timer(io),
-          drains_timer(io) {
-        add_write_metrics();
-    }
-
-    void add_write_metrics();
-    void note_namesake(const std::string& mine, const std::string& theirs);
-    void forget_namesake();
-    std::optional<std::string> wanted(const std::string& path);
-    void write_lines(const Changes& changes);
-    void apply();
-    void set_drained(const Drained& drained, const std::vector<std::string>* changed);
-    [[nodiscard]] std::string path_of_service(const std::string& id) const;
-    [[nodiscard]] std::string path_of_check(const std::string& id) const;
-    coord::Task<Verdict> commit(Verdict refused, std::string path, std::string what);
-    coord::Task<Verdict> keep();
-    void tell_checks_soon();
-    void confirm_drains_soon();
-    void confirm_drains();
-    void sync_outputs_later();
-
-    RegistrarOptions options;
-    coord::Client& client;
-    coord::Owner owner;
-    Registrations registrations;
-    RegistrationsFile file;
-    EarlierRelease earlier;
-    coord::Reconciler reconciler;
-    std::optional<NodeRecord> namesake;  // another live agent that holds our node's name
-    Drains drains;
-    expectations::FailureReports failures;
-    bool is_shutting_down = false;
-    asio::steady_timer checks_timer;
-    asio::steady_timer outputs_timer;
-    asio::steady_timer drains_timer;
-    std::chrono::steady_clock::time_point saved_at;
-    bool drains_confirmed = true;
-    coord::SessionState session = coord::SessionState::connecting;
-    // Nothing is written until then: a drained service must never appear in an answer.
-    bool drained_known = false;
-    std::set<std::string> late_reports;  // ids of checks whose reported health is not committed
-    bool checks_told_soon = false;
-    bool stopped = false;
-    std::function<void(const std::vector<Check>&)> checks_changed;
-    std::function<void(std::string_view path)> writes;
-    std::function<void()> registered;
-    std::function<void(const std::string&)> ttl_reported;
-    coord::MetricSet metrics;
-    coord::Gauge service_count{
-        metrics, "roster_registrar_services", "Services registered with this agent."};
-    coord::Gauge check_count{
-        metrics, "roster_registrar_checks", "Checks registered with this agent."};
-    coord::Fault unrestored{"agent.registrar", "registration_lost", coord::Severity::notice};
-    coord::Counter rejected{metrics,
-                            "roster_registrar_rejected_total",
-                            "Registrations, deregistrations and check reports rejected."};
-    coord::Counter outputs_cut{metrics,
-                               "roster_registrar_outputs_cut_total",
-                               "Outputs of checks cut short because all together are too large."};
-    coord::Counter flips{
-        metrics, "roster_registrar_check_flips_total", "Changes in the health of a check."};
-    coord::Gauge name_taken{metrics,
-                            "roster_registrar_name_taken",
-                            "1 while another agent uses this node's name: nothing is registered."};
-};
-
-void Registrar::State::add_write_metrics() {
-    using Kind = coord::MetricKind;
-    const auto add = [this](Kind kind, const char* name, const char* help, const auto& count) {
-        metrics.add({kind, name, help}, [&count] { return static_cast<double>(count.value()); });
-    };
-    const auto& counts = reconciler.counts();
-    add(Kind::gauge,
-        "roster_registrar_unsettled",
-        "Znodes of this agent with a change that is not written yet.",
-        counts.unsettled);
-    add(Kind::counter,
-        "roster_registrar_writes_total",
-        "Znodes created, changed and removed.",
-        counts.writes);
-    add(Kind::counter,
-        "roster_registrar_refused_total",
-        "Writes refused by the ensemble; they are retried.",
-        counts.refusals);
-    add(Kind::counter,
-        "roster_registrar_takeovers_total",
-        "Znodes left by an earlier session of this agent and replaced.",
-        counts.takeovers);
-}
-
-void Registrar::State::note_namesake(const std::string& mine, const std::string& theirs) {
-    const auto own = decode_node(mine).value.value_or(NodeRecord());
-    const auto other = decode_node(theirs).value.value_or(NodeRecord());
-    if (!namesake || namesake->id != other.id) {
-        const auto* const why =
-            own.id == other.id
-                ? "this agent's data directory is a copy of a running agent's: "
-                  "nothing is registered here. On the clone, stop the agent, empty "
-                  "its data directory, change the host's name, and start it again"
-                : "another agent has this node's name: nothing is registered until its session "
-                  "ends";
-        coord::logger("agent.registrar")
-            .error("{} node={} its_address={} its_id={}", why, own.name, other.address, other.id);
-    }
-    namesake = other;
-    name_taken.set(true);
-}
-
-void Registrar::State::forget_namesake() {
-    if (!namesake) return;
-    coord::logger("agent.registrar")
-        .info("the node's name is free: registering path={} was_of={}",
-              node_path(options.node.name),
-              namesake->address);
-    namesake.reset();
-    name_taken.set(false);
-}
-
-// Writes the file first: if the agent is killed, the file must not be older than the znode.
-std::optional<std::string> Registrar::State::wanted(const std::string& path) {
-    auto content = registrations.znode(path);
-    auto changes = registrations.take_changes();
-    assert(changes.paths.empty());
-    write_lines(changes);
-    return content;
-}
-
-// If a full disk or a crash interrupts this, only checks without a service are left over, and
-// restore() drops them. Keys are sorted, so checks come before services.
-void Registrar::State::write_lines(const Changes& changes) {
-    for (auto key = changes.keys.rbegin(); key != changes.keys.rend(); ++key)
-        if (!registrations.line(*key)) file.erase(*key);
-    for (const auto& key : changes.keys)
-        if (const auto line = registrations.line(key)) file.put(key, *line);
-}
-
-// Writes all changes of the registrations.
-void Registrar::State::apply() {
-    const auto changes = registrations.take_changes();
-    write_lines(changes);
-    for (const auto& path : changes.paths) {
-        if (writes) writes(path);
-        reconciler.changed(path);
-    }
-    if (changes.checks) {
-        std::erase_if(late_reports,
-                      [&](const auto& id) { return !registrations.checks().contains(id); });
-        tell_checks_soon();
-    }
-    service_count.set(registrations.services().size());
-    check_count.set(registrations.checks().size());
-}
-
-void Registrar::State::set_drained(const Drained& drained,
-                                   const std::vector<std::string>* changed) {
-    constexpr std::size_t few = 10;
-    const bool is_simple = changed != nullptr && changed->size() <= few &&
-                           std::find(changed->begin(), changed->end(), "") == changed->end();
-    if (!is_simple) return registrations.set_drained(drained);
-    for (const auto& id : *changed) registrations.set_drained(id, drained.find(id));
-}
-
-// Empty for an unknown service.
-std::string Registrar::State::path_of_service(const std::string& id) const {
-    const auto service = registrations.services().find(id);
-    return service == registrations.services().end() ? "" : registrations.path_of(service->second);
-}
-
-// The znode that holds the check; the node's for an unknown check.
-std::string Registrar::State::path_of_check(const std::string& id) const {
-    const auto check = registrations.checks().find(id);
-    if (check == registrations.checks().end()) return registrations.own_path();
-    const auto& service_id = check->second.definition.service_id;
-    if (service_id.empty()) return registrations.own_path();
-    return registrations.path_of(registrations.services().at(service_id));
-}
-
-// Completes once the change is on disk, and `path` is in the ensemble.
-coord::Task<Verdict> Registrar::State::commit(Verdict refused, std::string path, std::string what) {
-    const auto self = shared_from_this();
-    if (refused) {
-        rejected.add();
-        co_return refused;
-    }
-    apply();
-    reconciler.compare(path);  // Even without a change, success means that the znode exists.
-    if (auto failed = co_await keep()) co_return failed;
-    if (co_await reconciler.reached(path, options.patience)) co_return std::nullopt;
-    if (!reconciler.crowded_out().contains(path)) co_return not_committed(what, namesake);
-    co_return Rejection{
-        Rejection::Kind::unavailable,
-        what + " is accepted, but not written: " + std::string(coord::session_is_full)};
-}
-
-coord::Task<Verdict> Registrar::State::keep() {
-    const auto self = shared_from_this();
-    const auto kept = co_await file.durable();
-    if (kept) co_return Verdict{};
-    co_return Rejection{Rejection::Kind::unavailable,
-                        "registered, but not stored for a restart: " +
-                            file_in(options.data_dir).string() + ": " + kept.error().message()};
-}
-
-void Registrar::State::tell_checks_soon() {
-    if (!checks_changed || std::exchange(checks_told_soon, true)) return;
-    // The first report comes in the next turn of the event loop; later ones wait for the timer.
-    checks_timer.async_wait([weak = weak_from_this()](const coord::Error&) {
-        const auto self = weak.lock();
-        if (!self || self->stopped) return;
-        self->checks_told_soon = false;
-        self->checks_timer.expires_after(checks_told_every);
-        std::vector<Check> all;
-        all.reserve(self->registrations.checks().size());
-        for (const auto& [id, check] : self->registrations.checks()) all.push_back(check);
-        self->checks_changed(all);
-    });
-}
-
-void Registrar::State::sync_outputs_later() {
-    outputs_timer.expires_after(options.output_sync_interval);
-    outputs_timer.async_wait([weak = weak_from_this()](const coord::Error& cancelled) {
-        const auto self = weak.lock();
-        if (cancelled || !self || self->stopped) return;
-        for (const auto& path : self->registrations.take_stale_outputs())
-            self->reconciler.changed(path);
-        self->reconciler.compare();
-        self->sync_outputs_later();
-    });
-}
-
-// ---- public functions
-
-// These lines have the whole list, so they are written at most once a second.
-void Registrar::State::confirm_drains_soon() {
-    if (!std::exchange(drains_confirmed, false)) return;
-    drains_timer.expires_after(std::chrono::seconds(1));
-    drains_timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
-        const auto state = weak.lock();
-        if (!cancelled && state) state->confirm_drains();
-    });
-}
-
-void Registrar::State::confirm_drains() {
-    if (std::exchange(drains_confirmed, true)) return;
-    earlier.confirm(registrations.drained());
-    registrations.list_drains();
-    write_lines(registrations.take_changes());
-}
-
-Registrar::Registrar(asio::io_context& io, coord::Client& client, RegistrarOptions options)
+Registrar::Registrar(boost::asio::io_context& io, coord::Client& client, RegistrarOptions options)
     : state_(std::make_shared<State>(io, client, std::move(options))) {
     assert(state_->options.clock_ms);
 }
@@ -337,7 +21,7 @@ void Registrar::start() {
     auto& state = *state_;
     assert(state.owner.here());
     std::error_code missing;
-    const auto saved = std::filesystem::last_write_time(file_in(state.options.data_dir), missing);
+    const auto saved = std::filesystem::last_write_time(state.file_path(), missing);
     if (!missing)
         state.saved_at = std::chrono::steady_clock::now() - (decltype(saved)::clock::now() - saved);
     const auto lines = state.file.load();
@@ -351,21 +35,19 @@ void Registrar::start() {
         if (state.writes) state.writes(path);
         state.reconciler.restored(path);
     }
+    state.tell_checks_soon(std::move(changes.checks));
     if (auto change = state.earlier.take_over(lines)) {
         state.registrations.set_drained(change->after);
         state.drains.amend(std::move(*change));
     }
     if (!state.options.moved_from.empty()) state.registrations.move_from(state.options.moved_from);
-    state.write_lines(changes);
+    state.unwritten = std::move(changes.keys);
     state.apply();
-    state.service_count.set(state.registrations.services().size());
-    state.check_count.set(state.registrations.checks().size());
     if (!lines.empty())
         coord::logger("agent.registrar")
             .info("registrations restored services={} checks={}",
                   state.registrations.services().size(),
                   state.registrations.checks().size());
-    state.tell_checks_soon();
     state.sync_outputs_later();
     state.drains.start();
 }
@@ -377,7 +59,6 @@ coord::Task<void> Registrar::stop(host::Ending) {
 
 void Registrar::stop() {
     state_->stopped = true;
-    state_->checks_timer.cancel();
     state_->outputs_timer.cancel();
     state_->drains_timer.cancel();
     state_->confirm_drains();
@@ -418,7 +99,6 @@ coord::Task<Verdict> Registrar::register_service(ServiceDefinition service,
         refused = state->registrations.put_service(
             std::move(service), source, replace_checks, state->options.clock_ms());
     if (!refused) state->registrations.set_owner(id, std::move(owner));
-    if (state->registered) state->registered();
     co_return co_await state->commit(std::move(refused), path, what);
 }
 
@@ -528,7 +208,7 @@ coord::Task<Verdict> Registrar::report_ttl(std::string id, CheckStatus status) {
         co_return Verdict{};
     }
     if (state->registrations.checks().contains(id)) state->late_reports.insert(id);
-    co_return not_committed("the status of check \"" + id + "\"", state->namesake);
+    co_return state->not_committed("the status of check \"" + id + "\"");
 }
 
 coord::Task<Verdict> Registrar::apply_config(std::vector<ServiceDefinition> services,
@@ -539,7 +219,6 @@ coord::Task<Verdict> Registrar::apply_config(std::vector<ServiceDefinition> serv
     auto refused = state->registrations.apply_config(
         std::move(services), std::move(node_checks), state->options.clock_ms(), undeclared);
     if (refused) state->rejected.add();
-    if (state->registered) state->registered();
     state->apply();
     const auto failed = co_await state->keep();
     if (!refused && !state->registrations.fits_room()) {
@@ -596,7 +275,7 @@ void Registrar::on_write(std::function<void(std::string_view path)> told) {
     state_->writes = std::move(told);
 }
 
-void Registrar::on_checks_changed(std::function<void(const std::vector<Check>&)> told) {
+void Registrar::on_checks_changed(std::function<void(const std::set<std::string>&)> told) {
     state_->checks_changed = std::move(told);
 }
 
@@ -627,7 +306,7 @@ void Registrar::set_unreachable(const std::string& id,
 
 void Registrar::set_seen_port(const std::string& id, SeenPort seen) {
     auto& registrations = state_->registrations;
-    const auto& service = services().at(id);
+    const auto service = services().at(id);
     const bool expires = seen.has_expired && !service.seen_port.has_expired;
     if (expires && !drained().host && !drained().find(id))
         report_failure(id,
@@ -641,19 +320,17 @@ void Registrar::set_seen_port(const std::string& id, SeenPort seen) {
 
 void Registrar::expect_restart(const std::string& id) { state_->registrations.expect_restart(id); }
 
-void Registrar::on_registered(std::function<void()> told) { state_->registered = std::move(told); }
+void Registrar::on_registered(std::function<void(const std::string&)> told) {
+    state_->registered = std::move(told);
+}
 
-std::set<std::string> Registrar::checks_of(const std::string& service_id) const {
+std::vector<std::string> Registrar::checks_of(const std::string& service_id) const {
     return state_->registrations.checks_of(service_id);
 }
 
-const std::map<std::string, LocalService>& Registrar::services() const {
-    return state_->registrations.services();
-}
+const LocalServices& Registrar::services() const { return state_->registrations.services(); }
 
-const std::map<std::string, Check>& Registrar::checks() const {
-    return state_->registrations.checks();
-}
+const LocalChecks& Registrar::checks() const { return state_->registrations.checks(); }
 
 std::chrono::steady_clock::time_point Registrar::saved_at() const { return state_->saved_at; }
 

@@ -130,11 +130,11 @@ public:
     void set_seen_port(const std::string& id, SeenPort seen);
     void expect_restart(const std::string& id);  // see Registrations
 
-    // Called when services have been registered.
-    void on_registered(std::function<void()> told);
-    // Set it before start(). Called with all checks after the set has changed, once for many
-    // changes in a row.
-    void on_checks_changed(std::function<void(const std::vector<Check>&)> told);
+    // Called when a service has been registered, also if it has not changed.
+    void on_registered(std::function<void(const std::string& id)> told);
+    // Set it before start(). Called with the ids of the checks that are new, gone or defined
+    // differently, once for all changes in a turn of the event loop.
+    void on_checks_changed(std::function<void(const std::set<std::string>& ids)> told);
     // How long a TTL check may still go without a report. Time while the agent was down counts.
     [[nodiscard]] std::chrono::milliseconds ttl_left(const std::string& check_id) const;
     // Called when a TTL check was reported, to restart its time to live.
@@ -142,9 +142,9 @@ public:
     // Called before a znode of this host is written or removed.
     void on_write(std::function<void(std::string_view path)> told);
 
-    [[nodiscard]] const std::map<std::string, LocalService>& services() const;           // by id
-    [[nodiscard]] const std::map<std::string, Check>& checks() const;                    // by id
-    [[nodiscard]] std::set<std::string> checks_of(const std::string& service_id) const;  // ids
+    [[nodiscard]] const LocalServices& services() const;
+    [[nodiscard]] const LocalChecks& checks() const;
+    [[nodiscard]] std::vector<std::string> checks_of(const std::string& service_id) const;  // ids
     // When the registrations that start() has restored were last saved; 0: there were none.
     [[nodiscard]] std::chrono::steady_clock::time_point saved_at() const;
     [[nodiscard]] const NodeRecord& node() const;

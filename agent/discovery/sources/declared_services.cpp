@@ -58,6 +58,23 @@ void DeclaredServices::stop() {
     units_.stop();
 }
 
+void DeclaredServices::update_checks(const std::set<std::string>& ids) {
+    bool has_changed = false;
+    for (const auto& id : ids) {
+        const auto check = registrar_.checks().get(id);
+        if (check && check->definition.kind == CheckKind::systemd) {
+            unit_checks_.insert(id);
+            has_changed = true;
+        } else if (unit_checks_.erase(id) > 0) {
+            has_changed = true;
+        }
+    }
+    if (!has_changed) return;
+    std::vector<Check> checks;
+    for (const auto& id : unit_checks_) checks.push_back(registrar_.checks().at(id));
+    units_.set_checks(checks);
+}
+
 std::string DeclaredServices::find_declaration(const std::string& id) const {
     auto file = directory_.find_file(id);
     return file.empty() ? "the configuration" : file;

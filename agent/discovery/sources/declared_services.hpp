@@ -48,7 +48,8 @@ public:
     // Registers everything that files declare: the registrar finds the difference. Returns what is
     // wrong with the files, and what was refused.
     coord::Task<std::string> apply();
-    void set_checks(const std::vector<Check>& checks) { units_.set_checks(checks); }
+    // Takes the ids of the registrar's checks that have changed.
+    void update_checks(const std::set<std::string>& ids);
 
     // Call it after the registrar's, which knows the units of an earlier process.
     void start();
@@ -86,6 +87,7 @@ private:
     std::string file_fault_;         // the first in the repairs of files
     std::string unapplied_;          // why the registrar has refused what files declare
     std::map<std::string, Problem> unregistered_;  // the same for units, by service id
+    std::set<std::string> unit_checks_;            // ids of systemd checks
     ServicesDir directory_;
     SystemdUnits units_;
 };

@@ -14,8 +14,8 @@ constexpr std::chrono::seconds refresh_patience{2};
 }  // namespace
 
 std::vector<std::string> find_checks(const std::vector<std::string>& wanted,
-                                     const std::map<std::string, registry::LocalService>& services,
-                                     const std::map<std::string, Check>& checks) {
+                                     const registry::LocalServices& services,
+                                     const registry::LocalChecks& checks) {
     std::vector<std::string> ids;
     for (const auto& [id, check] : checks) {
         const auto found = services.find(check.definition.service_id);

@@ -22,8 +22,8 @@ namespace agent::files {
 
 // Returns the ids of the checks of these services, which are given by name or id.
 std::vector<std::string> find_checks(const std::vector<std::string>& wanted,
-                                     const std::map<std::string, registry::LocalService>& services,
-                                     const std::map<std::string, Check>& checks);
+                                     const registry::LocalServices& services,
+                                     const registry::LocalChecks& checks);
 
 class ServiceTrial {
 public:

@@ -40,13 +40,13 @@ int fitness(const config::RepairRule& rule, const Assessment& assessment, Findin
 Assessment assess(const config::Repairable& repairable, const Observations& observed) {
     Assessment found;
     bool has_run = true;
-    for (const auto* check : observed.checks) {
-        found.interval = std::max(found.interval, check->definition.interval);
-        if (check->status.health != Health::critical) continue;
-        has_run = has_run && !check->status.output.empty();
-        if (check->status.output.empty()) continue;
-        if (found.first_failure.empty()) found.first_failure = catalog::describe(*check);
-        found.failed_checks.push_back(check->definition.id);
+    for (const auto& check : observed.checks) {
+        found.interval = std::max(found.interval, check.definition.interval);
+        if (check.status.health != Health::critical) continue;
+        has_run = has_run && !check.status.output.empty();
+        if (check.status.output.empty()) continue;
+        if (found.first_failure.empty()) found.first_failure = catalog::describe(check);
+        found.failed_checks.push_back(check.definition.id);
     }
     const auto of_unit = repairable.unit.empty() ? Condition::well : condition_of(observed.unit);
     found.has_unit_failed = of_unit == Condition::ill;

@@ -27,7 +27,7 @@ enum class Condition : std::uint8_t {
 };
 
 struct Observations {
-    std::vector<const Check*> checks = {};  // those of the target that are registered
+    std::vector<Check> checks = {};  // those of the target that are registered
     const host::Unit* unit = nullptr;
     bool is_drained = false;
     bool has_full_disk = false;

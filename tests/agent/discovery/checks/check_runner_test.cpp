@@ -38,6 +38,16 @@ protected:
                 .deregister = [this](const auto& id) { deregistered_.push_back(id); }});
     }
 
+    void set_checks(const std::vector<Check>& checks) {
+        auto gone = std::exchange(ids_, {});
+        for (const auto& one : checks) {
+            runner_->put(one);
+            ids_.insert(one.definition.id);
+            gone.erase(one.definition.id);
+        }
+        for (const auto& id : gone) runner_->remove(id);
+    }
+
     static Check check(const std::string& id, CheckKind kind) {
         Check check;
         check.definition.id = id;
@@ -81,6 +91,7 @@ protected:
     asio::io_context io_;
     std::map<std::string, std::vector<CheckStatus>> reported_;
     std::vector<std::string> deregistered_;
+    std::set<std::string> ids_;
     std::optional<agent::checks::CheckRunner> runner_;
 };
 
@@ -91,7 +102,7 @@ TEST_F(CheckRunner, a_process_that_comes_and_goes_is_seen) {
     auto tcp_check = check("tcp", CheckKind::tcp);
     tcp_check.definition.tcp = "127.0.0.1:" + std::to_string(port);
 
-    runner_->set_checks({tcp_check});
+    set_checks({tcp_check});
 
     EXPECT_TRUE(wait([&] { return health("tcp") == Health::passing; }));
     acceptor.close();
@@ -107,7 +118,7 @@ TEST_F(CheckRunner, a_closed_port_is_reported_within_an_interval_and_a_bit) {
     auto tcp_check = check("tcp", CheckKind::tcp);
     tcp_check.definition.tcp = "127.0.0.1:" + std::to_string(acceptor.local_endpoint().port());
     tcp_check.definition.interval = milliseconds(2000);
-    runner_->set_checks({tcp_check});
+    set_checks({tcp_check});
     ASSERT_TRUE(wait([&] { return health("tcp") == Health::passing; }));
 
     acceptor.close();
@@ -122,9 +133,9 @@ TEST_F(CheckRunner, a_check_that_is_kept_keeps_its_schedule_and_its_counts) {
     kept.definition.interval = milliseconds(50);
     kept.status = {Health::passing, "earlier"};
 
-    runner_->set_checks({kept});
+    set_checks({kept});
     for (int i = 0; i < 1000 && !health("kept"); ++i) {
-        runner_->set_checks({kept, script("other" + std::to_string(i), "true")});
+        set_checks({kept, script("other" + std::to_string(i), "true")});
         wait([] { return false; }, milliseconds(20));
     }
 
@@ -133,11 +144,11 @@ TEST_F(CheckRunner, a_check_that_is_kept_keeps_its_schedule_and_its_counts) {
 
 TEST_F(CheckRunner, a_check_that_is_removed_is_not_reported_any_more) {
     start();
-    runner_->set_checks({script("slow", "sleep 30"), script("quick", "true")});
+    set_checks({script("slow", "sleep 30"), script("quick", "true")});
     ASSERT_TRUE(wait([&] { return metric("roster_checks_running") > 0 && health("quick"); }));
     ASSERT_TRUE(wait([&] { return metric("roster_checks_running") == 1; }));
 
-    runner_->set_checks({});
+    set_checks({});
 
     EXPECT_TRUE(wait([&] { return metric("roster_checks_running") == 0; }));
     EXPECT_FALSE(health("slow"));
@@ -146,10 +157,10 @@ TEST_F(CheckRunner, a_check_that_is_removed_is_not_reported_any_more) {
 
 TEST_F(CheckRunner, a_changed_definition_starts_anew) {
     start();
-    runner_->set_checks({script("c", "true")});
+    set_checks({script("c", "true")});
     ASSERT_TRUE(wait([&] { return health("c") == Health::passing; }));
 
-    runner_->set_checks({script("c", "false")});
+    set_checks({script("c", "false")});
 
     EXPECT_TRUE(wait([&] { return health("c") == Health::warning; }));
 }
@@ -161,7 +172,7 @@ TEST_F(CheckRunner, at_most_so_many_run_at_once_and_the_rest_is_counted) {
     std::vector<Check> many;
     for (int i = 0; i < 6; ++i) many.push_back(script("c" + std::to_string(i), "sleep 0.05"));
 
-    runner_->set_checks(many);
+    set_checks(many);
     bool too_many = false;
     const bool all = wait([&] {
         too_many = too_many || metric("roster_checks_running") > 2;
@@ -181,7 +192,7 @@ TEST_F(CheckRunner, a_ttl_check_that_ran_out_before_the_start_is_critical_at_onc
     auto good = late;
     good.definition.id = "good";
 
-    runner_->set_checks({late, good});
+    set_checks({late, good});
 
     EXPECT_TRUE(wait([&] { return health("late") == Health::critical; }));
     EXPECT_FALSE(health("good"));
@@ -192,7 +203,7 @@ TEST_F(CheckRunner, a_ttl_check_expires_unless_it_is_reported) {
     auto ttl = check("ttl", CheckKind::ttl);
     ttl.definition.ttl = milliseconds(100);
     ttl.status = {Health::passing, "fine"};
-    runner_->set_checks({ttl});
+    set_checks({ttl});
 
     for (int i = 0; i < 5; ++i) {
         wait([] { return false; }, milliseconds(50));
@@ -211,11 +222,11 @@ TEST_F(CheckRunner, what_is_critical_for_too_long_is_deregistered_until_it_is_go
     auto hopeless = script("c", "exit 2");
     hopeless.definition.deregister_critical_after = milliseconds(50);
 
-    runner_->set_checks({hopeless});
+    set_checks({hopeless});
 
     EXPECT_TRUE(wait([&] { return deregistered_.size() >= 2; }));
     EXPECT_EQ(deregistered_.front(), "web");
-    runner_->set_checks({});
+    set_checks({});
     const auto so_far = deregistered_.size();
     wait([] { return false; }, milliseconds(100));
     EXPECT_EQ(deregistered_.size(), so_far);
@@ -226,7 +237,7 @@ TEST_F(CheckRunner, what_recovers_in_time_is_not_deregistered) {
     auto ttl = check("ttl", CheckKind::ttl);
     ttl.definition.ttl = std::chrono::hours(1);
     ttl.definition.deregister_critical_after = milliseconds(100);
-    runner_->set_checks({ttl});
+    set_checks({ttl});
 
     runner_->reported("ttl", {Health::passing, ""});
     wait([] { return false; }, milliseconds(200));
@@ -241,7 +252,7 @@ TEST_F(CheckRunner, runs_failures_and_timeouts_are_counted) {
     auto late = script("late", "sleep 30");
     late.definition.timeout = milliseconds(30);
 
-    runner_->set_checks({late, script("good", "true")});
+    set_checks({late, script("good", "true")});
 
     EXPECT_TRUE(
         wait([&] { return metric("roster_checks_timeouts_total") >= 1 && health("good"); }));
@@ -260,7 +271,7 @@ TEST_F(CheckRunner, what_was_kept_and_cannot_run_is_critical_and_says_why) {
         change(one.definition);
         return one;
     };
-    runner_->set_checks({
+    set_checks({
         http("path", [](auto& is) { is.http = "unix:/" + std::string(150, 'a'); }),
         http("header",
              [](auto& is) {
@@ -284,7 +295,7 @@ TEST_F(CheckRunner, scripts_that_were_kept_obey_the_switches_of_today) {
     auto of_file = script("file", "true");
     of_file.definition.source = agent::Source::config;
 
-    runner_->set_checks({script("api", "true"), of_file});
+    set_checks({script("api", "true"), of_file});
 
     EXPECT_TRUE(wait([&] { return health("api") && health("file"); }));
     EXPECT_EQ(health("api"), Health::critical);
@@ -299,7 +310,7 @@ TEST_F(CheckRunner, a_script_that_the_sandbox_breaks_is_critical_and_says_why) {
     options.sandbox.protect_proc = true;
     start(options);
 
-    runner_->set_checks({script("file", "pidof web"), script("silent", "exit 1")});
+    set_checks({script("file", "pidof web"), script("silent", "exit 1")});
 
     ASSERT_TRUE(wait([&] { return health("file") && health("silent"); }));
     EXPECT_EQ(health("file"), Health::critical);
@@ -309,7 +320,7 @@ TEST_F(CheckRunner, a_script_that_the_sandbox_breaks_is_critical_and_says_why) {
 
 TEST_F(CheckRunner, after_stop_nothing_is_reported) {
     start();
-    runner_->set_checks({script("c", "true")});
+    set_checks({script("c", "true")});
 
     runner_->stop();
     wait([] { return false; }, milliseconds(100));
@@ -321,7 +332,7 @@ TEST_F(CheckRunner, confirm_runs_a_check_before_its_time) {
     start();
     auto well = script("well", "true");
     well.definition.interval = std::chrono::hours(1);
-    runner_->set_checks({well, script("ill", "exit 2"), check("ttl", CheckKind::ttl)});
+    set_checks({well, script("ill", "exit 2"), check("ttl", CheckKind::ttl)});
     ASSERT_TRUE(wait([this] { return reported_.contains("well"); }));
     const auto since = std::chrono::steady_clock::now();
 

@@ -10,18 +10,32 @@ protected:
     using SeenPort = registry::SeenPort;
     static constexpr std::int64_t begin_ms = 1'000'000;
 
-    ClosedPortsTest() { web().port = 80; }
+    ClosedPortsTest() {
+        web().id = "web";
+        web().port = 80;
+    }
 
-    ServiceDefinition& web() { return services["web"].definition; }
-    SeenPort& seen() { return services["web"].seen_port; }
+    ServiceDefinition& web() { return service.definition; }
+    SeenPort& seen() { return service.seen_port; }
     void listen(const char* address, bool is_tcp = true) {
         network.listeners[80].push_back(
             {boost::asio::ip::make_address(address), false, 80, is_tcp});
     }
     SeenPort review_at(std::int64_t ms) {
         const ClosedPorts::Moment at{time_at(ms), begin_ms + ms};
-        for (const auto& [id, now] : ports.review(services, node, network, at))
-            services.at(id).seen_port = now;
+        return take(ports.review(services(), node, network, at));
+    }
+    SeenPort review_only_at(std::set<std::string> ids, std::int64_t ms) {
+        const ClosedPorts::Moment at{time_at(ms), begin_ms + ms};
+        return take(ports.review(std::move(ids), services(), node, network, at));
+    }
+    [[nodiscard]] registry::LocalServices services() const {
+        registry::LocalServices all;
+        all.put("web", service);
+        return all;
+    }
+    SeenPort take(const ClosedPorts::Changes& changes) {
+        if (changes.contains("web")) seen() = changes.at("web");
         return seen();
     }
     void listen_and_close_at(std::int64_t ms) {
@@ -35,7 +49,7 @@ protected:
     }
 
     ClosedPorts ports;
-    std::map<std::string, registry::LocalService> services;
+    registry::LocalService service;
     std::string node = "10.0.0.5";
     HostNetwork network{.addresses = {{"127.0.0.1", 8, "lo"}, {"10.0.0.5", 24, "eth0"}}};
     const SeenPort open{.was_open = true};
@@ -53,6 +67,19 @@ TEST_F(ClosedPortsTest, a_port_is_closed_by_the_second_list_and_opens_by_the_fir
 
     listen("10.0.0.5");
     EXPECT_EQ(review_at(3'600'000), open);
+}
+
+TEST_F(ClosedPortsTest, a_registration_is_reviewed_alone_and_deadlines_still_come) {
+    review_at(0);
+    listen("0.0.0.0");
+    EXPECT_EQ(review_only_at({"db"}, 10), SeenPort());
+    EXPECT_EQ(review_only_at({"web"}, 20), open);
+
+    listen_and_close_at(100);
+    EXPECT_EQ(review_only_at({"db"}, 110), open);
+    EXPECT_EQ(ports.due(), time_at(125));
+    EXPECT_EQ(review_only_at({}, 125), (SeenPort{true, begin_ms + 100, true}));
+    EXPECT_EQ(ports.due(), time_at(2'100));
 }
 
 TEST_F(ClosedPortsTest, single_lists_without_the_socket_change_nothing) {

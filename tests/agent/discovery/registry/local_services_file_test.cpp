@@ -26,6 +26,7 @@ protected:
     void put(RegistrationsFile& file, const std::string& key, const std::string& json) {
         known_[key] = json;
         file.put(key, json);
+        file.flush();
     }
     std::string text() {
         std::ifstream in(path_);
@@ -56,6 +57,7 @@ TEST_F(RegistrationsFileTest, gives_back_what_was_put_last) {
         put(written, "c", "3");
         known_.erase("c");
         written.erase("c");
+        written.flush();
     }
 
     EXPECT_EQ(file(path_).load(), (Lines{{"a", "2"}, {"b\"\n", R"({"x":[true]})"}}));
@@ -74,6 +76,7 @@ TEST_F(RegistrationsFileTest, forgets_single_drains_when_the_whole_list_follows)
         auto written = file(path_);
         written.load();
         written.erase("drained");
+        written.flush();
     }
     EXPECT_EQ(file(path_).load(), Lines{});
 }

@@ -113,7 +113,7 @@ TEST_F(RegistrationsTest, a_new_service_changes_its_znode_and_its_lines) {
     EXPECT_EQ(changes.paths, Paths{web_path});
     EXPECT_EQ(changes.keys,
               (Paths{"check/service:web-1:1", "check/service:web-1:2", "service/web-1"}));
-    EXPECT_TRUE(changes.checks);
+    EXPECT_EQ(changes.checks, (Paths{"service:web-1:1", "service:web-1:2"}));
     EXPECT_TRUE(state_.take_changes().paths.empty()) << "reported once";
 }
 
@@ -141,7 +141,8 @@ TEST_F(RegistrationsTest, the_same_service_again_changes_nothing) {
     const auto changes = state_.take_changes();
     EXPECT_TRUE(changes.paths.empty());
     EXPECT_TRUE(changes.keys.empty());
-    EXPECT_FALSE(changes.checks);
+    EXPECT_EQ(changes.checks, Paths{});
+    EXPECT_EQ(changes.registered, Paths{"web-1"});
     EXPECT_EQ(state_.services().at("web-1").registered_ms, 1000);
 }
 
@@ -191,7 +192,7 @@ TEST_F(RegistrationsTest, a_removed_service_takes_its_checks_and_its_znode_with_
     const auto changes = state_.take_changes();
     EXPECT_EQ(changes.paths, Paths{web_path});
     EXPECT_EQ(state_.znode(web_path), std::nullopt);
-    EXPECT_TRUE(changes.checks);
+    EXPECT_FALSE(changes.checks.empty());
     EXPECT_EQ(lines(), (Lines{{"leaving/" + web_path, "true"}})) << "until it is gone";
     state_.confirm_gone(web_path);
     EXPECT_EQ(lines(), Lines{});
@@ -556,7 +557,10 @@ TEST_F(RegistrationsTest, come_back_from_their_lines_as_they_were) {
     Lines after;
     again.each_line([&](auto key, auto json) { after[std::string(key)] = json; });
     EXPECT_EQ(after, before);
-    EXPECT_EQ(again.checks(), state_.checks());
+    EXPECT_TRUE(std::equal(again.checks().begin(),
+                           again.checks().end(),
+                           state_.checks().begin(),
+                           state_.checks().end()));
     EXPECT_EQ(again.node(), state_.node());
     EXPECT_EQ(again.znode(web_path), state_.znode(web_path));
     EXPECT_EQ(again.services().at("db").source, Source::config);

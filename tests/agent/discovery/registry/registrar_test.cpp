@@ -457,7 +457,7 @@ TEST_F(RegistrarTest, tells_many_changes_of_its_checks_as_few) {
     RunningAgent agent(io, settings());
     std::size_t told = 0;
     std::size_t checks = 0;
-    agent.registrar().on_checks_changed([&](const auto& all) { ++told, checks = all.size(); });
+    agent.registrar().on_checks_changed([&](const auto& ids) { ++told, checks = ids.size(); });
     agent.start();
 
     std::vector<ServiceDefinition> services;
@@ -468,7 +468,10 @@ TEST_F(RegistrarTest, tells_many_changes_of_its_checks_as_few) {
     ASSERT_FALSE(run_task(io, agent.registrar().apply_config(services, {})));
 
     ASSERT_TRUE(run_until(io, [&] { return checks == 100; }));
-    EXPECT_LE(told, 3U);
+    EXPECT_EQ(told, 1U);
+
+    ASSERT_FALSE(run_task(io, agent.registrar().deregister_service("web-7")));
+    EXPECT_EQ(checks, 1U) << "the others have not changed";
 }
 
 TEST_F(RegistrarTest, lets_the_files_win_whenever_they_are_read) {

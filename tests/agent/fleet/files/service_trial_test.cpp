@@ -20,7 +20,7 @@ TEST(FilesServiceTrial, only_checks_that_passed_before_must_pass_again) {
         check.interval = std::chrono::hours(1);
         check.args = {"/bin/sh", "-c", "test -e " + (folder / id).string() + " || exit 2"};
     }
-    runner.set_checks(all);
+    for (const auto& check : all) runner.put(check);
     write_text(folder / "well", "");
     ServiceTrial trial(io, runner);
     coord::run_task(io, trial.begin({"ill", "well"}));
@@ -32,11 +32,15 @@ TEST(FilesServiceTrial, only_checks_that_passed_before_must_pass_again) {
 }
 
 TEST(FilesServiceTrial, services_are_named_by_name_or_id) {
-    std::map<std::string, registry::LocalService> services;
-    std::map<std::string, Check> checks;
+    registry::LocalServices services;
+    registry::LocalChecks checks;
     for (const std::string name : {"api", "db", "web"}) {
-        services[name + "-1"].definition.name = name;
-        services[name + "-1"].definition.id = checks[name].definition.service_id = name + "-1";
+        registry::LocalService service;
+        Check check;
+        service.definition.name = name;
+        service.definition.id = check.definition.service_id = name + "-1";
+        services.put(name + "-1", service);
+        checks.put(name, check);
     }
 
     EXPECT_THAT(find_checks({"web", "api-1"}, services, checks),

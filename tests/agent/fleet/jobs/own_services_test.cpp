@@ -29,7 +29,7 @@ TEST_F(OwnServicesTest, counts_what_others_can_use_and_with_a_time_only_what_was
     }));
     bool has_run = false;
     checks::CheckRunner runner(io, {}, {[&](const auto&, auto) { has_run = true; }, {}});
-    runner.set_checks({agent.registrar().checks().at("service:dead")});
+    runner.put(agent.registrar().checks().at("service:dead"));
     const OwnServices find{"host1", agent.registrar(), runner, agent.catalog()};
     const auto since = std::chrono::steady_clock::now();
 

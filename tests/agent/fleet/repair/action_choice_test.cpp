@@ -16,7 +16,7 @@ Condition condition_in(const std::string& state, CheckStatus status, bool was_st
     unit.active_state = state;
     unit.was_stopped = was_stopped;
     const Check check{{}, std::move(status)};
-    return assess(web_with({}), {{&check}, &unit}).condition;
+    return assess(web_with({}), {{check}, &unit}).condition;
 }
 
 std::string action_for(const config::Repairable& repairable, FindingKind finding) {

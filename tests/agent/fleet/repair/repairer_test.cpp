@@ -41,7 +41,7 @@ struct Ward {
                 .read =
                     [this](const auto&) {
                         ++looks;
-                        return Observations{{&check}, &unit};
+                        return Observations{{check}, &unit};
                     },
                 .examine = [this](const auto&) { return examine(); },
                 .count_hosts = [] { return 10U; },

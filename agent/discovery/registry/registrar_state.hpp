@@ -1,0 +1,85 @@
+#pragma once
+// Carries changes of the registrations to their file and to the ensemble. Only the sources of
+// Registrar include this.
+//
+// Thread:  agent.
+
+#include "agent/discovery/expectations/failures.hpp"
+#include "agent/discovery/registry/earlier_release.hpp"
+#include "agent/discovery/registry/local_services_file.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "coord/base/fault.hpp"
+#include "coord/base/owner.hpp"
+#include "coord/recipe/reconciler.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+namespace agent::registry {
+
+struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
+    State(boost::asio::io_context& io, coord::Client& of_agent, RegistrarOptions given);
+
+    [[nodiscard]] std::filesystem::path file_path() const;
+    [[nodiscard]] Rejection not_committed(const std::string& what) const;
+    void add_write_metrics();
+    void note_namesake(const std::string& mine, const std::string& theirs);
+    void forget_namesake();
+    std::optional<std::string> wanted(const std::string& path);
+    void write_lines();
+    void apply();
+    void set_drained(const Drained& drained, const std::vector<std::string>* changed);
+    [[nodiscard]] std::string path_of_service(const std::string& id) const;
+    [[nodiscard]] std::string path_of_check(const std::string& id) const;
+    coord::Task<Verdict> commit(Verdict refused, std::string path, std::string what);
+    coord::Task<Verdict> keep();
+    void tell_checks_soon(std::set<std::string> ids);
+    void confirm_drains_soon();
+    void confirm_drains();
+    void sync_outputs_later();
+
+    RegistrarOptions options;
+    coord::Client& client;
+    coord::Owner owner;
+    Registrations registrations;
+    RegistrationsFile file;
+    EarlierRelease earlier;
+    coord::Reconciler reconciler;
+    std::optional<NodeRecord> namesake;  // another live agent that holds our node's name
+    Drains drains;
+    expectations::FailureReports failures;
+    bool is_shutting_down = false;
+    boost::asio::steady_timer outputs_timer;
+    boost::asio::steady_timer drains_timer;
+    std::chrono::steady_clock::time_point saved_at;
+    bool drains_confirmed = true;
+    coord::SessionState session = coord::SessionState::connecting;
+    // Nothing is written until then: a drained service must never appear in an answer.
+    bool drained_known = false;
+    std::set<std::string> late_reports;   // ids of checks whose reported health is not committed
+    std::set<std::string> unwritten;      // keys of the file, during apply()
+    std::set<std::string> untold_checks;  // ids
+    bool stopped = false;
+    std::function<void(const std::set<std::string>&)> checks_changed;
+    std::function<void(std::string_view path)> writes;
+    std::function<void(const std::string&)> registered;
+    std::function<void(const std::string&)> ttl_reported;
+    coord::MetricSet metrics;
+    coord::Gauge service_count{
+        metrics, "roster_registrar_services", "Services registered with this agent."};
+    coord::Gauge check_count{
+        metrics, "roster_registrar_checks", "Checks registered with this agent."};
+    coord::Fault unrestored{"agent.registrar", "registration_lost", coord::Severity::notice};
+    coord::Counter rejected{metrics,
+                            "roster_registrar_rejected_total",
+                            "Registrations, deregistrations and check reports rejected."};
+    coord::Counter outputs_cut{metrics,
+                               "roster_registrar_outputs_cut_total",
+                               "Outputs of checks cut short because all together are too large."};
+    coord::Counter flips{
+        metrics, "roster_registrar_check_flips_total", "Changes in the health of a check."};
+    coord::Gauge name_taken{metrics,
+                            "roster_registrar_name_taken",
+                            "1 while another agent uses this node's name: nothing is registered."};
+};
+
+}  // namespace agent::registry

@@ -1,0 +1,252 @@
+// Tested by: tests/system/main_job_test.py
+// Writes the changes of the registrations to their file and to the ensemble.
+#include "agent/discovery/registry/registrar_state.hpp"
+
+#include "coord/base/log.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+namespace agent::registry {
+
+Registrar::State::State(boost::asio::io_context& io,
+                        coord::Client& of_agent,
+                        RegistrarOptions given)
+    : options(std::move(given)),
+      client(of_agent),
+      registrations(options.node, options.services_max, options.checks_max, options.outputs),
+      file(io, file_path(), [this](const auto& write) { registrations.each_line(write); }),
+      earlier(io, options.data_dir),
+      reconciler(
+          io,
+          client,
+          {.session_percent = services_session_percent,
+           .parent_mode = parent_mode,
+           .logger = "agent.registrar",
+           .claim = node_path(options.node.name),
+           .on_rival = [this](const auto& mine,
+                              const auto& theirs) { note_namesake(mine, theirs); },
+           .on_claimed = [this] { forget_namesake(); }},
+          [this](const auto& path) { return wanted(path); },
+          [this](const auto& path) {
+              registrations.confirm_gone(path);
+              write_lines();
+          }),
+      drains(client,
+             options.node.name,
+             options.clock_ms,
+             [this](const auto& drained, const auto* changed) {
+                 set_drained(drained, changed);
+                 apply();
+                 if (!drains.is_amending()) confirm_drains_soon();
+                 if (!std::exchange(drained_known, true)) reconciler.on_session_state(session);
+             }),
+      failures(client, options.node.name),
+      outputs_timer(io),
+      drains_timer(io) {
+    add_write_metrics();
+}
+
+std::filesystem::path Registrar::State::file_path() const {
+    return options.data_dir.empty() ? options.data_dir : options.data_dir / "registrations.json";
+}
+
+Rejection Registrar::State::not_committed(const std::string& what) const {
+    if (namesake) {
+        return {Rejection::Kind::unavailable,
+                what + " is accepted, but not written: the agent at " + namesake->address +
+                    " has the same node name; rename or stop one of them"};
+    }
+    return {Rejection::Kind::unavailable,
+            what + " is accepted, but the coordination core has not committed it yet; the agent "
+                   "keeps trying"};
+}
+
+void Registrar::State::add_write_metrics() {
+    using Kind = coord::MetricKind;
+    const auto add = [this](Kind kind, const char* name, const char* help, const auto& count) {
+        metrics.add({kind, name, help}, [&count] { return static_cast<double>(count.value()); });
+    };
+    const auto& counts = reconciler.counts();
+    add(Kind::gauge,
+        "roster_registrar_unsettled",
+        "Znodes of this agent with a change that is not written yet.",
+        counts.unsettled);
+    add(Kind::counter,
+        "roster_registrar_writes_total",
+        "Znodes created, changed and removed.",
+        counts.writes);
+    add(Kind::counter,
+        "roster_registrar_refused_total",
+        "Writes refused by the ensemble; they are retried.",
+        counts.refusals);
+    add(Kind::counter,
+        "roster_registrar_takeovers_total",
+        "Znodes left by an earlier session of this agent and replaced.",
+        counts.takeovers);
+}
+
+void Registrar::State::note_namesake(const std::string& mine, const std::string& theirs) {
+    const auto own = decode_node(mine).value.value_or(NodeRecord());
+    const auto other = decode_node(theirs).value.value_or(NodeRecord());
+    if (!namesake || namesake->id != other.id) {
+        const auto* const why =
+            own.id == other.id
+                ? "this agent's data directory is a copy of a running agent's: "
+                  "nothing is registered here. On the clone, stop the agent, empty "
+                  "its data directory, change the host's name, and start it again"
+                : "another agent has this node's name: nothing is registered until its session "
+                  "ends";
+        coord::logger("agent.registrar")
+            .error("{} node={} its_address={} its_id={}", why, own.name, other.address, other.id);
+    }
+    namesake = other;
+    name_taken.set(true);
+}
+
+void Registrar::State::forget_namesake() {
+    if (!namesake) return;
+    coord::logger("agent.registrar")
+        .info("the node's name is free: registering path={} was_of={}",
+              node_path(options.node.name),
+              namesake->address);
+    namesake.reset();
+    name_taken.set(false);
+}
+
+// Writes the file first: if the agent is killed, the file must not be older than the znode.
+std::optional<std::string> Registrar::State::wanted(const std::string& path) {
+    auto content = registrations.znode(path);
+    write_lines();
+    return content;
+}
+
+// If a full disk or a crash interrupts this, only checks without a service are left over, and
+// restore() drops them. Keys are sorted, so checks come before services.
+void Registrar::State::write_lines() {
+    auto changes = registrations.take_changes();
+    assert(changes.paths.empty());
+    changes.keys.merge(std::exchange(unwritten, {}));
+    std::vector<std::pair<std::string_view, std::optional<std::string>>> lines;
+    for (const auto& key : changes.keys) lines.emplace_back(key, registrations.line(key));
+    for (auto last = lines.rbegin(); last != lines.rend(); ++last)
+        if (!last->second) file.erase(last->first);
+    for (const auto& [key, line] : lines)
+        if (line) file.put(key, *line);
+    file.flush();
+}
+
+// Writes all changes of the registrations. The reconciler usually asks for the first znode at once. That changes the lines of its checks, so
+// they are written only then.
+void Registrar::State::apply() {
+    auto changes = registrations.take_changes();
+    unwritten.merge(changes.keys);
+    for (const auto& path : changes.paths) {
+        if (writes) writes(path);
+        reconciler.changed(path);
+    }
+    write_lines();
+    for (const auto& id : changes.registered)
+        if (registered) registered(id);
+    for (const auto& id : changes.checks)
+        if (!registrations.checks().contains(id)) late_reports.erase(id);
+    tell_checks_soon(std::move(changes.checks));
+    service_count.set(registrations.services().size());
+    check_count.set(registrations.checks().size());
+}
+
+void Registrar::State::set_drained(const Drained& drained,
+                                   const std::vector<std::string>* changed) {
+    constexpr std::size_t few = 10;
+    const bool is_simple = changed != nullptr && changed->size() <= few &&
+                           std::find(changed->begin(), changed->end(), "") == changed->end();
+    if (!is_simple) return registrations.set_drained(drained);
+    for (const auto& id : *changed) registrations.set_drained(id, drained.find(id));
+}
+
+// Empty for an unknown service.
+std::string Registrar::State::path_of_service(const std::string& id) const {
+    const auto service = registrations.services().find(id);
+    return service == registrations.services().end() ? "" : registrations.path_of(service->second);
+}
+
+// The znode that holds the check; the node's for an unknown check.
+std::string Registrar::State::path_of_check(const std::string& id) const {
+    const auto check = registrations.checks().find(id);
+    if (check == registrations.checks().end()) return registrations.own_path();
+    const auto& service_id = check->second.definition.service_id;
+    if (service_id.empty()) return registrations.own_path();
+    return registrations.path_of(registrations.services().at(service_id));
+}
+
+// Completes once the change is on disk, and `path` is in the ensemble.
+coord::Task<Verdict> Registrar::State::commit(Verdict refused, std::string path, std::string what) {
+    const auto self = shared_from_this();
+    if (refused) {
+        rejected.add();
+        co_return refused;
+    }
+    apply();
+    reconciler.compare(path);  // Even without a change, success means that the znode exists.
+    if (auto failed = co_await keep()) co_return failed;
+    if (co_await reconciler.reached(path, options.patience)) co_return std::nullopt;
+    if (!reconciler.crowded_out().contains(path)) co_return not_committed(what);
+    co_return Rejection{
+        Rejection::Kind::unavailable,
+        what + " is accepted, but not written: " + std::string(coord::session_is_full)};
+}
+
+coord::Task<Verdict> Registrar::State::keep() {
+    const auto self = shared_from_this();
+    const auto kept = co_await file.durable();
+    if (kept) co_return Verdict{};
+    co_return Rejection{Rejection::Kind::unavailable,
+                        "registered, but not stored for a restart: " + file_path().string() + ": " +
+                            kept.error().message()};
+}
+
+// In the next turn of the event loop: the receiver may call the registrar.
+void Registrar::State::tell_checks_soon(std::set<std::string> ids) {
+    if (!checks_changed || ids.empty()) return;
+    const bool is_posted = !untold_checks.empty();
+    untold_checks.merge(ids);
+    if (is_posted) return;
+    boost::asio::post(client.io(), [weak = weak_from_this()] {
+        const auto self = weak.lock();
+        if (self && !self->stopped) self->checks_changed(std::exchange(self->untold_checks, {}));
+    });
+}
+
+void Registrar::State::sync_outputs_later() {
+    outputs_timer.expires_after(options.output_sync_interval);
+    outputs_timer.async_wait([weak = weak_from_this()](const coord::Error& cancelled) {
+        const auto self = weak.lock();
+        if (cancelled || !self || self->stopped) return;
+        for (const auto& path : self->registrations.take_stale_outputs())
+            self->reconciler.changed(path);
+        self->reconciler.compare();
+        self->sync_outputs_later();
+    });
+}
+
+// These lines have the whole list, so they are written at most once a second.
+void Registrar::State::confirm_drains_soon() {
+    if (!std::exchange(drains_confirmed, false)) return;
+    drains_timer.expires_after(std::chrono::seconds(1));
+    drains_timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
+        const auto state = weak.lock();
+        if (!cancelled && state) state->confirm_drains();
+    });
+}
+
+void Registrar::State::confirm_drains() {
+    if (std::exchange(drains_confirmed, true)) return;
+    earlier.confirm(registrations.drained());
+    registrations.list_drains();
+    write_lines();
+}
+
+}  // namespace agent::registry
