@@ -36,6 +36,7 @@ function(need target module package)
 endfunction()
 need(urcu_qsbr liburcu-qsbr liburcu-dev)
 need(cares libcares libc-ares-dev)
+need(zlib zlib zlib1g-dev)
 need(systemd libsystemd libsystemd-dev)
 block()
   if(ROSTER_PORTABLE)  # Link these statically.

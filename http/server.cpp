@@ -13,16 +13,16 @@
 #include "http/server/consul_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/event_feed.hpp"
+#include "http/server/gzip.hpp"
 #include "http/server/kv_view.hpp"
 #include "http/server/list_cache.hpp"
 #include "http/server/proxy.hpp"
 #include "http/server/router.hpp"
-#include "http/server/tls_relay.hpp"
 #include "http/server/tls_sessions.hpp"
+#include "http/server/tls_threads.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/local/connect_pair.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 
 #include <stdexcept>
@@ -144,12 +144,14 @@ CrossOriginRules cross_origin_rules(const ServerOptions& options) {
     return rules;
 }
 
-ConnectionOptions connection_options(const ServerOptions& options) {
+ConnectionOptions connection_options(const ServerOptions& options, Workers& workers) {
     ConnectionOptions connection;
+    connection.workers = &workers;
     connection.limits = options.limits;
     connection.body_bytes_max = options.config.body_bytes_max;
     for (const auto& [name, value] : options.config.response_headers) {
-        connection.response_headers.emplace_back(name, value);
+        if (!equal_ignoring_case(name, "Content-Length"))
+            connection.response_headers.emplace_back(name, value);
     }
     return connection;
 }
@@ -188,7 +190,7 @@ struct Server::Parts {
               behind),
           router(api, routes(), path_rules()),
           cross_origin(cross_origin_rules(options)),
-          connection(connection_options(options)),
+          connection(connection_options(options, workers)),
           tls_connection(connection),
           memory(options.config.clients_bytes_max) {}
     ~Parts();
@@ -198,11 +200,11 @@ struct Server::Parts {
     coord::Task<void> accept(Listener& listener);
     coord::Task<void> sweep();
     [[nodiscard]] bool has_room(std::size_t reserve, const agent::host::Caller& caller) const;
-    void begin(Connection::Socket socket, Who who, std::shared_ptr<TlsRelay> relay = nullptr);
+    void begin(Connection::Socket socket, Who who, TlsThreads::Finish relay = {});
     void begin(std::shared_ptr<coord::EstablishedTls> client, Who who);
     coord::Task<Response> answer(Request& request, bool has_tls);
     coord::Task<void>
-    serve(std::shared_ptr<Connection> client, std::string account, std::shared_ptr<TlsRelay> relay);
+    serve(std::shared_ptr<Connection> client, std::string account, TlsThreads::Finish relay);
     void refuse(Connection::Socket socket);
     void end_event_streams();  // after a change of the rights
     void close_all();
@@ -221,7 +223,9 @@ struct Server::Parts {
     ConsulView consul;
     BlockingQueries queries;
     EventFeed events;
-    ListCache lists;
+    Workers workers{*io};
+    TlsThreads tls_threads{*io, count_spare_processors()};
+    ListCache lists{catalog, workers};
     AgentDoor door;
     Gate gate;
     std::unique_ptr<Proxy> proxy;
@@ -242,6 +246,8 @@ struct Server::Parts {
 };
 
 Server::Parts::~Parts() {
+    workers.stop();
+    tls_threads.stop();
     for (const auto& listener : listeners) {
         if (!listener.unix_path.empty()) ::unlink(listener.unix_path.c_str());
     }
@@ -285,7 +291,7 @@ coord::Task<void> Server::Parts::accept(Listener& listener) {
     }
 }
 
-void Server::Parts::begin(Connection::Socket socket, Who who, std::shared_ptr<TlsRelay> relay) {
+void Server::Parts::begin(Connection::Socket socket, Who who, TlsThreads::Finish relay) {
     const auto account = agent::host::account_of(who->caller);
     auto client = std::make_shared<Connection>(
         std::move(socket), std::move(who), relay ? tls_connection : connection, memory, counters);
@@ -298,12 +304,9 @@ void Server::Parts::begin(Connection::Socket socket, Who who, std::shared_ptr<Tl
 
 void Server::Parts::begin(std::shared_ptr<coord::EstablishedTls> client, Who who) {
     asio::local::stream_protocol::socket near(*io);
-    asio::local::stream_protocol::socket far(*io);
-    error_code failed;
-    if (client && has_room(0, who->caller)) asio::local::connect_pair(near, far, failed);
-    if (!near.is_open()) return counters.refused.add();
-    auto relay = std::make_shared<TlsRelay>(*io, std::move(client), std::move(far));
-    relay->start();
+    TlsThreads::Finish relay;
+    if (client && has_room(0, who->caller)) relay = tls_threads.relay(std::move(client), near);
+    if (!relay) return counters.refused.add();
     begin(std::move(near), std::move(who), std::move(relay));
 }
 
@@ -313,7 +316,9 @@ coord::Task<Response> Server::Parts::answer(Request& request, bool has_tls) {
     if (!refusal && !has_tls && options.config.page) refusal = page::refuse_without_tls(request);
     if (refusal) co_return std::move(*refusal);
     try {
-        co_return co_await router.answer(request);
+        auto response = co_await router.answer(request);
+        if (should_compress(request, response)) co_await compress(workers, response);
+        co_return response;
     } catch (const std::exception& escaped) {  // Only this request fails, not the agent.
         coord::logger("http.server")
             .error("request failed method={} path={} what=\"{}\"",
@@ -335,9 +340,9 @@ bool Server::Parts::has_room(std::size_t reserve, const agent::host::Caller& cal
 
 coord::Task<void> Server::Parts::serve(std::shared_ptr<Connection> client,
                                        std::string account,
-                                       std::shared_ptr<TlsRelay> relay) {
+                                       TlsThreads::Finish relay) {
     co_await client->run();
-    if (relay) co_await relay->finish(options.limits.reply);
+    if (relay) co_await relay(options.limits.reply);
     connections.erase(client);
     if (--per_account[account] == 0) per_account.erase(account);
 }
@@ -389,6 +394,8 @@ std::vector<coord::Metric> Server::Parts::metrics() const {
     append(all, cross_origin.metrics());
     append(all, gate.metrics());
     append(all, queries.metrics());
+    append(all, lists.metrics());
+    append(all, workers.metrics());
     if (proxy) append(all, proxy->metrics());
     if (tls) append(all, tls->metrics());
     return all;
@@ -428,6 +435,7 @@ void Server::start() {
                   listener.has_tls ? " tls=true" : "");
     }
     coord::spawn(*parts.io, "http sweep", [&] { return parts.sweep(); });
+    parts.workers.start(count_spare_processors());
     parts.thread = std::thread([&io = *parts.io] { io.run(); });
 }
 
@@ -439,6 +447,8 @@ void Server::stop() {
     // Do not wait for work on the agent thread: stop() may be running on it.
     asio::post(*parts.io, [&io = *parts.io] { io.stop(); });
     parts.thread.join();
+    parts.workers.stop();
+    parts.tls_threads.stop();
 }
 
 void Server::serve(const std::shared_ptr<coord::EstablishedTls>& client) {

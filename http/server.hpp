@@ -3,7 +3,8 @@
 //
 // Fed by:  HTTP clients; Catalog's and KvStore's publications, posted from the agent thread.
 // Read by: HTTP clients.
-// Thread:  http: one thread that it starts, which owns all state here. publish() may be called from
+// Thread:  http: one thread that it starts, which owns all state here; see also Workers and
+//          TlsThreads. publish() may be called from
 //          the agent thread. Writes run on the agent thread, where Registrar and KvStore live.
 // Holds:   no lookup waits for coord: reads are answered from the views here. A blocking query is
 //          woken only when its own filtered result changes.

@@ -5,7 +5,7 @@
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/bodies.hpp"
 #include "http/consul/deed.hpp"
-#include "http/consul/selection.hpp"
+#include "http/consul/lists.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/json.hpp"
@@ -17,76 +17,6 @@
 
 namespace http {
 namespace {
-
-json::array node_list(const Api& api, const Selection& selection) {
-    std::vector<const agent::catalog::NodeView*> nodes;
-    for (const auto& [name, node] : api.catalog.nodes()) {
-        if (selection.has_node_meta(node.get()) &&
-            !selection.hides(agent::rights::Resource::node, name))
-            nodes.push_back(node.get());
-    }
-    std::stable_partition(nodes.begin(), nodes.end(), [&](const auto* node) {
-        return node->record.name == selection.read.near;
-    });
-    json::array out;
-    for (const auto* node : nodes) {
-        auto object = encode_node(*node);
-        if (selection.filter.matches(object)) out.emplace_back(std::move(object));
-    }
-    return out;
-}
-
-using Instances = std::vector<const agent::catalog::InstanceView*>;
-
-Instances matching_instances(const agent::catalog::ServiceView& view, const Selection& selection) {
-    auto instances = selection.all_of(view);
-    if (selection.filter.empty()) return instances;
-    std::erase_if(instances, [&](const auto* instance) {
-        return !selection.filter.matches(encode_catalog_service(*instance));
-    });
-    return instances;
-}
-
-std::set<std::string_view> tags_of(const Instances& instances) {
-    std::set<std::string_view> tags;
-    for (const auto* instance : instances)
-        for (const auto tag : instance->record.tags()) tags.insert(tag);
-    return tags;
-}
-
-json::array encode_tags(const auto& tags) {
-    json::array out;
-    for (const std::string_view tag : tags) out.emplace_back(text(tag));
-    return out;
-}
-
-bool asks_for_instances(const Selection& selection) {
-    return !selection.read.node_meta.empty() || !selection.filter.empty();
-}
-
-// Returns each service with the tags of its selected instances.
-json::object service_names(const Api& api, const Selection& selection) {
-    json::object out;
-    // Listed even if the core is an existing ensemble: Consul's clients expect it.
-    const auto servers = text(agent::servers_service);
-    if (!api.catalog.find_service(agent::servers_service) &&
-        !selection.hides(agent::rights::Resource::service, agent::servers_service) &&
-        selection.filter.matches({{"ServiceName", servers}, {"ServiceTags", json::array()}}))
-        out.emplace(servers, json::array());
-    for (const auto& [name, service] : api.catalog.services()) {
-        if (service.view->instances.empty() ||
-            selection.hides(agent::rights::Resource::service, name))
-            continue;
-        if (!asks_for_instances(selection)) {
-            out.emplace(text(name), encode_tags(service.tags));
-            continue;
-        }
-        if (selection.filter.is_over()) break;  // The request is refused then.
-        const auto instances = matching_instances(*service.view, selection);
-        if (!instances.empty()) out.emplace(text(name), encode_tags(tags_of(instances)));
-    }
-    return out;
-}
 
 // The catalog's contents for one node. `node` is null if it has neither a znode nor an instance.
 struct NodeContents {
@@ -245,35 +175,15 @@ coord::Task<Response> get_datacenters(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_nodes(Api& api, const Request& request) {
-    auto selection = parse_selection(api, request, Filtered::node);
-    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
-    const auto& wanted = std::get<Selection>(selection);
-    Query query{std::string(nodes_key), [&api, &request, &wanted] {
-                    return Answer{api.catalog.index(), reply(request, node_list(api, wanted))};
-                }};
-    co_return co_await read(api, request, wanted, std::move(query));
+    return read_list(api, request, Listed::nodes);
 }
 
 coord::Task<Response> get_services(Api& api, const Request& request) {
-    auto selection = parse_selection(api, request, Filtered::catalog_service);
-    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
-    const auto& wanted = std::get<Selection>(selection);
-    Query query{std::string(asks_for_instances(wanted) ? all_key : services_key),
-                [&api, &request, &wanted] {
-                    return Answer{api.catalog.index(), reply(request, service_names(api, wanted))};
-                }};
-    co_return co_await read(api, request, wanted, std::move(query));
+    return read_list(api, request, Listed::service_names);
 }
 
 coord::Task<Response> get_catalog_service(Api& api, const Request& request) {
-    if (request.parameter.empty()) co_return plain(400, "Missing service name");
-    auto selection = parse_selection(api, request, Filtered::catalog_service);
-    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
-    const auto& wanted = std::get<Selection>(selection);
-    Query query{service_key(request.parameter), [&api, &request, &wanted] {
-                    return list_instances(api, request, wanted, ListForm::catalog);
-                }};
-    co_return co_await read(api, request, wanted, std::move(query));
+    return read_list(api, request, Listed::catalog_services);
 }
 
 coord::Task<Response> get_node(Api& api, const Request& request) {

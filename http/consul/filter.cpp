@@ -179,6 +179,12 @@ bool evaluate(const Expression& expression, const json::object& object) {
     return next == nullptr ? holds(expression, nullptr) : holds_at(expression, *next, 1);
 }
 
+bool has_regex_in(const Expression& expression) {
+    return expression.regex.has_value() ||
+           std::ranges::any_of(expression.parts,
+                               [](const auto& part) { return has_regex_in(*part); });
+}
+
 struct Token {
     enum class Kind { word, quoted, sign, end };
     Kind kind = Kind::end;
@@ -484,6 +490,8 @@ bool Filter::matches(const json::object& object) const {
     spent_ += Clock::now() - start;
     return is_match;
 }
+
+bool Filter::has_regex() const { return root_ != nullptr && has_regex_in(*root_); }
 
 bool Filter::is_over() const { return spent_ > time_max; }
 

@@ -40,6 +40,7 @@ public:
     void start() const { spent_ = {}; }
     [[nodiscard]] bool is_over() const;
     [[nodiscard]] bool empty() const { return root_ == nullptr; }
+    [[nodiscard]] bool has_regex() const;  // Matching one object may take long then.
 
 private:
     using Clock = std::chrono::steady_clock;

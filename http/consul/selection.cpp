@@ -1,10 +1,6 @@
 #include "http/consul/selection.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
-#include "http/server/catalog_view.hpp"
-#include "http/server/json.hpp"
-
-#include <boost/json.hpp>
 
 namespace http {
 
@@ -16,59 +12,23 @@ bool Selection::has_node_meta(const agent::catalog::NodeView* node) const {
     });
 }
 
-std::vector<const agent::catalog::InstanceView*>
-Selection::of(const agent::catalog::ServiceView& view) const {
-    auto selected = all_of(view);
-    if (principal)
-        std::erase_if(selected, [this](const auto* instance) {
-            const auto& record = instance->record;
-            return principal->is_hidden(record.service(), record.node());
-        });
-    return selected;
+bool Selection::asks_for(const agent::catalog::InstanceView& instance) const {
+    std::vector<agent::catalog::Choice> alone{{&instance}};  // The question ignores the others.
+    agent::catalog::select(alone, question);
+    return agent::catalog::is_in(alone.front().rule) && has_node_meta(instance.node.get());
 }
 
 std::vector<const agent::catalog::InstanceView*>
-Selection::all_of(const agent::catalog::ServiceView& view) const {
+Selection::of(const agent::catalog::ServiceView& view) const {
     std::vector<const agent::catalog::InstanceView*> selected;
-    selected.reserve(view.instances.size());
-    for (const auto& choice : agent::catalog::select(view, question)) {
-        if (!agent::catalog::is_in(choice.rule) || !has_node_meta(choice.instance->node.get()))
-            continue;
-        selected.push_back(choice.instance);
-    }
+    for (const auto& instance : view.instances)
+        if (asks_for(instance) && !hides(instance)) selected.push_back(&instance);
     if (!read.near.empty()) {
         std::stable_partition(selected.begin(), selected.end(), [&](const auto* instance) {
             return agent::catalog::is_same_name(instance->record.node(), read.near);
         });
     }
     return selected;
-}
-
-Answer list_instances(Api& api, const Request& request, const Selection& wanted, ListForm form) {
-    using agent::rights::Resource;
-    const auto index = api.catalog.service_index(request.parameter);
-    const auto view = api.catalog.find_service(request.parameter);
-    if (!view) return {index, reply(request, json::array())};
-    // Callers share a list only if nothing in it is hidden from any of them. A view of several
-    // spellings is made anew for each request, so its lists are never shared.
-    const bool sees_all = !wanted.hides(Resource::service, view->name) &&
-                          (!wanted.principal || wanted.principal->sees_all(Resource::node));
-    auto name = sees_all ? name_of_query(request, {}) : std::string();
-    auto list = api.lists.find(view, name);
-    if (!list) {
-        auto instances = wanted.of(*view);
-        if (!wanted.filter.empty())
-            std::erase_if(instances, [&](const auto* instance) {
-                return !wanted.filter.matches(encode_instance(*instance, form));
-            });
-        if (wanted.filter.is_over()) name.clear();
-        list = api.lists.make(view, form, instances, name);
-    }
-    if (request.has("pretty")) return {index, reply(request, json::parse(list->body))};
-    Answer answer{index, {}, list->hash};
-    answer.response.content_type = "application/json";
-    answer.response.shared = {list, &list->body};
-    return answer;
 }
 
 Response refuse_filter() {

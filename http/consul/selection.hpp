@@ -2,7 +2,7 @@
 // Which instances, nodes and checks a read asks for: tag, passing, node-meta, near and filter.
 //
 // Fed by:  the query parameters of catalog and health reads.
-// Read by: catalog, health.
+// Read by: catalog, health, lists.
 // Thread:  any; a Selection is a value.
 // Holds:   instances keep the catalog's order (node name, then service id) unless `near` is given,
 //          because clients pair catalog/service and health/service by position.
@@ -11,7 +11,6 @@
 #include "http/consul/filter.hpp"
 #include "http/server/api.hpp"
 #include "http/server/gate.hpp"
-#include "http/server/list_cache.hpp"
 #include "http/server/read.hpp"
 
 #include <string>
@@ -31,20 +30,20 @@ struct Selection {
         return principal && principal->is_hidden(resource, name);
     }
 
+    [[nodiscard]] bool hides(const agent::catalog::InstanceView& instance) const {
+        return principal && principal->is_hidden(instance.record.service(), instance.record.node());
+    }
+
+    // Whether it has the tags, the health and the node's meta. The filter is not applied.
+    [[nodiscard]] bool asks_for(const agent::catalog::InstanceView& instance) const;
     [[nodiscard]] bool has_node_meta(const agent::catalog::NodeView* node) const;
     // Returns the selected instances, except those whose host or service is hidden from the caller.
     [[nodiscard]] std::vector<const agent::catalog::InstanceView*>
     of(const agent::catalog::ServiceView& view) const;
-    // Includes the hidden ones, for responses that show neither host nor service.
-    [[nodiscard]] std::vector<const agent::catalog::InstanceView*>
-    all_of(const agent::catalog::ServiceView&) const;
 };
 
 // Answers a read of the selection; refuses it if its filter takes too long.
 coord::Task<Response> read(Api& api, const Request& request, const Selection& wanted, Query query);
-
-// The selected instances of the service that the request names.
-Answer list_instances(Api& api, const Request& request, const Selection& wanted, ListForm form);
 
 // The reply if the filter is_over().
 Response refuse_filter();

@@ -111,7 +111,10 @@ coord::Task<Response> reply_with_drains(Api& api, const Request& request, json::
                 (*fields)["MayDrain"] = may_all || may_drain(api, *who, row, own);
         }
     }
-    co_return reply(request, list);
+    auto response = reply(request, list);
+    // The caller's agent reads it, although it has passed on the browser's Accept-Encoding.
+    response.may_compress = !is_passed(request);
+    co_return response;
 }
 
 coord::Task<Response> pass_with_drains(Api& api, const Request& request) {

@@ -3,7 +3,6 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/status/journal/journal.hpp"
-#include "http/page/gzip.hpp"
 #include "http/page/listing.hpp"
 #include "http/roster/journal.hpp"
 #include "http/server/api.hpp"
@@ -17,7 +16,6 @@ namespace {
 namespace journal = agent::journal;
 
 constexpr std::size_t changes_max = 2000;
-constexpr std::size_t compressed_bytes_max = 1U << 20U;  // More would block other requests.
 
 // Without the fields that repeat others, and those that compress badly.
 json::object encode_briefly(const journal::Entry& entry) {
@@ -70,12 +68,7 @@ coord::Task<Response> get_changes(StatusApi& api, const Request& request) {
     out["KnownFromMs"] =
         std::max(from_ms, found->is_cut ? found->entries.front().time_ms : found->since_ms);
     out["Entries"] = std::move(entries);
-    auto response = reply(request, out);
-    if (response.body.size() <= compressed_bytes_max && accepts_gzip(request)) {
-        response.body = gzip(response.body);
-        response.header.emplace_back("Content-Encoding", "gzip");
-    }
-    co_return response;
+    co_return reply(request, out);
 }
 
 }  // namespace http::page

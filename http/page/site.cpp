@@ -2,7 +2,6 @@
 
 #include "http/consul/status.hpp"
 #include "http/page/assets.hpp"
-#include "http/page/gzip.hpp"
 #include "http/page/listing.hpp"
 #include "http/server/api.hpp"
 #include "http/server/gate.hpp"
@@ -24,13 +23,15 @@ std::string type_of(std::string_view name) {
     return name.ends_with(".js") ? "text/javascript; charset=utf-8" : "image/svg+xml";
 }
 
-const std::string& compressed(const Asset& asset) {
+// The pieces last, so each is compressed once.
+std::shared_ptr<const Body> body_of(const Asset& asset) {
     static const auto all = [] {
-        std::map<std::string_view, std::string> made;
-        for (const auto& one : assets()) made.emplace(one.name, gzip(one.bytes));
+        std::map<std::string_view, Body> made;
+        for (const auto& one : assets()) made.emplace(one.name, one.bytes);
         return made;
     }();
-    return all.at(asset.name);
+    const auto& body = all.at(asset.name);
+    return std::make_shared<const Body>(body.pieces(), body.hash());
 }
 
 // The address is relative, so that it also works behind a proxy that adds a prefix.
@@ -47,7 +48,6 @@ Response serve(const Asset& asset, const Request& request) {
     response.header = {{"Cross-Origin-Resource-Policy", "same-origin"},
                        {"X-Content-Type-Options", "nosniff"},
                        {"Cache-Control", "no-cache"},  // An upgrade replaces all files at once.
-                       {"Vary", "Accept-Encoding"},
                        {"ETag", tag}};
     if (asset.name.ends_with(".html") || asset.name.ends_with(".svg"))  // Both are documents.
         response.header.insert(response.header.end(),
@@ -55,14 +55,10 @@ Response serve(const Asset& asset, const Request& request) {
                                 {"Cross-Origin-Opener-Policy", "same-origin"},
                                 {"Referrer-Policy", "no-referrer"},
                                 {"X-Frame-Options", "DENY"}});
-    if (request.find_header("If-None-Match") == tag) {
+    if (request.find_header("If-None-Match") == tag)
         response.status = 304;
-    } else if (accepts_gzip(request)) {
-        response.header.emplace_back("Content-Encoding", "gzip");
-        response.body = compressed(asset);
-    } else {
-        response.body = asset.bytes;
-    }
+    else
+        response.shared = body_of(asset);
     return response;
 }
 

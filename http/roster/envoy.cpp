@@ -6,6 +6,7 @@
 #include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
+#include "http/server/list_cache.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/asio/post.hpp>
@@ -84,11 +85,6 @@ json::array encode_localities(const std::vector<agent::sinks::DesiredInstance>& 
     return out;
 }
 
-agent::sinks::DesiredService find_cluster(const Api& api, const std::string& cluster) {
-    const auto view = api.catalog.find_service(cluster);
-    return view ? agent::sinks::desire(*view, {}) : agent::sinks::DesiredService{};
-}
-
 json::object encode_assignment(const std::string& cluster,
                                const agent::sinks::DesiredService& service) {
     return {{"@type", assignment_type},
@@ -114,6 +110,50 @@ void tell_sinks(const SinkApi& api, Tell tell) {
                       [&sinks = api.parts.polling_sinks, tell = std::move(tell)] { tell(sinks); });
 }
 
+// The reply for one cluster, without its opening brace and its version.
+class EnvoyEndpoints : public ListQuery {
+public:
+    EnvoyEndpoints(const SinkApi& api, std::string cluster)
+        : api_(api), cluster_(std::move(cluster)) {}
+
+    [[nodiscard]] Scope find_scope() const override {
+        const auto service = api_.catalog.find_state(cluster_);
+        // The version of a missing service is the catalog's index.
+        const bool is_missing = service.spellings.empty();
+        return {"envoy " + std::to_string(cluster_.size()) + " " + cluster_ + service.spellings,
+                is_missing ? api_.catalog.version() : service.changed_at,
+                api_.catalog.service_index(cluster_)};
+    }
+
+    [[nodiscard]] Recipe make_recipe() const override {
+        constexpr std::size_t quick_instances_max = 50;
+        const auto view = api_.catalog.find_service(cluster_);
+        Recipe recipe;
+        recipe.is_slow = view && view->instances.size() > quick_instances_max;
+        recipe.finish = [view, cluster = cluster_, index = api_.catalog.service_index(cluster_)](
+                            List& list) {
+            const auto service =
+                view ? agent::sinks::desire(*view, {}) : agent::sinks::DesiredService{};
+            list.extra =
+                std::make_shared<const agent::sinks::SinkAnswer>(sink_answer(index, service));
+            list.body = std::make_shared<const Body>(
+                "\"resources\":[" + json::serialize(encode_assignment(cluster, service)) + "]}");
+            list.own_bytes = 2 * list.body->size();
+        };
+        return recipe;
+    }
+
+    void on_result(const List& list) const override {
+        const auto newest = std::static_pointer_cast<const agent::sinks::SinkAnswer>(list.extra);
+        tell_sinks(api_,
+                   [cluster = cluster_, newest](auto& sinks) { sinks.changed(cluster, *newest); });
+    }
+
+private:
+    const SinkApi& api_;
+    std::string cluster_;
+};
+
 }  // namespace
 
 coord::Task<Response> post_envoy_endpoints(SinkApi& api, const Request& request) {
@@ -129,17 +169,9 @@ coord::Task<Response> post_envoy_endpoints(SinkApi& api, const Request& request)
     const agent::sinks::PollingSink sink{"envoy " + question->envoy + " " + question->cluster,
                                          question->cluster};
     tell_sinks(api, [=, version = question->version](auto& sinks) { sinks.asked(sink, version); });
-    Query query{service_key(question->cluster), [&api, &asked, &question] {
-                    const auto& cluster = question->cluster;
-                    const auto index = api.catalog.service_index(cluster);
-                    const auto service = find_cluster(api, cluster);
-                    tell_sinks(api, [cluster, newest = sink_answer(index, service)](auto& sinks) {
-                        sinks.changed(cluster, newest);
-                    });
-                    json::object body;
-                    body["resources"] = json::array{encode_assignment(cluster, service)};
-                    return Answer{index, reply(asked, body)};
-                }};
+    const auto endpoints = std::make_shared<const EnvoyEndpoints>(api, question->cluster);
+    Query query{service_key(question->cluster)};
+    query.fetch = [&lists = api.lists, endpoints] { return lists.fetch(endpoints); };
     ReadOptions options;
     options.index = question->version;
     options.wait = hold_max;
@@ -155,8 +187,9 @@ coord::Task<Response> post_envoy_endpoints(SinkApi& api, const Request& request)
         co_return unchanged;
     }
     tell_sinks(api, [=](auto& sinks) { sinks.answered(sink, std::stoull(version)); });
-    response.body = "{\"version_info\":\"" + version + "\"," + response.text().substr(1);
-    response.shared.reset();
+    auto pieces = response.shared->pieces();
+    pieces.insert(pieces.begin(), make_piece("{\"version_info\":\"" + version + "\","));
+    response.shared = std::make_shared<const Body>(std::move(pieces), 0);
     co_return response;
 }
 

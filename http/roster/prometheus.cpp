@@ -6,6 +6,8 @@
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
+#include "http/server/list_cache.hpp"
+#include "http/server/read.hpp"
 
 #include <boost/json.hpp>
 
@@ -42,22 +44,56 @@ json::object encode_target(const agent::catalog::InstanceView& instance) {
     return {{"targets", json::array{text(format(endpoint))}}, {"labels", std::move(labels)}};
 }
 
+class PrometheusTargets : public ListQuery {
+public:
+    PrometheusTargets(const CatalogView& catalog, const Request& request)
+        : catalog_(catalog), name_(name_of_query(request, {})), is_pretty_(request.has("pretty")) {
+        for (const auto& name : request.all("service")) services_.insert(agent::fold_case(name));
+        const auto& who = *request.principal;
+        using agent::rights::Resource;
+        if (who.sees_all(Resource::service) && who.sees_all(Resource::node)) return;
+        who_ = request.principal;
+        name_.append(" for ").append(name_rights(who));
+    }
+
+    [[nodiscard]] Scope find_scope() const override {
+        return {name_, catalog_.changed_at(all_key), catalog_.index()};
+    }
+
+    [[nodiscard]] Recipe make_recipe() const override {
+        Recipe recipe;
+        if (services_.empty()) recipe.services = catalog_.views();
+        for (const auto& name : services_)
+            for (const auto& service : agent::catalog::spellings(catalog_.services(), name))
+                recipe.services.push_back(service.view);
+        recipe.write = [who = who_,
+                        is_pretty = is_pretty_](const ListItem& item, auto, std::string& out) {
+            const auto& record = item.instance->record;
+            if (record.port() != 0 && !(who && who->is_hidden(record.service(), record.node())))
+                write_element(out, encode_target(*item.instance), is_pretty);
+        };
+        recipe.finish = [who = who_, is_pretty = is_pretty_](List& list) {
+            if (who) list.extra = who->from;
+            join_array(list, is_pretty);
+        };
+        return recipe;
+    }
+
+private:
+    const CatalogView& catalog_;
+    std::string name_;
+    bool is_pretty_;
+    std::set<std::string, agent::catalog::AnyCaseOrder> services_;  // empty: all
+    Who who_;                                                       // null: sees everything
+};
+
 }  // namespace
 
 coord::Task<Response> get_prometheus_targets(Api& api, const Request& request) {
     if (!api.catalog.synced()) co_return plain(503, "This agent has not read the catalog yet");
-    const auto names = request.all("service");
-    const std::set<std::string, agent::catalog::AnyCaseOrder> wanted(names.begin(), names.end());
-    json::array targets;
-    for (const auto& [name, service] : api.catalog.services()) {
-        if (!wanted.empty() && !wanted.contains(agent::catalog::AnyCase{name})) continue;
-        for (const auto& instance : service.view->instances) {
-            const auto& record = instance.record;
-            if (record.port() != 0 && !request.principal->is_hidden(name, record.node()))
-                targets.emplace_back(encode_target(instance));
-        }
-    }
-    co_return reply(request, targets);
+    auto answer =
+        co_await api.lists.fetch(std::make_shared<const PrometheusTargets>(api.catalog, request));
+    co_return std::move(answer.response);
 }
 
 }  // namespace http

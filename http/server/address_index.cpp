@@ -2,6 +2,8 @@
 
 #include <boost/asio/ip/address_v6.hpp>
 
+#include <set>
+
 namespace http {
 namespace {
 
@@ -15,17 +17,15 @@ std::string usual_spelling(std::string_view address) {
     return wrong ? std::string(address) : v6.to_string();
 }
 
-std::set<std::string> own_addresses(const agent::catalog::ServiceView* service) {
+std::set<std::string> own_addresses(const agent::catalog::InstanceView* instance) {
     std::set<std::string> all;
-    if (service == nullptr) return all;
-    for (const auto& instance : service->instances) {
-        const auto add = [&](std::string_view address) {
-            if (!address.empty() && (!instance.node || instance.node->record.address != address))
-                all.insert(usual_spelling(address));
-        };
-        add(instance.address());
-        for (const auto& address : agent::catalog::lan_addresses(instance)) add(address);
-    }
+    if (instance == nullptr) return all;
+    const auto add = [&](std::string_view address) {
+        if (!address.empty() && (!instance->node || instance->node->record.address != address))
+            all.insert(usual_spelling(address));
+    };
+    add(instance->address());
+    for (const auto& address : agent::catalog::lan_addresses(*instance)) add(address);
     return all;
 }
 
@@ -44,24 +44,27 @@ void AddressIndex::apply(const agent::catalog::Change<agent::catalog::NodeView>&
     for (const auto& address : node_addresses(before.get()))
         nodes_.erase({address, before->record.name});
     for (const auto& address : node_addresses(after.get()))
-        nodes_.emplace(address, after->record.name);
+        nodes_[{address, after->record.name}] = 1;
 }
 
 void AddressIndex::apply(const agent::catalog::Change<agent::catalog::ServiceView>& change) {
-    const auto& name = change.either().name;
-    auto added = own_addresses(change.after.get());
-    for (const auto& address : own_addresses(change.before.get()))
-        if (added.erase(address) == 0) services_.erase({address, name});
-    for (const auto& address : added) services_.emplace(address, name);
+    for (const auto& [before, after] : agent::catalog::changed_instances(change)) {
+        const auto& name = change.either().name;
+        for (const auto& address : own_addresses(after)) ++services_[{address, name}];
+        for (const auto& address : own_addresses(before)) {
+            const auto owner = services_.find({address, name});
+            if (owner != services_.end() && --owner->second == 0) services_.erase(owner);
+        }
+    }
 }
 
 std::vector<std::string> AddressIndex::find(const Owners& owners, std::string_view address) {
     const auto spelled = usual_spelling(address);
     std::vector<std::string> names;
     for (auto at = owners.lower_bound({spelled, {}});
-         at != owners.end() && at->first == spelled && names.size() < owners_max;
+         at != owners.end() && at->first.first == spelled && names.size() < owners_max;
          ++at)
-        names.push_back(at->second);
+        names.push_back(at->first.second);
     return names;
 }
 

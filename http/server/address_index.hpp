@@ -8,7 +8,7 @@
 
 #include "agent/discovery/catalog/views.hpp"
 
-#include <set>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,7 +26,8 @@ public:
     [[nodiscard]] std::vector<std::string> find_services(std::string_view address) const;
 
 private:
-    using Owners = std::set<std::pair<std::string, std::string>>;  // address and name
+    // By address and name: how many instances of the service have it; 1 for a node.
+    using Owners = std::map<std::pair<std::string, std::string>, std::size_t>;
 
     static std::vector<std::string> find(const Owners& owners, std::string_view address);
 

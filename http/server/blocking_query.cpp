@@ -3,15 +3,19 @@
 #include "coord/base/awaited.hpp"
 #include "http/server/catalog_view.hpp"
 
+#include <algorithm>
+#include <utility>
+
 namespace http {
 namespace {
 
 constexpr std::size_t history_max = 20'000;  // per generation
 constexpr std::string_view kv_prefix_word = "kvs ";
 
-std::uint64_t fingerprint(const Answer& settled) {
-    const auto status = static_cast<std::uint64_t>(settled.response.status);
-    return settled.hash.value_or(0) ^ (status * 0x9e3779b97f4a7c15U);
+std::uint64_t fingerprint(const Response& response) {
+    const auto hash =
+        response.shared ? response.shared->hash() : std::hash<std::string_view>{}(response.body);
+    return hash ^ (static_cast<std::uint64_t>(response.status) * 0x9e3779b97f4a7c15U);
 }
 
 }  // namespace
@@ -35,27 +39,41 @@ struct BlockingQueries::Parked {
 // Keeps a parked query registered under its key for as long as its coroutine lives.
 class BlockingQueries::Place {
 public:
-    Place(BlockingQueries& queries, Parked& parked) : queries_(queries), parked_(parked) {
-        queries_.parked_[key()].insert(&parked_);
+    Place(BlockingQueries& queries, Parked& parked)
+        : queries_(queries),
+          parked_(parked),
+          groups_(queries.parked_[key()]),
+          group_(groups_.try_emplace({parked.parking.name, parked.parking.rights}).first) {
+        if (!group()) group_->second = std::make_shared<Group>();
+        group()->parked.insert(&parked_);
         queries_.waiting_.add(1);
         if (key().starts_with(kv_prefix_word)) ++queries_.kv_prefixes_;
     }
     ~Place() {
-        const auto entry = queries_.parked_.find(key());
-        entry->second.erase(&parked_);
-        if (entry->second.empty()) queries_.parked_.erase(entry);
+        group()->parked.erase(&parked_);
+        if (group()->parked.empty()) groups_.erase(group_);
+        if (groups_.empty()) queries_.parked_.erase(key());
         queries_.waiting_.add(-1);
         if (key().starts_with(kv_prefix_word)) --queries_.kv_prefixes_;
     }
     Place(const Place&) = delete;
     Place& operator=(const Place&) = delete;
 
+    [[nodiscard]] const std::shared_ptr<Group>& group() const { return group_->second; }
+
 private:
     [[nodiscard]] const std::string& key() const { return parked_.parking.query.key; }
 
     BlockingQueries& queries_;
     Parked& parked_;
+    Groups& groups_;
+    Groups::iterator group_;
 };
+
+const BlockingQueries::Parking* BlockingQueries::Group::find_waiting() const {
+    const auto waiting = std::ranges::find(parked, false, &Parked::over);
+    return waiting == parked.end() ? nullptr : &(*waiting)->parking;
+}
 
 BlockingQueries::BlockingQueries(boost::asio::io_context& io, std::size_t waiting_max)
     : io_(io), waiting_max_(waiting_max), random_(std::random_device{}()) {}
@@ -73,8 +91,7 @@ BlockingQueries::Seen* BlockingQueries::find_seen(const std::string& name) {
 
 std::uint64_t
 BlockingQueries::settle(const std::string& name, Answer& answer, std::uint64_t newest) {
-    if (!answer.hash) answer.hash = std::hash<std::string_view>{}(answer.response.text());
-    const auto print = fingerprint(answer);
+    const auto print = fingerprint(answer.response);
     auto* seen = find_seen(name);
     if (seen == nullptr) {
         recent_[name] = {print, answer.index};
@@ -89,7 +106,10 @@ BlockingQueries::settle(const std::string& name, Answer& answer, std::uint64_t n
 
 std::size_t BlockingQueries::waiting_for(const std::string& key) const {
     const auto entry = parked_.find(key);
-    return entry == parked_.end() ? 0 : entry->second.size();
+    if (entry == parked_.end()) return 0;
+    std::size_t count = 0;
+    for (const auto& [name, group] : entry->second) count += group->parked.size();
+    return count;
 }
 
 std::chrono::milliseconds BlockingQueries::jittered(std::chrono::milliseconds wait) {
@@ -100,6 +120,7 @@ std::chrono::milliseconds BlockingQueries::jittered(std::chrono::milliseconds wa
 coord::Task<std::shared_ptr<const Answer>> BlockingQueries::park(Parking parking) {
     Parked parked(io_, std::move(parking));
     const Place place(*this, parked);
+    if (const auto newest = parked.parking.behind) look_again(place.group(), *newest, {});
     if (parked.parking.on_hangup) {
         parked.parking.on_hangup([&parked] { parked.changed.give_up(); });
     }
@@ -129,59 +150,91 @@ BlockingQueries::park_until_touched(std::string key,
     co_return open;
 }
 
-void BlockingQueries::look_again(Parked& parked, std::uint64_t newest, Memo& memo) {
-    if (parked.over) return;
-    auto& [name, query, print, patience, on_hangup] = parked.parking;
-    std::shared_ptr<const Answer> changed;
-    if (query.evaluate) {
-        auto& answer = memo.answers[name];
-        if (!answer && std::chrono::steady_clock::now() >= memo.until) return parked.end(nullptr);
-        if (!answer) {
-            auto fresh = std::make_shared<Answer>(query.evaluate());
-            fresh->index = std::max(fresh->index, newest);
-            settle(name, *fresh, newest);
-            answer = std::move(fresh);
-        }
-        if (fingerprint(*answer) == print) {
-            spared_.add();
-            return;
-        }
-        changed = answer;
+void BlockingQueries::deliver(Group& group, Answer answer, std::uint64_t newest) {
+    if (group.parked.empty()) return;
+    answer.response.share();
+    answer.index = std::max(answer.index, newest);
+    const auto print = settle((*group.parked.begin())->parking.name, answer, newest);
+    const auto changed = std::make_shared<const Answer>(std::move(answer));
+    for (auto* parked : group.parked) {
+        if (parked->over) continue;
+        const bool is_same = parked->parking.fingerprint == print;
+        (is_same ? spared_ : woken_).add();
+        if (!is_same) parked->end(changed);
     }
-    woken_.add();
-    parked.end(std::move(changed));
 }
 
-void BlockingQueries::touch(const std::string& key, std::uint64_t newest, Memo& memo) {
+// Changes during a fetch lead to one more, however many they are.
+coord::Task<void> BlockingQueries::fetch_again(std::shared_ptr<Group> group) {
+    while (group->touched_at && group->find_waiting() != nullptr) {
+        const auto newest = *std::exchange(group->touched_at, std::nullopt);
+        const auto fetch = group->find_waiting()->query.fetch;
+        const auto restores = restores_;
+        try {
+            auto answer = co_await fetch();
+            deliver(*group, std::move(answer), restores == restores_ ? newest : 0);
+        } catch (const std::exception&) {  // Each request tries again, and reports its failure.
+            for (auto* parked : group->parked) parked->end(nullptr);
+        }
+    }
+    group->is_fetching = false;
+}
+
+void BlockingQueries::look_again(const std::shared_ptr<Group>& group,
+                                 std::uint64_t newest,
+                                 TimePoint until) {
+    const auto* waiting = group->find_waiting();
+    if (waiting == nullptr) return;
+    if (waiting->query.fetch) {
+        group->touched_at = newest;
+        if (!std::exchange(group->is_fetching, true))
+            coord::spawn(io_, "blocking query", fetch_again(group));
+        return;
+    }
+    const auto& evaluate = waiting->query.evaluate;
+    if (evaluate && std::chrono::steady_clock::now() < until)
+        return deliver(*group, evaluate(), newest);
+    for (auto* parked : group->parked) {
+        if (parked->over) continue;
+        if (!evaluate) woken_.add();
+        parked->end(nullptr);
+    }
+}
+
+void BlockingQueries::touch(const std::string& key, std::uint64_t newest, TimePoint until) {
     const auto entry = parked_.find(key);
     if (entry == parked_.end()) return;
-    for (auto* parked : entry->second) look_again(*parked, newest, memo);
+    for (const auto& [name, group] : entry->second) look_again(group, newest, until);
 }
 
 void BlockingQueries::touch(const std::vector<std::string>& keys, std::uint64_t newest) {
-    Memo memo;
-    for (const auto& key : keys) touch(key, newest, memo);
+    const auto until = std::chrono::steady_clock::now() + evaluation_max;
+    for (const auto& key : keys) touch(key, newest, until);
 }
 
 void BlockingQueries::touch_kv(const std::vector<std::string>& keys, std::uint64_t newest) {
-    Memo memo;
+    const auto until = std::chrono::steady_clock::now() + evaluation_max;
     std::unordered_set<std::string> prefixes;
     for (const auto& key : keys) {
-        touch(kv_key(key), newest, memo);
+        touch(kv_key(key), newest, until);
         if (kv_prefixes_ == 0) continue;
         for (std::size_t i = 0; i <= key.size(); ++i) {
             auto prefix = kv_prefix_key(std::string_view(key).substr(0, i));
             if (parked_.contains(prefix)) prefixes.insert(std::move(prefix));
         }
     }
-    for (const auto& prefix : prefixes) touch(prefix, newest, memo);
+    for (const auto& prefix : prefixes) touch(prefix, newest, until);
 }
 
 void BlockingQueries::wake_all() {
     recent_.clear();
     older_.clear();
-    for (auto& [key, waiting] : parked_) {
-        for (auto* parked : waiting) parked->end(nullptr);
+    ++restores_;
+    for (const auto& [key, groups] : parked_) {
+        for (const auto& [name, group] : groups) {
+            group->touched_at.reset();
+            for (auto* parked : group->parked) parked->end(nullptr);
+        }
     }
 }
 

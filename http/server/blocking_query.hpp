@@ -20,6 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <random>
@@ -33,13 +34,15 @@ namespace http {
 struct Answer {
     std::uint64_t index = 1;  // newest zxid that touched the scope of the query
     Response response;
-    std::optional<std::uint64_t> hash = {};  // of its text; settle() adds it if it is missing
+    bool is_behind = false;  // its scope has changed again while it was made
 };
 
 struct Query {
     std::string key;  // what it waits for: one of the keys in catalog_view.hpp
     // Computes the current result. Runs on the http thread, again each time the key is touched.
-    std::function<Answer()> evaluate;
+    std::function<Answer()> evaluate = {};
+    // Instead of `evaluate`, for a result that may take long. It may outlive the request.
+    std::function<coord::Task<Answer>()> fetch = {};
 };
 
 class BlockingQueries {
@@ -60,6 +63,9 @@ public:
         std::uint64_t fingerprint = 0;  // of the result that the client already has
         std::chrono::milliseconds patience{};
         std::function<void(std::function<void()>)> on_hangup;
+        const void* rights = nullptr;  // Queries of one name share results only under the same.
+        // If the client's result is behind: the newest index. It is then fetched again at once.
+        std::optional<std::uint64_t> behind = {};
     };
     // Returns the changed result; null if time ran out or the client hung up.
     coord::Task<std::shared_ptr<const Answer>> park(Parking parking);
@@ -88,22 +94,29 @@ private:
         std::uint64_t fingerprint = 0;
         std::uint64_t index = 0;
     };
-    // The results that one publication has evaluated so far, and its deadline.
-    struct Memo {
-        std::unordered_map<std::string, std::shared_ptr<const Answer>> answers;
-        std::chrono::steady_clock::time_point until =
-            std::chrono::steady_clock::now() + evaluation_max;
-    };
-    using History = std::unordered_map<std::string, Seen>;
+    // Equal queries, which are evaluated once.
+    struct Group {
+        std::unordered_set<Parked*> parked;
+        bool is_fetching = false;
+        std::optional<std::uint64_t> touched_at;  // the newest index, if a fetch is still to come
 
-    void touch(const std::string& key, std::uint64_t newest, Memo& memo);
-    void look_again(Parked& parked, std::uint64_t newest, Memo& memo);
+        [[nodiscard]] const Parking* find_waiting() const;  // null: all have their answer
+    };
+    using Groups = std::map<std::pair<std::string, const void*>, std::shared_ptr<Group>>;
+    using History = std::unordered_map<std::string, Seen>;
+    using TimePoint = std::chrono::steady_clock::time_point;
+
+    void touch(const std::string& key, std::uint64_t newest, TimePoint until);
+    void look_again(const std::shared_ptr<Group>& group, std::uint64_t newest, TimePoint until);
+    coord::Task<void> fetch_again(std::shared_ptr<Group> group);
+    void deliver(Group& group, Answer answer, std::uint64_t newest);
     Seen* find_seen(const std::string& name);
 
     boost::asio::io_context& io_;
     std::size_t waiting_max_;
-    std::unordered_map<std::string, std::unordered_set<Parked*>> parked_;
-    std::size_t kv_prefixes_ = 0;  // queries parked on a key prefix
+    std::unordered_map<std::string, Groups> parked_;  // by key
+    std::size_t kv_prefixes_ = 0;                     // queries parked on a key prefix
+    std::uint64_t restores_ = 0;  // An index from before one must not be used after it.
     // Two generations, so that forgetting is cheap: a result that is asked for again moves to
     // recent_.
     History recent_;

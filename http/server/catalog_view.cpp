@@ -2,54 +2,53 @@
 
 #include "http/server/address_index.hpp"
 
-#include <set>
+#include <algorithm>
 
 namespace http {
 namespace {
 
 constexpr std::size_t server_nodes_max = 100;
 
-std::vector<std::string> tags_of(const agent::catalog::ServiceView& view) {
-    std::set<std::string_view> tags;
-    for (const auto& instance : view.instances) {
-        for (const auto tag : instance.record.tags()) tags.insert(tag);
-    }
-    return {tags.begin(), tags.end()};
+std::size_t status_of(const agent::catalog::InstanceView& instance) {
+    if (instance.hold != agent::catalog::Hold::none) return 5;
+    if (instance.draining) return 4;
+    return instance.maintenance ? 3 : static_cast<std::size_t>(instance.health);
 }
 
-StatusCounts count_statuses(const agent::catalog::ServiceView& view) {
-    StatusCounts counts{};
-    for (const auto& instance : view.instances) {
-        const auto health = static_cast<std::size_t>(instance.health);
-        const bool is_held = instance.hold != agent::catalog::Hold::none;
-        ++counts.at(is_held ? 5 : instance.draining ? 4 : instance.maintenance ? 3 : health);
+using TagUses = std::map<std::string_view, std::ptrdiff_t>;
+
+// Adds `more` to the uses of the service's tags. Returns whether a tag has come or gone.
+bool count_tags(CatalogView::Service& service, TagUses more) {
+    bool has_unused = false;
+    std::erase_if(more, [&](const auto& tag) {
+        const auto known = std::ranges::lower_bound(service.tags, tag.first, std::less<>());
+        if (known == service.tags.end() || *known != tag.first) return false;
+        auto& uses = service.tag_uses[static_cast<std::size_t>(known - service.tags.begin())];
+        uses += tag.second;
+        has_unused = has_unused || uses == 0;
+        return true;
+    });
+    if (more.empty() && !has_unused) return false;
+    auto old_tags = std::exchange(service.tags, {});
+    const auto old_uses = std::exchange(service.tag_uses, {});
+    const auto add = [&](std::string tag, std::ptrdiff_t uses) {
+        if (uses == 0) return;
+        service.tags.push_back(std::move(tag));
+        service.tag_uses.push_back(uses);
+    };
+    auto next = more.begin();
+    for (std::size_t old = 0; old < old_tags.size(); ++old) {
+        for (; next != more.end() && next->first < old_tags[old]; ++next)
+            add(std::string(next->first), next->second);
+        add(std::move(old_tags[old]), old_uses[old]);
     }
-    return counts;
+    for (; next != more.end(); ++next) add(std::string(next->first), next->second);
+    return true;
 }
 
-bool is_same(const agent::catalog::InstanceView& a, const agent::catalog::InstanceView& b) {
+bool is_same_on_node(const agent::catalog::InstanceView& a, const agent::catalog::InstanceView& b) {
     return a.modify_index == b.modify_index && a.node == b.node && a.health == b.health &&
            a.maintenance == b.maintenance && a.draining == b.draining;
-}
-
-// Touches the nodes whose instances were added, removed or changed. Both lists have the same order.
-void touch_nodes(const agent::catalog::Instances& before,
-                 const agent::catalog::Instances& after,
-                 Touched& touched) {
-    auto old = before.begin();
-    auto now = after.begin();
-    while (old != before.end() || now != after.end()) {
-        const bool gone = now == after.end() || (old != before.end() && in_order(*old, *now));
-        const bool came = !gone && (old == before.end() || in_order(*now, *old));
-        if (gone || came || !is_same(*old, *now)) {
-            auto key = node_key(gone ? old->record.node() : now->record.node());
-            if (touched.keys.empty() || touched.keys.back() != key) {
-                touched.keys.push_back(std::move(key));
-            }
-        }
-        if (!came) ++old;
-        if (!gone) ++now;
-    }
 }
 
 }  // namespace
@@ -61,22 +60,40 @@ std::string kv_prefix_key(std::string_view prefix) { return "kvs " + std::string
 
 void CatalogView::apply(const agent::catalog::Change<agent::catalog::ServiceView>& change,
                         Touched& touched) {
-    static const agent::catalog::Instances none;
-    const auto& [before, after] = change;
-    const auto& had = before ? before->instances : none;
-    const auto& has = after ? after->instances : none;
-    const auto& name = (after ? after : before)->name;
-    auto tags = after ? tags_of(*after) : std::vector<std::string>();
-    const auto known = services_.find(name);
-    const bool same_tags = known == services_.end() ? tags.empty() : known->second.tags == tags;
-    if (had.empty() != has.empty() || !same_tags) touched.keys.emplace_back(services_key);
-    touch_nodes(had, has, touched);
-    if (addresses_) addresses_->apply(change);
+    const auto& name = change.either().name;
+    auto& service = services_[name];
+    const auto before = std::exchange(service.view, change.after);
+    service.changed_at = version_;
+    TagUses tags;
+    for (const auto& instance :
+         agent::catalog::changed_instances(before.get(), change.after.get())) {
+        if (instance.before != nullptr) {
+            --service.counts.at(status_of(*instance.before));
+            for (const auto tag : instance.before->record.tags()) --tags[tag];
+        }
+        if (instance.after != nullptr) {
+            ++service.counts.at(status_of(*instance.after));
+            for (const auto tag : instance.after->record.tags()) ++tags[tag];
+        }
+        if (instance.before != nullptr && instance.after != nullptr &&
+            is_same_on_node(*instance.before, *instance.after))
+            continue;
+        auto key = node_key(instance.either().record.node());
+        if (touched.keys.empty() || touched.keys.back() != key)
+            touched.keys.push_back(std::move(key));
+    }
+    const bool was_listed = !agent::catalog::instances_of(before.get()).empty();
+    const bool is_listed = !agent::catalog::instances_of(change.after.get()).empty();
+    // catalog/services has the servers' service if the catalog does not.
+    const bool is_servers_news =
+        (!before || !change.after) && agent::catalog::is_same_name(name, agent::servers_service);
+    if (count_tags(service, std::move(tags)) || was_listed != is_listed || is_servers_news)
+        touched.keys.emplace_back(services_key);
+    if (addresses_)
+        addresses_->apply(
+            agent::catalog::Change<agent::catalog::ServiceView>{before, change.after});
     touched.keys.push_back(service_key(name));
-    if (after)
-        services_.insert_or_assign(name, Service{after, std::move(tags), count_statuses(*after)});
-    else
-        services_.erase(name);
+    if (!change.after) services_.erase(name);
 }
 
 Touched CatalogView::apply(const agent::catalog::Publication& publication, TimePoint now) {
@@ -84,6 +101,8 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     const auto index = std::max<std::uint64_t>(1, static_cast<std::uint64_t>(publication.index));
     touched.restored = index < index_;
     index_ = index;
+    ++version_;
+    if (touched.restored) restored_at_ = version_;
     const bool is_news = synced_ != publication.synced || connected_ != publication.connected;
     const bool is_first = connected_at_ == TimePoint{};
     if (is_first || (connected_ && synced_)) lost_at_ = now;
@@ -111,7 +130,30 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     if (is_news || !touched.keys.empty()) touched.keys.emplace_back(overview_key);
     std::sort(touched.keys.begin(), touched.keys.end());
     touched.keys.erase(std::unique(touched.keys.begin(), touched.keys.end()), touched.keys.end());
+    for (auto& [key, version] : changed_at_)
+        if (std::ranges::binary_search(touched.keys, key, std::less<>())) version = version_;
     return touched;
+}
+
+std::uint64_t CatalogView::changed_at(std::string_view key) const { return changed_at_.at(key); }
+
+CatalogView::ServiceState CatalogView::find_state(std::string_view service) const {
+    ServiceState state;
+    const auto [first, last] = services_.equal_range(agent::catalog::AnyCase{service});
+    for (auto at = first; at != last; ++at) {
+        const auto& [name, one] = *at;
+        state.spellings.append(" ").append(std::to_string(name.size())).append(" ").append(name);
+        state.changed_at = std::max(state.changed_at, one.changed_at);
+        state.index = std::max(state.index, static_cast<std::uint64_t>(one.view->index));
+    }
+    return state;
+}
+
+std::vector<std::shared_ptr<const agent::catalog::ServiceView>> CatalogView::views() const {
+    std::vector<std::shared_ptr<const agent::catalog::ServiceView>> all;
+    all.reserve(services_.size());
+    for (const auto& [name, service] : services_) all.push_back(service.view);
+    return all;
 }
 
 const AddressIndex& CatalogView::addresses() {
@@ -151,9 +193,8 @@ CatalogView::find_node(std::string_view name) const {
 }
 
 std::uint64_t CatalogView::service_index(std::string_view service) const {
-    const auto view = find_service(service);
-    if (!view) return index_;
-    return std::max<std::uint64_t>(1, static_cast<std::uint64_t>(view->index));
+    const auto state = find_state(service);
+    return state.spellings.empty() ? index_ : state.index;
 }
 
 }  // namespace http

@@ -5,7 +5,8 @@
 // Read by: the handlers. BlockingQueries is told which keys were touched.
 // Thread:  http. The views themselves are immutable and shared.
 // Holds:   the index is never 0 and never decreases, unless the ensemble was restored. apply()
-//          reports that, and every waiting query is answered.
+//          reports that, and every waiting query is answered. It works only for the changed
+//          instances.
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -53,6 +54,14 @@ public:
         std::shared_ptr<const agent::catalog::ServiceView> view;
         std::vector<std::string> tags;  // of all instances, sorted, each once
         StatusCounts counts{};
+        std::vector<std::ptrdiff_t> tag_uses = {};  // as `tags`
+        std::uint64_t changed_at = 0;               // see version()
+    };
+    // Of a service with all its spellings.
+    struct ServiceState {
+        std::string spellings;  // equal only for the same ones; empty: there is no such service
+        std::uint64_t changed_at = 0;
+        std::uint64_t index = 1;
     };
     using Services = agent::catalog::ByAnyCase<Service>;
     using Nodes = agent::catalog::ByAnyCase<std::shared_ptr<const agent::catalog::NodeView>>;
@@ -80,6 +89,14 @@ public:
     [[nodiscard]] std::uint64_t index() const { return index_; }
     // The index of one service; that of the catalog if there is no such service.
     [[nodiscard]] std::uint64_t service_index(std::string_view service) const;
+    // Counts the publications. Unlike the index, it grows with every change.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
+    // The version that last touched services_key, nodes_key or all_key.
+    [[nodiscard]] std::uint64_t changed_at(std::string_view key) const;
+    [[nodiscard]] std::uint64_t restored_at() const { return restored_at_; }
+    [[nodiscard]] ServiceState find_state(std::string_view service) const;
+    // Of all services, in their order.
+    [[nodiscard]] std::vector<std::shared_ptr<const agent::catalog::ServiceView>> views() const;
     [[nodiscard]] bool synced() const { return synced_; }
     [[nodiscard]] bool connected() const { return connected_; }
     // How long the ensemble has been unreachable; zero while it is connected.
@@ -96,6 +113,10 @@ private:
     std::shared_ptr<const agent::catalog::NameList> directory_;
     std::shared_ptr<AddressIndex> addresses_;
     std::uint64_t index_ = 1;
+    std::uint64_t version_ = 0;
+    std::uint64_t restored_at_ = 0;
+    std::map<std::string_view, std::uint64_t> changed_at_{
+        {services_key, 0}, {nodes_key, 0}, {all_key, 0}};
     bool synced_ = false;
     bool connected_ = false;
     TimePoint connected_at_;  // when it was last connected

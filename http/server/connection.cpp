@@ -2,12 +2,14 @@
 
 #include "http/server/gate.hpp"
 
+#include <boost/asio/post.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http.hpp>
-#include <boost/beast/http/span_body.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <sys/socket.h>
 #include <system_error>
 
@@ -17,6 +19,8 @@ namespace {
 namespace beast_http = boost::beast::http;
 using boost::system::error_code;
 
+constexpr std::size_t first_read_bytes = 512;
+constexpr std::size_t quick_send_bytes_max = std::size_t{32} << 10U;
 constexpr std::size_t linger_bytes_max = std::size_t{8} << 20U;
 constexpr std::chrono::milliseconds linger_time{1000};
 
@@ -34,7 +38,128 @@ Response too_crowded() {
                  "try again later");
 }
 
+// Parses straight into a Request.
+class RequestParser : public beast_http::basic_parser<true> {
+public:
+    explicit RequestParser(Request& request) : request_(request) {}
+
+    std::optional<Target> target;  // empty: malformed
+
+private:
+    using Text = boost::beast::string_view;
+
+    void
+    on_request_impl(beast_http::verb, Text method, Text raw, int version, error_code&) override {
+        request_.method = std_view(method);
+        request_.version = static_cast<unsigned>(version);
+        target = http::parse_target(std_view(raw));
+    }
+    void on_field_impl(beast_http::field, Text name, Text value, error_code&) override {
+        if (request_.header.empty()) request_.header.reserve(4);
+        request_.header.emplace_back(std_view(name), std_view(value));
+    }
+    void on_body_init_impl(const boost::optional<std::uint64_t>& size, error_code&) override {
+        request_.body.reserve(size.value_or(0));
+    }
+    std::size_t on_body_impl(Text part, error_code&) override {
+        request_.body += std_view(part);
+        return part.size();
+    }
+    std::size_t on_chunk_body_impl(std::uint64_t, Text part, error_code& failed) override {
+        return on_body_impl(part, failed);
+    }
+    void on_response_impl(int, Text, int, error_code&) override {}
+    void on_header_impl(error_code&) override {}
+    void on_chunk_header_impl(std::uint64_t, Text, error_code&) override {}
+    void on_finish_impl(error_code&) override {}
+
+    Request& request_;
+};
+
+// Returns the status line and the fields, without those about the body's length. Of several fields
+// with one name, the last counts.
+std::string write_head(const Response& response, const Fields& configured, bool is_old) {
+    std::string head;
+    head.reserve(400);
+    const auto reason = beast_http::obsolete_reason(
+        beast_http::int_to_status(static_cast<unsigned>(response.status)));
+    head.append(is_old ? "HTTP/1.0 " : "HTTP/1.1 ").append(std::to_string(response.status));
+    head.append(" ").append(std_view(reason)).append("\r\n");
+    const auto has = [](std::span<const Fields::value_type> fields, std::string_view name) {
+        return std::ranges::any_of(fields, [name](const auto& field) {
+            return field.first.size() == name.size() && equal_ignoring_case(field.first, name);
+        });
+    };
+    const auto add = [&](std::string_view name, std::string_view value) {
+        head.append(name).append(": ").append(value).append("\r\n");
+    };
+    if (!response.content_type.empty() && !has(configured, "Content-Type"))
+        add("Content-Type", response.content_type);
+    for (const auto& [name, value] : configured)
+        if (!has(response.header, name)) add(name, value);
+    std::span later(response.header);
+    for (const auto& [name, value] : response.header) {
+        later = later.subspan(1);
+        if (!has(later, name)) add(name, value);
+    }
+    add("Vary", "Accept-Encoding");
+    if (response.pieces) add("X-Accel-Buffering", "no");  // nginx would hold pieces back.
+    return head;
+}
+
 }  // namespace
+
+// The bytes of a reply that are not sent yet. It may be used on any one thread.
+class Connection::Outgoing {
+public:
+    Outgoing(int socket, std::string_view head, std::span<const std::string_view> body)
+        : socket_(socket), first_(head), rest_(body), left_(head.size()) {
+        for (const auto text : body) left_ += text.size();
+    }
+
+    // Sends a part. Returns true if that was all, or the socket takes no more now.
+    bool step() {
+        constexpr std::size_t step_bytes = std::size_t{1} << 20U;
+        std::array<::iovec, 256> parts;
+        std::size_t count = 0;
+        std::size_t bytes = 0;
+        for (; count <= rest_.size() && count < parts.size() && bytes < step_bytes; ++count) {
+            const auto text =
+                (count == 0 ? first_ : rest_[count - 1]).substr(0, step_bytes - bytes);
+            parts.at(count) = {const_cast<char*>(text.data()),  // NOLINT(*-const-cast): only read
+                               text.size()};
+            bytes += text.size();
+        }
+        ::msghdr message{};
+        message.msg_iov = parts.data();
+        message.msg_iovlen = count;
+        const auto sent = ::sendmsg(socket_, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (sent < 0) {
+            has_failed_ = errno != EAGAIN && errno != EINTR;
+            return true;
+        }
+        skip(static_cast<std::size_t>(sent));
+        return left_ == 0 || static_cast<std::size_t>(sent) < bytes;
+    }
+    [[nodiscard]] std::size_t left() const { return left_; }
+    [[nodiscard]] bool has_failed() const { return has_failed_; }
+
+private:
+    void skip(std::size_t bytes) {
+        left_ -= bytes;
+        while (bytes >= first_.size() && !rest_.empty()) {
+            bytes -= std::exchange(first_, rest_.front()).size();
+            rest_ = rest_.subspan(1);
+        }
+        first_.remove_prefix(bytes);
+    }
+
+    int socket_;
+    std::string_view first_;
+    std::span<const std::string_view> rest_;
+    std::size_t left_;
+    bool has_failed_ = false;
+};
 
 // A request in progress, and the state that its reply needs.
 struct Connection::Exchange {
@@ -107,28 +232,36 @@ coord::Task<void> Connection::switch_protocols(Response response) {
 }
 
 coord::Task<bool> Connection::read_request(Exchange& exchange) {
-    beast_http::request_parser<beast_http::string_body> parser;
+    auto& request = exchange.request;
+    RequestParser parser(request);
     parser.header_limit(static_cast<std::uint32_t>(options_.limits.header_bytes_max));
     parser.body_limit(options_.body_bytes_max);
     auto& buffer = exchange.buffer;
     buffer.max_size(std::max(buffer.size(), ClientMemory::small_bytes));
     if (buffer.size() == 0) {
         allow(options_.limits.idle);
-        const auto [idle] = co_await socket_.async_wait(Socket::wait_read, coord::use_tuple);
+        const auto [idle, size] =
+            co_await socket_.async_read_some(buffer.prepare(first_read_bytes), coord::use_tuple);
         if (idle) co_return false;
+        buffer.commit(size);
+    } else {  // Other connections have their turn between pipelined requests.
+        co_await boost::asio::post(socket_.get_executor(), boost::asio::use_awaitable);
     }
     allow(options_.limits.request);
-    auto [bad_header, header_size] =
-        co_await beast_http::async_read_header(socket_, buffer, parser, coord::use_tuple);
+    error_code bad_header;
+    buffer.consume(parser.put(buffer.data(), bad_header));  // Most requests are whole by now.
+    if (bad_header == beast_http::error::need_more)
+        std::tie(bad_header, std::ignore) =
+            co_await beast_http::async_read_header(socket_, buffer, parser, coord::use_tuple);
     const auto buffer_bytes_max = 2 * options_.limits.header_bytes_max;
     if (bad_header == beast_http::error::buffer_overflow) {  // Few headers are this large.
         exchange.header_held = hold(&buffer, buffer_bytes_max);
         if (!exchange.header_held) co_return co_await refuse_crowded(exchange);
         buffer.max_size(buffer_bytes_max);
-        std::tie(bad_header, header_size) =
+        std::tie(bad_header, std::ignore) =
             co_await beast_http::async_read_header(socket_, buffer, parser, coord::use_tuple);
     }
-    exchange.version = parser.get().version();
+    exchange.version = request.version;
     if (bad_header) co_return co_await refuse_unreadable(exchange, bad_header);
     const auto body_bytes =
         parser.chunked() ? options_.body_bytes_max : parser.content_length().value_or(0);
@@ -138,33 +271,25 @@ coord::Task<bool> Connection::read_request(Exchange& exchange) {
         buffer.max_size(buffer_bytes_max);
         buffer.reserve(std::min(body_bytes, options_.limits.header_bytes_max));  // for fewer reads
     }
-    if (boost::beast::iequals(parser.get()[beast_http::field::expect], "100-continue")) {
+    if (equal_ignoring_case(request.find_header("Expect"), "100-continue")) {
         constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
         co_await boost::asio::async_write(socket_, boost::asio::buffer(go_on), coord::use_tuple);
     }
-    const auto [bad_body, body_size] =
-        co_await beast_http::async_read(socket_, buffer, parser, coord::use_tuple);
-    if (bad_body) co_return co_await refuse_unreadable(exchange, bad_body);
-
-    auto message = parser.release();
-    exchange.keep_alive = message.keep_alive();
-    exchange.head = message.method() == beast_http::verb::head;
-    auto& request = exchange.request;
-    request.method = std_view(message.method_string());
-    request.version = exchange.version;
-    request.is_local = is_local_;
-    for (const auto& field : message) {
-        request.header.emplace_back(std_view(field.name_string()), std_view(field.value()));
+    if (!parser.is_done()) {
+        const auto [bad_body, body_size] =
+            co_await beast_http::async_read(socket_, buffer, parser, coord::use_tuple);
+        if (bad_body) co_return co_await refuse_unreadable(exchange, bad_body);
     }
-    request.body = std::move(message.body());
-    auto target = parse_target(std_view(message.target()));
-    if (!target) {
+    exchange.keep_alive = parser.keep_alive();
+    exchange.head = request.method == "HEAD";
+    request.is_local = is_local_;
+    if (!parser.target) {
         counters_.bad_requests.add();
         exchange.keep_alive = false;
         co_await write(exchange, plain(400, "Bad Request: the target is not a valid URL"));
         co_return false;
     }
-    request.target = std::move(*target);
+    request.target = std::move(*parser.target);
     co_return true;
 }
 
@@ -205,47 +330,37 @@ coord::Task<bool> Connection::refuse_unreadable(Exchange& exchange, error_code w
 }
 
 coord::Task<bool> Connection::write(const Exchange& exchange, Response response) {
-    const std::uint64_t size = response.stream ? response.stream->bytes : response.text().size();
+    const std::uint64_t size = response.stream ? response.stream->bytes : response.size();
     if (exchange.head) drop_text(response);
     using Text = ClientMemory::Text;
     const bool is_read = exchange.request.method == "GET";
-    const auto held = hold(response.text().data(),
-                           response.text().capacity(),
-                           is_read ? Text::refusable : Text::write_reply);
+    const auto kind = is_read ? Text::refusable : Text::write_reply;
+    const auto held = response.shared ? hold(response.shared.get(), response.size(), kind)
+                                      : hold(response.body.data(), response.body.capacity(), kind);
     if (!held) {
         // The write is already done. Close without a reply, as if the connection had broken.
         if (!is_read) co_return false;
         drop_text(response);
         co_return co_await write(exchange, too_crowded());
     }
-    const auto& text = response.text();
-    using Body = beast_http::span_body<const char>;
-    beast_http::response<Body> message;
-    message.result(static_cast<unsigned>(response.status));
-    message.version(exchange.version < 11 ? 10 : 11);
-    const bool is_chunked = response.pieces && exchange.version >= 11;
+    const bool is_old = exchange.version < 11;
+    const bool is_chunked = response.pieces && !is_old;
     const bool keep_alive =
         exchange.keep_alive && !response.close && (is_chunked || !response.pieces);
-    message.keep_alive(keep_alive);
-    if (!response.content_type.empty()) {
-        message.set(beast_http::field::content_type, response.content_type);
-    }
-    for (const auto& [name, value] : options_.response_headers) message.set(name, value);
-    for (const auto& [name, value] : response.header) message.set(name, value);
-    if (response.pieces) message.set("X-Accel-Buffering", "no");  // nginx would hold pieces back.
-    if (is_chunked)
-        message.chunked(true);
-    else if (!response.pieces)
-        message.content_length(size);
-    message.body() = {text.data(), text.size()};
+    auto head = write_head(response, options_.response_headers, is_old);
+    if (keep_alive == is_old)
+        head += is_old ? "Connection: keep-alive\r\n" : "Connection: close\r\n";
+    if (is_chunked) head += "Transfer-Encoding: chunked\r\n";
+    if (!response.pieces) head.append("Content-Length: ").append(std::to_string(size)) += "\r\n";
+    head += "\r\n";
 
-    allow(options_.limits.reply);
-    beast_http::response_serializer<Body> serializer(message);
-    const auto [failed, written] =
-        exchange.head || response.stream || response.pieces
-            ? co_await beast_http::async_write_header(socket_, serializer, coord::use_tuple)
-            : co_await beast_http::async_write(socket_, serializer, coord::use_tuple);
-    bool all_sent = !failed;
+    const std::string_view body = response.body;
+    Outgoing outgoing(socket_.native_handle(),
+                      head,
+                      response.shared ? response.shared->texts() : std::span(&body, 1));
+    if (outgoing.left() <= quick_send_bytes_max) outgoing.step();
+    bool all_sent = outgoing.left() == 0;
+    if (!all_sent) all_sent = co_await send(outgoing);
     if (all_sent && !exchange.head && response.stream) all_sent = co_await write(*response.stream);
     if (all_sent && !exchange.head && response.pieces)
         all_sent = co_await write(response.pieces, is_chunked);
@@ -253,6 +368,21 @@ coord::Task<bool> Connection::write(const Exchange& exchange, Response response)
     if (!all_sent) co_return false;
     if (!keep_alive) co_await linger();
     co_return keep_alive;
+}
+
+coord::Task<bool> Connection::send(Outgoing& outgoing) {
+    allow(options_.limits.reply);
+    const Workers::Step step = [&outgoing] { return outgoing.step(); };
+    while (socket_.is_open()) {
+        is_lent_ = true;
+        co_await options_.workers->run(step);
+        is_lent_ = false;
+        if (outgoing.left() == 0) co_return true;
+        if (outgoing.has_failed()) break;
+        const auto [failed] = co_await socket_.async_wait(Socket::wait_write, coord::use_tuple);
+        if (failed) break;
+    }
+    co_return false;
 }
 
 // The time limit applies to each piece.
@@ -330,7 +460,10 @@ void Connection::watch_hangup(std::function<void()> gone) {
 
 void Connection::close() {
     error_code ignored;
-    socket_.close(ignored);
+    if (is_lent_)  // Another file must not get the descriptor now. The send fails, and closes it.
+        socket_.shutdown(Socket::shutdown_both, ignored);
+    else
+        socket_.close(ignored);
 }
 
 void Connection::close_if_late(Clock::time_point now) {

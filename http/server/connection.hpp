@@ -3,7 +3,7 @@
 //
 // Fed by:  a listening socket of Server; the client's bytes.
 // Read by: Server, which closes connections past their deadline.
-// Thread:  http.
+// Thread:  http. The Workers send large bodies; the socket stays open until they are done.
 // Holds:   one request at a time; pipelined requests wait in the socket. A header above
 //          header_bytes_max gets 431, a body above body_bytes_max 413, malformed HTTP 400. Each
 //          ends the connection. So does 429 for a request without room in ClientMemory.
@@ -14,6 +14,7 @@
 #include "http/server/client_memory.hpp"
 #include "http/server/message.hpp"
 #include "http/server/options.hpp"
+#include "http/server/workers.hpp"
 
 #include <boost/asio/generic/stream_protocol.hpp>
 
@@ -53,6 +54,7 @@ struct ConnectionOptions {
     std::size_t body_bytes_max = 0;
     Fields response_headers;  // added to every reply
     std::function<coord::Task<Response>(Request&)> answer;
+    Workers* workers = nullptr;
 };
 
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -74,6 +76,7 @@ public:
 
 private:
     struct Exchange;
+    class Outgoing;
 
     coord::Task<bool> read_request(Exchange& exchange);
     coord::Task<bool> refuse_unreadable(Exchange& exchange, boost::system::error_code why);
@@ -84,6 +87,7 @@ private:
     coord::Task<bool> write(const Stream& stream);
     coord::Task<bool> write(const Pieces& pieces, bool is_chunked);
     coord::Task<bool> write(const Exchange& exchange, Response response);
+    coord::Task<bool> send(Outgoing& outgoing);
     coord::Task<void> switch_protocols(Response response);
     coord::Task<void> linger();
     void allow(std::chrono::milliseconds time) { deadline_ = Clock::now() + time; }
@@ -96,6 +100,7 @@ private:
     Clock::time_point deadline_ = Clock::time_point::max();
     std::function<void()> gone_;  // called when the client hangs up; often empty
     bool watching_ = false;
+    bool is_lent_ = false;   // a worker may be writing to the socket
     bool is_local_ = false;  // a unix socket
     std::shared_ptr<const Principal> principal_;
     std::string account_;

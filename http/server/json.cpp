@@ -173,14 +173,18 @@ ListReply::ListReply(const Request& request, std::size_t bytes)
     text_.reserve(bytes);
 }
 
-void ListReply::add(const json::value& element) {
-    if (!empty()) text_ += ',';
-    if (!is_pretty_) {
-        text_ += json::serialize(element);
+void write_element(std::string& out, const json::value& element, bool is_pretty) {
+    if (!is_pretty) {
+        out += json::serialize(element);
         return;
     }
-    start_line(text_, 1);
-    write_pretty(text_, element, 1);
+    start_line(out, 1);
+    write_pretty(out, element, 1);
+}
+
+void ListReply::add(const json::value& element) {
+    if (!empty()) text_ += ',';
+    write_element(text_, element, is_pretty_);
 }
 
 Response ListReply::finish() {

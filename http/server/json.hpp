@@ -39,6 +39,8 @@ private:
     std::string text_ = "[";
     bool is_pretty_;
 };
+// Appends an element of a list that is the whole reply, without a comma.
+void write_element(std::string& out, const json::value& element, bool is_pretty);
 // Converts any bytes to a JSON string. Invalid UTF-8 becomes U+FFFD, as in Go.
 json::string text(std::string_view from);
 

@@ -1,21 +1,21 @@
 #pragma once
-// Keeps the JSON of the instances that clients ask for, and the lists that were made of it.
+// Keeps the lists that clients ask for, and brings one up to date when it is asked for again.
 //
-// Fed by:  health/service and catalog/service, with the current view of a service.
-// Read by: the same handlers.
-// Thread:  http.
-// Holds:   an instance is written once for each change and form, at its first request. A list lasts
-//          until its service changes. Nothing is made for a service that nobody asks for. Beyond
-//          `bytes_max`, the service that was not asked for longest is forgotten.
+// Fed by:  the handlers of lists, each with a ListQuery.
+// Read by: read(), and the same handlers.
+// Thread:  http. The Workers write what takes long. The metrics may be read from any thread.
+// Holds:   a list is written once for each change, however many wait for it. It is at least as new
+//          as the request, and never older than one that was returned before. Nothing is made that
+//          nobody asks for. Beyond `bytes_max`, the list that was not asked for longest is forgotten.
 
-#include "agent/discovery/catalog/views.hpp"
+#include "coord/base/metrics.hpp"
+#include "http/server/blocking_query.hpp"
+#include "http/server/list_writer.hpp"
 
-#include <boost/json/fwd.hpp>
-
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <string>
@@ -25,56 +25,86 @@
 
 namespace http {
 
-enum class ListForm : std::uint8_t { health, catalog };
-boost::json::object encode_instance(const agent::catalog::InstanceView& instance, ListForm form);
+class CatalogView;
+class Workers;
+struct Principal;
+
+// A question for a list. It owns all that it needs: it may outlive its request.
+class ListQuery {
+public:
+    // What the question means for the catalog as it is now.
+    struct Scope {
+        std::string name;           // equal only for those who get the same list
+        std::uint64_t version = 0;  // of the CatalogView when the list's items last changed
+        std::uint64_t index = 1;
+    };
+
+    virtual ~ListQuery() = default;
+    [[nodiscard]] virtual Scope find_scope() const = 0;
+    // Names the base from which the list selects; empty: it has none.
+    [[nodiscard]] virtual std::string name_base() const { return {}; }
+    [[nodiscard]] virtual Recipe make_base_recipe() const { return {}; }
+    // ListCache sets its `base`. Its functions must not refer to this object.
+    [[nodiscard]] virtual Recipe make_recipe() const = 0;
+    // Called with each list that is returned.
+    virtual void on_result(const List&) const {}
+};
+
+// For the name of a list that omits what the caller may not see. It is equal for callers who see the
+// same, under the same rights of the agent. The list must keep `who.from` alive, as its `extra`.
+std::string name_rights(const Principal& who);
 
 class ListCache {
 public:
-    using View = std::shared_ptr<const agent::catalog::ServiceView>;
-    using Instances = std::vector<const agent::catalog::InstanceView*>;
     using TimePoint = std::chrono::steady_clock::time_point;
-    struct List {
-        std::string body;
-        std::uint64_t hash = 0;  // of the body
-    };
 
-    static constexpr std::size_t lists_max = 32;         // of one service
     static constexpr std::chrono::minutes kept_for{12};  // longer than a blocking query waits
 
-    explicit ListCache(std::size_t bytes_max = std::size_t{64} << 20U) : bytes_max_(bytes_max) {}
+    ListCache(const CatalogView& catalog,
+              Workers& workers,
+              std::size_t bytes_max = std::size_t{64} << 20U);
 
-    // Returns the list that make() has kept under this name for this very view; otherwise null.
-    std::shared_ptr<const List> find(const View& view, const std::string& name);
-    // `instances` are those of `view`. A list with an empty name is not kept.
-    std::shared_ptr<const List>
-    make(const View& view, ListForm form, const Instances& instances, const std::string& name);
-    // Call it now and then. Forgets the services that nobody has asked for during `kept_for`.
+    coord::Task<Answer> fetch(std::shared_ptr<const ListQuery> query);
+    // Call it now and then. Forgets the lists that nobody has asked for during `kept_for`.
     void forget_idle(TimePoint now);
 
-    [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    // How many instances have been written as JSON so far.
-    [[nodiscard]] std::uint64_t written() const { return written_; }
+    [[nodiscard]] std::size_t bytes() const;
+    // How many instances and nodes have been written as JSON so far.
+    [[nodiscard]] std::uint64_t written() const { return counters_->written; }
+    [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
 
 private:
-    using Texts = std::array<std::string, 2>;  // by form; empty: nobody has asked for it
-    struct Service {
-        View view;
-        std::vector<Texts> texts;  // as the instances of `view`
-        std::unordered_map<std::string, std::shared_ptr<const List>> lists;
-        std::size_t bytes = 0;
-        TimePoint asked_at;
+    struct Entry {
+        std::string name;
+        std::shared_ptr<const List> list = {};
+        std::size_t bytes = 0;  // without its sections
+        TimePoint asked_at = {};
+        bool is_kept = false;  // after its use
+
+        [[nodiscard]] bool has(std::uint64_t version) const {
+            return list && list->version >= version;
+        }
     };
+    using Use = std::shared_ptr<Entry>;  // An entry that is in use is not forgotten.
+    using Entries = std::list<Use>;
 
-    Service& use(const View& view);
-    void recount(Service& service);
-    void forget_oldest();
+    Use use(const std::string& name);
+    void release(Use entry);
+    coord::Task<void> renew(Entry& entry, const ListQuery& query, Use base, std::uint64_t index);
+    coord::Task<void> write(Entry& entry, Recipe recipe, std::uint64_t index);
+    Entries::iterator forget(Entries::iterator entry);
+    template <class Condition>
+    void forget_oldest_while(Condition condition);
 
+    const CatalogView& catalog_;
+    Workers& workers_;
     const std::size_t bytes_max_;
-    std::list<Service> services_;  // the last asked comes first
-    std::unordered_map<std::string, std::list<Service>::iterator> by_name_;
-    std::size_t bytes_ = 0;
-    std::uint64_t written_ = 0;
+    Entries entries_;  // the last asked comes last
+    std::unordered_map<std::string_view, Entries::iterator> by_name_;
+    const std::shared_ptr<ListCounters> counters_ = std::make_shared<ListCounters>();
+    std::atomic<std::size_t> entry_bytes_ = 0;
     TimePoint now_;
+    coord::MetricSet metrics_;
 };
 
 }  // namespace http

@@ -77,6 +77,11 @@ std::string_view Request::find_header(std::string_view name) const {
     return {};
 }
 
+void Response::share() {
+    if (!shared) shared = std::make_shared<const Body>(body);
+    std::string().swap(body);
+}
+
 bool equal_ignoring_case(std::string_view a, std::string_view b) {
     return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) {
         return lower(x) == lower(y);

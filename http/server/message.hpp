@@ -7,6 +7,7 @@
 // Fails:   parse_target returns nothing for a malformed target.
 
 #include "coord/base/async.hpp"
+#include "http/server/body.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -75,15 +76,18 @@ struct Response {
     std::string content_type;  // empty if there is no body
     Fields header;
     std::string body;
-    std::shared_ptr<const std::string> shared;  // instead of `body`: shared by several responses
-    std::optional<Stream> stream;               // instead of `body`
-    Pieces pieces;                              // instead of `body`
-    bool close = false;                         // close the connection after this response
-    std::function<void()> sent;                 // called once the response has been sent
+    std::shared_ptr<const Body> shared;  // instead of `body`: shared by several responses
+    std::optional<Stream> stream;        // instead of `body`
+    Pieces pieces;                       // instead of `body`
+    bool close = false;                  // close the connection after this response
+    bool may_compress = true;            // if the client asks for it
+    std::function<void()> sent;          // called once the response has been sent
     // With status 101: gets the connection's descriptor, and serves it to its end.
     std::function<coord::Task<void>(int socket)> take_over;
 
-    [[nodiscard]] const std::string& text() const { return shared ? *shared : body; }
+    [[nodiscard]] std::size_t size() const { return shared ? shared->size() : body.size(); }
+    // Turns `body` into `shared`.
+    void share();
 };
 
 // Reads a boolean as Go does: "1", "t", "true" and so on; "" is true. Empty if malformed.

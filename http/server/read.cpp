@@ -57,20 +57,27 @@ bool synced_for(const Api& api, const Query& query) {
 }
 
 // Shares the body instead of copying it: thousands of clients may wait for the same result.
-Response share(const std::shared_ptr<const Answer>& answer) {
-    const auto& from = answer->response;
+Response share(const Answer& answer) {
+    const auto& from = answer.response;
     Response response;
     response.status = from.status;
     response.content_type = from.content_type;
     response.header = from.header;
-    response.shared = {answer, &from.text()};
+    response.shared = from.shared;
     return response;
+}
+
+// What the caller may see depends on the agent's rights, which can change while it waits.
+const void* rights_of(const Request& request) {
+    const auto& who = request.principal;
+    return who && who->is_filtered() ? who->from.get() : nullptr;
 }
 
 }  // namespace
 
 std::string name_of_query(const Request& request, std::string_view view) {
     std::string name;
+    name.reserve(100);
     const auto add = [&name](std::string_view part) {
         name.append(std::to_string(part.size())).append(" ").append(part);
     };
@@ -146,6 +153,7 @@ void add_read_headers(const Api& api,
                       std::uint64_t index,
                       Response& response) {
     auto& header = response.header;
+    header.reserve(header.size() + 8);
     header.emplace_back("X-Consul-Index", std::to_string(index));
     add_contact_headers(api, response);
     header.emplace_back("X-Consul-Effective-Consistency", consistency);
@@ -165,7 +173,11 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
         co_return plain(500, "No cluster leader: this agent has not read the catalog yet");
     }
     const auto name = name_of_query(request, request.principal ? request.principal->view() : "");
-    auto answer = query.evaluate();
+    Answer answer;
+    if (query.fetch)
+        answer = co_await query.fetch();
+    else
+        answer = query.evaluate();
     const auto seen = api.queries.settle(name, answer, newest_of(api, query));
     // An index above all of ours comes from another agent, or from before a restore.
     // The same result may have an index that is ahead of the catalog's: see settle().
@@ -175,16 +187,21 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
             api.queries.refused();
             co_return plain(429, "Too many blocking queries are waiting on this agent");
         }
-        answer = {};  // Keeps a parked query small; the result is computed again later.
         const auto patience = api.queries.jittered(options.wait);
-        BlockingQueries::Parking parking{name, query, seen, patience, request.on_hangup};
+        BlockingQueries::Parking parking{
+            name, query, seen, patience, request.on_hangup, rights_of(request)};
+        if (answer.is_behind) parking.behind = newest_of(api, query);
+        answer = {};  // Keeps a parked query small; the result is computed again later.
         const auto changed = co_await api.queries.park(std::move(parking));
         if (changed && !options.consistent) {
-            answer = {changed->index, share(changed)};
+            answer = {changed->index, share(*changed)};
         } else {
             if (!co_await verified(api, options, nothing_more))
                 co_return plain(500, "No cluster leader");
-            answer = query.evaluate();
+            if (query.fetch)
+                answer = co_await query.fetch();
+            else
+                answer = query.evaluate();
             const auto now = api.queries.settle(name, answer, newest_of(api, query));
             if (now == seen) {
                 answer.index = std::max(answer.index, options.index);

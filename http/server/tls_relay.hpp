@@ -3,7 +3,7 @@
 //
 // Fed by:  Server, with clients that the core's TLS port has accepted; core_relay, with
 //          connections to the core.
-// Thread:  http.
+// Thread:  that of its io_context: one of TlsThreads for a client, http for core_relay.
 // Holds:   data waits in the sockets' buffers only. If one side stops reading, the relay stops
 //          reading from the other, so Connection's time limits also apply to the client.
 // Fails:   if either side ends or fails, both end.

@@ -17,6 +17,7 @@
 #include "http/server/kv_view.hpp"
 #include "http/server/list_cache.hpp"
 #include "http/server/proxy.hpp"
+#include "http/server/workers.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/http_parts.hpp"
 #include "tests/support/publications.hpp"
@@ -48,7 +49,8 @@ agent::catalog::Publication catalog() {
     agent::Check check;
     check.definition.id = "service:web-1";
     check.definition.ttl = std::chrono::seconds(10);
-    support::change_record(web.instances.front(), [&](auto& changed) { changed.checks = {check}; });
+    support::change_record(support::edit(web)->front(),
+                           [&](auto& changed) { changed.checks = {check}; });
     auto step = support::publication(7);
     step.nodes = {{.after = node}};
     step.services = {
@@ -159,7 +161,8 @@ private:
     http::ConsulView consul_view_;
     http::BlockingQueries queries_{*http_io_, 10};
     http::EventFeed events_;
-    http::ListCache lists_;
+    http::Workers workers_{*http_io_};
+    http::ListCache lists_{catalog_view_, workers_};
     http::AgentDoor door_{*http_io_, io_};
     http::Gate gate_{
         std::make_shared<agent::rights::Permissions>(
@@ -252,6 +255,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     const auto reply = face.answer(std::move(request));
     if (!reply) return 0;
     expect(reply->status >= 200 && reply->status < 600);
-    if (reply->content_type.starts_with("application/json")) boost::json::parse(reply->text());
+    if (reply->content_type.starts_with("application/json"))
+        boost::json::parse(reply->shared ? reply->shared->join() : reply->body);
     return 0;
 }

@@ -1,0 +1,331 @@
+#include "http/consul/lists.hpp"
+
+#include "agent/discovery/catalog/any_case.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/json.hpp"
+#include "http/server/list_cache.hpp"
+
+#include <boost/json.hpp>
+
+#include <array>
+#include <set>
+#include <utility>
+
+namespace http {
+namespace {
+
+bool is_of_one_service(Listed what) { return what <= Listed::service_checks; }
+
+Filtered filtered_in(Listed what) {
+    switch (what) {
+        case Listed::service_entries:
+        case Listed::explained_entries: return Filtered::service_entry;
+        case Listed::service_checks:
+        case Listed::checks_in_state: return Filtered::check;
+        case Listed::nodes: return Filtered::node;
+        case Listed::catalog_services:
+        case Listed::service_names: break;
+    }
+    return Filtered::catalog_service;
+}
+
+void write_whole_item(Listed what, const ListItem& item, std::string& out) {
+    if (what == Listed::service_entries) {
+        out += json::serialize(encode_service_entry(*item.instance));
+    } else if (what == Listed::catalog_services) {
+        out += json::serialize(encode_catalog_service(*item.instance));
+    } else if (what == Listed::nodes) {
+        out += json::serialize(encode_node(*item.node));
+    } else {
+        const auto checks =
+            json::serialize(item.node != nullptr ? encode_node_checks(*item.node)
+                                                 : encode_instance_checks(*item.instance));
+        out.append(checks, 1, checks.size() - 2);
+    }
+}
+
+// What one request takes of a list.
+struct ListChoice {
+    Listed what;
+    Selection wanted;
+    std::string status;  // of the checks; empty: any
+    bool is_pretty = false;
+
+    [[nodiscard]] bool takes(const ListItem& item) const {
+        if (item.instance != nullptr)
+            return wanted.asks_for(*item.instance) && !wanted.hides(*item.instance);
+        return wanted.has_node_meta(item.node) &&
+               !wanted.hides(agent::rights::Resource::node, item.node->record.name);
+    }
+
+    [[nodiscard]] bool is_near(const ListItem& item) const {
+        if (item.instance != nullptr)
+            return agent::catalog::is_same_name(item.instance->record.node(), wanted.read.near);
+        return what == Listed::nodes && item.node->record.name == wanted.read.near;
+    }
+
+    // Parsing an item's text takes a fraction of the time that encoding it does.
+    void write(const ListItem& item, std::string_view whole, std::string& out) const {
+        if (!takes(item) || wanted.filter.is_over()) return;
+        if (wanted.filter.empty() && status.empty() && !is_pretty) {
+            out += whole;
+            return;
+        }
+        std::array<unsigned char, std::size_t{16} << 10U> memory;
+        json::monotonic_resource resource(memory.data(), memory.size());
+        json::parse_options options;
+        options.allow_invalid_utf8 = true;
+        const auto parsed = json::parse("[" + std::string(whole) + "]", &resource, options);
+        const auto& elements = parsed.get_array();
+        const auto begin = out.size();
+        for (const auto& element : elements) {
+            const auto& object = element.get_object();
+            if (!status.empty() && object.at("Status").get_string() != status.c_str()) continue;
+            if (!wanted.filter.matches(object)) continue;
+            if (out.size() > begin) out += ',';
+            if (elements.size() == 1 && !is_pretty)
+                out += whole;
+            else
+                write_element(out, element, is_pretty);
+        }
+    }
+
+    // Returns false, and makes the list a refusal, if its filter has taken too long.
+    bool is_in_time(List& list) const {
+        list.extra = wanted.principal ? wanted.principal->from : nullptr;
+        if (!wanted.filter.is_over()) return true;
+        const auto refusal = refuse_filter();
+        list.sections.clear();
+        list.status = refusal.status;
+        list.body = std::make_shared<const Body>(refusal.body);
+        return false;
+    }
+
+    void finish(List& list) const {
+        if (!is_in_time(list)) return;
+        if (wanted.read.near.empty()) return join_array(list, is_pretty);
+        const auto is_first = [this](const ListItem& item) { return is_near(item); };
+        join_array(list, is_pretty, {is_first, what == Listed::checks_in_state});
+    }
+};
+
+// The object of catalog/services, member by member.
+class ServiceNames {
+public:
+    void add(std::string_view service, const auto& tags) {
+        text_.append(text_.size() > 1 ? "," : "").append(json::serialize(text(service))) += ":[";
+        for (const std::string_view tag : tags)
+            text_.append(text_.back() == '[' ? "" : ",").append(json::serialize(text(tag)));
+        text_ += ']';
+    }
+    // Adds the services of which the list has instances, each with the tags of those.
+    void add(const ListSections& sections) {
+        std::string_view service;
+        std::set<std::string_view> tags;
+        for (const auto& section : sections) {
+            for (const auto& row : section->rows) {
+                if (row.size == 0) continue;
+                const auto& record = row.item.instance->record;
+                if (!service.empty() && service != record.service())
+                    add(service, std::exchange(tags, {}));
+                service = record.service();
+                for (const auto tag : record.tags()) tags.insert(tag);
+            }
+        }
+        if (!service.empty()) add(service, tags);
+    }
+    void finish(List& list, bool is_pretty) {
+        text_ += '}';
+        if (is_pretty) text_ = pretty(json::parse(text_));
+        list.body = std::make_shared<const Body>(text_);
+        list.own_bytes = text_.size();
+    }
+
+private:
+    std::string text_ = "{";
+};
+
+class CatalogList : public ListQuery {
+public:
+    CatalogList(const Api& api, const Request& request, Listed what, Selection wanted)
+        : api_(api),
+          choice_{what, std::move(wanted), {}, request.has("pretty")},
+          name_(name_of_query(request, {})) {
+        if (is_of_one_service(what)) service_ = request.parameter;
+        if (what == Listed::checks_in_state && request.parameter != "any")
+            choice_.status = request.parameter;
+    }
+
+    [[nodiscard]] const ReadOptions& options() const { return choice_.wanted.read; }
+    [[nodiscard]] std::string key() const {
+        return service_.empty() ? std::string(catalog_key()) : service_key(service_);
+    }
+
+    [[nodiscard]] Scope find_scope() const override {
+        const auto& catalog = api_.catalog;
+        Scope scope{name_, 0, catalog.index()};
+        if (service_.empty()) {
+            scope.version = catalog.changed_at(catalog_key());
+        } else {
+            const auto service = catalog.find_state(service_);
+            if (service.spellings.empty())  // It would be one list for each mistyped name.
+                return {choice_.is_pretty ? "empty, pretty" : "empty", 0, scope.index};
+            scope = {name_ + service.spellings, service.changed_at, service.index};
+        }
+        if (!sees_all()) scope.name.append(" for ").append(name_rights(*choice_.wanted.principal));
+        return scope;
+    }
+
+    [[nodiscard]] std::string name_base() const override {
+        const auto what = choice_.what;
+        if (what == Listed::explained_entries || what == Listed::service_names) return {};
+        const auto spellings = service_.empty() ? "" : api_.catalog.find_state(service_).spellings;
+        return "base " + std::to_string(static_cast<int>(what)) + spellings;
+    }
+
+    [[nodiscard]] Recipe make_base_recipe() const override {
+        auto recipe = find_items();
+        recipe.write = [what = choice_.what](const ListItem& item, auto, std::string& out) {
+            write_whole_item(what, item, out);
+        };
+        return recipe;
+    }
+
+    [[nodiscard]] Recipe make_recipe() const override {
+        const auto choice = std::make_shared<ListChoice>(choice_);  // Its filter has its own time.
+        if (sees_all()) choice->wanted.principal.reset();
+        if (choice->what == Listed::service_names) return make_names_recipe(choice);
+        Recipe recipe;
+        recipe.write = [choice](const ListItem& item, std::string_view whole, std::string& out) {
+            choice->write(item, whole, out);
+        };
+        if (choice->what == Listed::explained_entries) recipe = make_explaining_recipe(choice);
+        recipe.finish = [choice](List& list) { choice->finish(list); };
+        recipe.is_slow = choice->wanted.filter.has_regex();
+        return recipe;
+    }
+
+private:
+    [[nodiscard]] bool asks_for_instances() const {
+        return !options().node_meta.empty() || !choice_.wanted.filter.empty();
+    }
+
+    [[nodiscard]] std::string_view catalog_key() const {
+        if (choice_.what == Listed::nodes) return nodes_key;
+        return choice_.what == Listed::service_names && !asks_for_instances() ? services_key
+                                                                              : all_key;
+    }
+
+    // Whether nothing that the list may have is hidden from the caller.
+    [[nodiscard]] bool sees_all() const {
+        using agent::rights::Resource;
+        const auto& who = choice_.wanted.principal;
+        if (!who || !who->is_filtered()) return true;
+        if (!who->sees_all(Resource::node)) return false;
+        if (service_.empty()) return who->sees_all(Resource::service);
+        const auto [first, last] =
+            api_.catalog.services().equal_range(agent::catalog::AnyCase{service_});
+        return std::none_of(first, last, [&](const auto& spelling) {
+            return who->is_hidden(Resource::service, spelling.first);
+        });
+    }
+
+    [[nodiscard]] Recipe find_items() const {
+        const auto& catalog = api_.catalog;
+        Recipe recipe;
+        if (!service_.empty()) {
+            if (auto view = catalog.find_service(service_)) recipe.services = {std::move(view)};
+            return recipe;
+        }
+        if (choice_.what != Listed::service_names)
+            for (const auto& [name, node] : catalog.nodes()) recipe.nodes.push_back(node);
+        if (choice_.what != Listed::nodes) recipe.services = catalog.views();
+        return recipe;
+    }
+
+    [[nodiscard]] Recipe make_explaining_recipe(std::shared_ptr<const ListChoice> choice) const {
+        auto recipe = find_items();
+        if (recipe.services.empty()) return recipe;
+        recipe.is_by_item = false;
+        recipe.write = [choice = std::move(choice),
+                        view = recipe.services.front(),
+                        question = api_.options.dns_question,
+                        choices = std::vector<agent::catalog::Choice>(),
+                        next =
+                            std::size_t{0}](const ListItem& item, auto, std::string& out) mutable {
+            if (next == 0) choices = agent::catalog::select(*view, question);
+            const auto& in_dns = choices.at(next++);
+            if (!choice->takes(item)) return;
+            auto entry = encode_service_entry(*item.instance);
+            if (choice->wanted.filter.matches(entry))
+                write_element(out, encode_explained(std::move(entry), in_dns), choice->is_pretty);
+        };
+        return recipe;
+    }
+
+    // Each service with the tags of its selected instances. The reply shows no hosts.
+    [[nodiscard]] Recipe make_names_recipe(const std::shared_ptr<const ListChoice>& choice) const {
+        using agent::rights::Resource;
+        const auto& wanted = choice->wanted;
+        ServiceNames names;
+        // Listed even if the core is an existing ensemble: Consul's clients expect it.
+        const auto servers = text(agent::servers_service);
+        if (!api_.catalog.find_service(agent::servers_service) &&
+            !wanted.hides(Resource::service, agent::servers_service) &&
+            wanted.filter.matches({{"ServiceName", servers}, {"ServiceTags", json::array()}}))
+            names.add(agent::servers_service, std::vector<std::string>());
+        Recipe recipe;
+        if (asks_for_instances()) {
+            recipe = find_items();
+            recipe.write = [choice](const ListItem& item, auto, std::string& out) {
+                const auto& [instance, selection] = std::tie(*item.instance, choice->wanted);
+                const auto& filter = selection.filter;
+                if (selection.hides(Resource::service, instance.record.service()) ||
+                    !selection.asks_for(instance) || filter.is_over())
+                    return;
+                if (filter.empty() || filter.matches(encode_catalog_service(instance))) out += '1';
+            };
+        } else {
+            for (const auto& [name, service] : api_.catalog.services())
+                if (!service.view->instances.empty() && !wanted.hides(Resource::service, name))
+                    names.add(name, service.tags);
+        }
+        recipe.finish = [choice, names = std::move(names)](List& list) mutable {
+            if (!choice->is_in_time(list)) return;
+            names.add(list.sections);
+            names.finish(list, choice->is_pretty);
+        };
+        recipe.is_slow = wanted.filter.has_regex() || choice->is_pretty;
+        return recipe;
+    }
+
+    const Api& api_;
+    ListChoice choice_;
+    std::string name_;
+    std::string service_;  // empty: the list is of the whole catalog
+};
+
+}  // namespace
+
+json::object encode_explained(json::object entry, const agent::catalog::Choice& choice) {
+    entry["Selection"] = json::object{{"Answered", agent::catalog::is_in(choice.rule)},
+                                      {"Rule", agent::catalog::format(choice.rule)},
+                                      {"Why", text(agent::catalog::explain(choice))},
+                                      {"SinceMs", choice.instance->since_ms},
+                                      {"UntilMs", agent::catalog::end_of(choice)}};
+    return entry;
+}
+
+coord::Task<Response> read_list(Api& api, const Request& request, Listed what) {
+    if (is_of_one_service(what) && request.parameter.empty())
+        co_return plain(400, "Missing service name");
+    auto selection = parse_selection(api, request, filtered_in(what));
+    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
+    const auto list = std::make_shared<const CatalogList>(
+        api, request, what, std::move(std::get<Selection>(selection)));
+    Query query{list->key()};
+    query.fetch = [&lists = api.lists, list] { return lists.fetch(list); };
+    co_return co_await read(api, request, list->options(), std::move(query));
+}
+
+}  // namespace http

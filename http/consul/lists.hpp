@@ -1,0 +1,34 @@
+#pragma once
+// The lists of instances, checks, nodes and services: what is in each, and who can share it.
+//
+// Fed by:  the handlers of catalog and health.
+// Read by: ListCache, which keeps the lists.
+// Thread:  http. The functions of a Recipe run on any thread, with copies of what they need.
+// Holds:   callers share a list only if they ask the same and may see the same.
+
+#include "http/consul/selection.hpp"
+
+#include <boost/json/fwd.hpp>
+
+#include <cstdint>
+
+namespace http {
+
+enum class Listed : std::uint8_t {
+    service_entries,    // health/service
+    explained_entries,  // health/service?explain
+    catalog_services,   // catalog/service
+    service_checks,     // health/checks
+    checks_in_state,    // health/state
+    nodes,              // catalog/nodes
+    service_names,      // catalog/services
+};
+
+// Answers the read. The request's parameter is the service or the state.
+coord::Task<Response> read_list(Api& api, const Request& request, Listed what);
+
+// The entry of health/service, with whether DNS answers with the instance, and why.
+boost::json::object encode_explained(boost::json::object entry,
+                                     const agent::catalog::Choice& choice);
+
+}  // namespace http
