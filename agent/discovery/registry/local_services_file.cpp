@@ -145,6 +145,7 @@ void RegistrationsFile::State::append(const std::string& lines) {
     if (path.empty()) return;
     if (added) {
         *added += lines;
+        if (failed) return;  // They would follow a gap, which load() refuses.
     } else if (failed) {
         if (std::chrono::steady_clock::now() - failed_at >= replace_again_after) replace();
         return;
@@ -199,7 +200,10 @@ coord::Task<void> RegistrationsFile::State::rewrite() {
     next.bytes += late.size();
     put_in_place(std::move(next));
     auto sync_folder = [to = path] { return sync_folder_of(to); };
-    if (!failed) failed = co_await coord::on_disk(syncer, std::move(sync_folder));
+    if (failed) co_return;
+    // A line may fail meanwhile, and that error must stay.
+    const auto error = co_await coord::on_disk(syncer, std::move(sync_folder));
+    if (error) failed = error;
 }
 
 void RegistrationsFile::State::start_syncing() {
