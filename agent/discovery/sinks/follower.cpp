@@ -103,26 +103,27 @@ coord::Task<void> Follower::ended() {
 
 void Follower::take(const catalog::Publication& publication) {
     is_connected_ = publication.connected;
-    const bool was_stale = !stale_.empty();
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (!follows(config_.services, name) || !note(name, change.after)) continue;
+        if (stale_.empty()) {
+            stale_since_ = Clock::now();
+            timer_.cancel();
+        }
         stale_.insert(name);
         stale_index_ = publication.index;
     }
-    if (!is_known_ && publication.synced && publication.connected) {
-        refresh();
-        is_known_ = true;
-        want(publication.index, Clock::now() + options_.settling);
-    } else if (is_known_ && !was_stale && !stale_.empty()) {
-        stale_since_ = Clock::now();
-        timer_.cancel();
-    }
+    if (is_known_ || !publication.synced || !publication.connected) return;
+    refresh();
+    is_known_ = true;
+    want(publication.index, Clock::now() + options_.settling);
 }
 
 // Returns whether the service's desired instances may have changed. `view` is null if the service
 // was removed.
 bool Follower::note(const std::string& name, std::shared_ptr<const catalog::ServiceView> view) {
+    // The first spelling names the service.
+    if (is_known_ && !views_.contains(name) && views_.contains(catalog::AnyCase{name})) refresh();
     const auto before = std::exchange(views_[name], view);
     if (!view) views_.erase(name);
     const auto changes = catalog::changed_instances(before.get(), view.get());
