@@ -188,7 +188,11 @@ void Journal::write() {
 
 void Journal::written(std::size_t entries, const std::string& failure) {
     const bool has_failed = !failure.empty();
-    if (!has_failed) unwritten_ -= std::min(entries, in_flight_);
+    const auto kept = std::min(entries, in_flight_);  // The others have made room meanwhile.
+    if (has_failed)
+        lost_.add(entries - kept);
+    else
+        unwritten_ -= kept;
     in_flight_ = 0;
     is_waiting_ = false;
     stopped_.set(has_failed ? 1 : 0);

@@ -169,8 +169,17 @@ TEST_F(JournalTest, has_a_limit_for_what_the_disk_refuses) {
 
     for (std::uint64_t i = 1; i <= 20; ++i) journal_->add({entry(i)});
 
+    EXPECT_TRUE(coord::run_until(io_, [&] { return metric("roster_journal_lost_total") == 12; }));
     EXPECT_EQ(found().size(), 8U);
-    EXPECT_EQ(metric("roster_journal_lost_total"), 12);
+}
+
+TEST_F(JournalTest, writes_early_rather_than_lose_entries) {
+    ASSERT_TRUE(await_found({}));
+
+    for (std::uint64_t i = 1; i <= 12; ++i) journal_->add({entry(i)});
+    restart();
+
+    EXPECT_EQ(found().size(), 12U);
 }
 
 // The earlier entries are loaded when the agent's thread runs again.
