@@ -704,6 +704,32 @@ frontend web
         self.expect_answers(first, second)
         self.assertGreater(int(self.statistic(self.name(first), "stot")), served)
 
+    def test_a_large_backend_follows_single_changes(self):
+        def put(number, port):
+            self.agent.put("/v1/agent/service/register", {"Name": "web", "ID": f"web-{number}", "Address": "127.0.0.1", "Port": port})
+
+        def expect(ports):
+            wanted = {f"web-{number}.{self.agent.node}": str(port) for number, port in ports.items()}
+            wait_until("HAProxy has them", lambda: {name: row[18] for name, row in self.rows().items() if not int(row[6]) & 1} == wanted)
+
+        first, second = (instance.port for instance in self.instances(2))
+        ports = dict.fromkeys(range(60), first)
+        for number in ports:
+            put(number, first)
+        expect(ports)
+        worker = self.worker()
+
+        for number, port in (7, None), (60, first), (7, second), (8, second), (60, None), (60, first), (9, None):
+            if port is None:
+                self.agent.put(f"/v1/agent/service/deregister/web-{number}")
+                del ports[number]
+            else:
+                put(number, port)
+                ports[number] = port
+            expect(ports)
+
+        self.assertEqual((self.worker(), self.sink()["Error"]), (worker, ""))
+
     def test_an_instance_that_registers_too_early_loses_no_request(self):
         self.agent.stop()
         self.start_agent(self.sink_table(server=""))  # With a check, HAProxy would not use the instance yet.

@@ -1,6 +1,7 @@
 #include "agent/discovery/connections/answered.hpp"
 
 #include "tests/support/publications.hpp"
+#include "tests/support/random_service.hpp"
 
 #include <gtest/gtest.h>
 
@@ -52,6 +53,33 @@ TEST(AnsweredEndpoints, an_endpoint_that_is_the_last_of_one_service_has_no_other
     answered.put("api", support::make_service("api", {{answering_host}}));
 
     EXPECT_FALSE(answered.has_others(silent, {silent}));
+}
+
+std::set<host::Endpoint> select_endpoints(const catalog::ServiceView& service,
+                                          const catalog::Question& question) {
+    std::set<host::Endpoint> all;
+    for (const auto& choice : catalog::select(service, question))
+        if (catalog::is_in(choice.rule))
+            all.emplace(boost::asio::ip::make_address(std::string(choice.instance->address())),
+                        choice.instance->record.port());
+    return all;
+}
+
+TEST(AnsweredEndpoints, follows_random_changes_as_if_it_selected_anew) {
+    const catalog::Question question{.minds_meta = true};
+    support::RandomService web(8, 75);  // It often fails open.
+    AnsweredEndpoints answered(question);
+    std::set<host::Endpoint> before;
+    for (int step = 0; step < 2000; ++step) {
+        web.change();
+        const auto gone = answered.put("web", web.view());
+
+        const auto now = select_endpoints(*web.view(), question);
+        for (const auto& endpoint : now) ASSERT_TRUE(answered.contains(endpoint)) << step;
+        std::erase_if(before, [&](const auto& endpoint) { return now.contains(endpoint); });
+        ASSERT_EQ(std::set(gone.begin(), gone.end()), std::exchange(before, now)) << step;
+    }
+    EXPECT_EQ(answered.put("web", nullptr).size(), before.size());
 }
 
 }  // namespace

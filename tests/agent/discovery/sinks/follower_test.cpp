@@ -1,6 +1,7 @@
 #include "agent/discovery/sinks/follower.hpp"
 
 #include "tests/support/publications.hpp"
+#include "tests/support/random_service.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/sink_configs.hpp"
 
@@ -236,6 +237,31 @@ TEST_F(FollowerTest, a_rendering_can_suppose_other_numbers_of_instances) {
 
     EXPECT_EQ(coord::run_task(io_, follower_->render({})).value, "1");
     EXPECT_EQ(coord::run_task(io_, follower_->render({{"web", 5}})).value, "5");
+}
+
+TEST_F(FollowerTest, the_target_gets_the_set_of_the_newest_view_after_random_changes) {
+    support::RandomService web(6, 30);
+    for (unsigned step = 0; step < 300; ++step) {
+        for (unsigned i = 0; i <= step % 3; ++i) follower_->take(web.change());
+
+        const auto wanted = agent::sinks::desire(*web.view(), follower_->config());
+        ASSERT_TRUE(until([&] {
+            return !applied_.sets.empty() && *applied_.sets.back().at(0) == wanted;
+        })) << step;
+    }
+    EXPECT_LE(applied_.sets.size(), 300U);
+}
+
+TEST_F(FollowerTest, changes_that_undo_each_other_cause_no_attempt) {
+    publish(1, "web", 1);
+    ASSERT_TRUE(until([&] { return follower_->status().live == CatalogIndex{1}; }));
+
+    publish(2, "web", 2);
+    publish(3, "web", 1);
+    io_.poll();
+
+    EXPECT_EQ(follower_->status().wanted, CatalogIndex{1});
+    EXPECT_EQ(applied_.sets.size(), 1U);
 }
 
 }  // namespace

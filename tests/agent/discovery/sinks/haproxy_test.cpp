@@ -1,5 +1,6 @@
 #include "agent/discovery/sinks/haproxy.hpp"
 
+#include "tests/support/random_service.hpp"
 #include "tests/support/sink_configs.hpp"
 
 #include <gtest/gtest.h>
@@ -259,6 +260,63 @@ TEST(Haproxy, what_an_operator_drained_there_is_ready_again) {
 
     EXPECT_EQ(compare_haproxy(set, found, "").commands,
               Lines{"set server web/a.host1 state ready"});
+}
+
+TEST(Haproxy, a_few_changes_get_the_commands_that_a_comparison_would_find) {
+    support::RandomService web(250, 10);
+    const auto desire = [&] {
+        return std::make_shared<const DesiredService>(
+            agent::sinks::desire(*web.view(), support::make_sink("edge")));
+    };
+    for (int i = 0; i < 1000; ++i) web.change();
+    agent::sinks::SettledBackend backend{desire()};
+    auto servers = agent::sinks::haproxy_servers(*backend.service, "check");
+    int advanced = 0;
+    for (int step = 0; step < 300; ++step) {
+        web.change();
+        const auto wanted = desire();
+        const auto compared = agent::sinks::compare_haproxy({wanted}, {{"web", servers}}, "check");
+        const auto commands = agent::sinks::advance(backend, wanted, "check");
+
+        for (auto& [name, server] : servers) server.admin_state = 1;
+        for (const auto& [name, server] : agent::sinks::haproxy_servers(*wanted, "check"))
+            servers[name] = server;
+        if (commands) {
+            ASSERT_EQ(*commands, compared.commands) << step;
+            ++advanced;
+        } else {
+            const auto settled =
+                agent::sinks::compare_haproxy({wanted}, {{"web", servers}}, "check");
+            backend = {wanted, settled.retired.at("web")};
+        }
+    }
+    EXPECT_GT(advanced, 200);
+}
+
+TEST(Haproxy, it_is_asked_about_small_backends_new_drains_and_scaled_weights) {
+    const auto large = agent::sinks::resize({.name = "web", .instances = {}}, 100);
+    const auto advances = [&](const DesiredService& wanted, const std::string& keywords = "") {
+        agent::sinks::SettledBackend backend{std::make_shared<const DesiredService>(large)};
+        return advance(backend, std::make_shared<const DesiredService>(wanted), keywords)
+            .has_value();
+    };
+    auto changed = large;
+    changed.instances[7].port = 81;
+    auto heavy = large;
+    heavy.instances[7].weight = 1000;
+    auto drained = large;
+    drained.drained = {{"web-8", "example"}};
+
+    EXPECT_TRUE(advances(changed));
+    EXPECT_FALSE(advances(changed, "agent-check agent-port 81"));
+    EXPECT_FALSE(advances(heavy));
+    EXPECT_FALSE(advances(drained));
+    EXPECT_FALSE(advances(agent::sinks::resize(large, 3)));
+}
+
+TEST(Haproxy, only_known_replies_count_as_success) {
+    EXPECT_TRUE(agent::sinks::are_accepted("\nNew server registered.\n\n\n"));
+    EXPECT_FALSE(agent::sinks::are_accepted("\nNew server registered.\n\nNo such server.\n"));
 }
 
 }  // namespace

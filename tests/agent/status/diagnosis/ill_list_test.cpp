@@ -1,6 +1,7 @@
 #include "agent/status/diagnosis/ill_list.hpp"
 
 #include "tests/support/catalog_step.hpp"
+#include "tests/support/random_service.hpp"
 
 #include <gtest/gtest.h>
 
@@ -32,8 +33,8 @@ const Instance ill_instance{.node = ill_host, .health = Health::critical};
 
 TEST(IllList, lists_instances_with_a_failed_check) {
     IllList list;
-    list.publish(support::changed_services(
-        {{nullptr, make_failing({ill_instance, {.node = other_host}}, "refused")}}));
+    const auto failing = make_failing({ill_instance, {.node = other_host}}, "refused");
+    list.publish(support::changed_services({{nullptr, failing}}));
 
     ASSERT_EQ(list.all().size(), 1U);
     const auto& [patient, illness] = *list.all().begin();
@@ -42,7 +43,7 @@ TEST(IllList, lists_instances_with_a_failed_check) {
     EXPECT_EQ(illness.check, "check tcp: refused");
 
     list.publish(
-        support::changed_services({{nullptr, support::make_service("web", {{.node = ill_host}})}}));
+        support::changed_services({{failing, support::make_service("web", {{.node = ill_host}})}}));
     EXPECT_TRUE(list.all().empty());
 }
 
@@ -115,6 +116,38 @@ TEST(IllList, chooses_two_other_hosts_and_spreads_the_work) {
     EXPECT_EQ(chosen.size(), 9U);
     for (const auto& [host, times] : chosen) EXPECT_GT(times, patients * 2 / 9 / 2) << host;
     EXPECT_TRUE(choose_witnesses({"web", "1", "host1"}, {"host1"}).empty());
+}
+
+TEST(IllList, follows_random_changes_as_if_it_read_all_anew) {
+    support::RandomService web(150, 50);
+    IllList list;
+    for (int step = 0; step < 600; ++step) {
+        const auto before = list.all();
+        const auto revision = list.revision();
+        list.publish(web.change());
+
+        IllList anew;
+        anew.publish(support::changed_services({{nullptr, web.view()}}));
+        ASSERT_EQ(list.all(), anew.all()) << step;
+        ASSERT_TRUE(list.all() == before || list.revision() > revision) << step;
+    }
+    EXPECT_FALSE(list.all().empty());
+}
+
+TEST(IllList, patients_beyond_the_limit_are_listed_when_others_are_well) {
+    std::vector<Instance> instances;
+    for (std::size_t i = 0; i < IllList::ill_max + 5; ++i)
+        instances.push_back({.node = support::make_node("host" + std::to_string(1000 + i), ""),
+                             .health = Health::critical});
+    const auto failing = make_failing(instances, "refused");
+    IllList list;
+    list.publish(support::changed_services({{nullptr, failing}}));
+    ASSERT_EQ(list.all().size(), IllList::ill_max);
+
+    for (std::size_t i = 0; i < IllList::ill_max; ++i) instances[i].health = Health::passing;
+    list.publish(support::changed_services({{failing, make_failing(instances, "refused")}}));
+
+    EXPECT_EQ(list.all().size(), 5U);
 }
 
 }  // namespace

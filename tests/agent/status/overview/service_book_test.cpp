@@ -162,5 +162,18 @@ TEST_F(ServiceBook, a_sink_misses_its_service_once) {
     EXPECT_EQ(state(), "forgotten");
 }
 
+TEST(NeedsReview, if_instances_come_or_expect_another_number_but_not_for_their_health) {
+    const auto node = support::make_node("host1", "10.0.0.1");
+    const auto one = support::make_service("web", {{.node = node}});
+    auto expecting = std::make_shared<catalog::ServiceView>(*one);
+    support::change_record(support::edit(*expecting)->front(),
+                           [](auto& record) { record.service.expect = 3; });
+
+    EXPECT_TRUE(needs_review({one, expecting}));
+    EXPECT_TRUE(needs_review({one, support::make_service("web", {{node}, {node}})}));
+    EXPECT_FALSE(needs_review(
+        {one, support::make_service("web", {{.node = node, .health = Health::critical}})}));
+}
+
 }  // namespace
 }  // namespace agent::overview

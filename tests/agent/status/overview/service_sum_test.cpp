@@ -1,6 +1,7 @@
 #include "agent/status/overview/service_sum.hpp"
 
 #include "tests/support/publications.hpp"
+#include "tests/support/random_service.hpp"
 
 #include <gtest/gtest.h>
 
@@ -62,6 +63,17 @@ TEST(ServiceSum, names_the_worst_instance_that_failed_first) {
     EXPECT_EQ(worst.instance, "web-3");
     EXPECT_EQ(worst.host, "host1");
     EXPECT_EQ(worst.since_ms, 5);
+}
+
+TEST(ServiceSum, counts_as_many_as_select_chooses_after_random_changes) {
+    const catalog::Question question{.worst = Health::passing, .minds_meta = true};
+    support::RandomService web(8, 70);
+    for (int step = 0; step < 1000; ++step) {
+        web.change();
+        const auto chosen = std::ranges::count_if(select(*web.view(), question),
+                                                  [](const auto& one) { return is_in(one.rule); });
+        ASSERT_EQ(sum_up(*web.view(), question).serving, static_cast<std::size_t>(chosen)) << step;
+    }
 }
 
 }  // namespace
