@@ -25,7 +25,7 @@ benchmark(simulated_hosts USES agent)
 benchmark(dns_face USES dns)
 benchmark(registration_load USES load_client agent)
 benchmark(fresh_connections USES house)
-benchmark(http_load USES house z)
+benchmark(http_load USES house PkgConfig::zlib)
 
 add_executable(udp_echo udp_echo.c)
 add_dependencies(benchmarks udp_echo)
