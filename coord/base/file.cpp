@@ -57,7 +57,8 @@ void File::write_at(std::uint64_t offset, std::string_view bytes) {
 }
 
 void File::zero(std::uint64_t from, std::uint64_t to) {
-    static const std::string zeros(std::size_t{256} << 10U, '\0');
+    // The kernel may cache each piece as one large page, which it walks for every later write.
+    static const std::string zeros(std::size_t{16} << 10U, '\0');
     while (from < to) {
         const auto piece = std::min<std::uint64_t>(zeros.size(), to - from);
         write_at(from, std::string_view(zeros).substr(0, piece));

@@ -31,7 +31,9 @@ Driver::Time now() {
     return std::chrono::duration_cast<Driver::Time>(since);
 }
 
+// The free space is checked after this time, and after this much log.
 constexpr std::chrono::milliseconds disk_space_interval{200};
+constexpr std::uint64_t disk_space_bytes = std::uint64_t{64} << 10U;
 
 struct NodeGauges {
     MetricSet metrics;
@@ -209,9 +211,11 @@ void Node::Parts::start_threads() {
         snapshots->prepare_spare(directory.log_path(), options.segment_bytes);
     };
     wakeup.emplace(io, [this] { replica.persisted(written.load(std::memory_order_acquire)); });
-    const auto on_disk = [this](std::uint64_t sequence) {
+    const auto on_disk = [this, checked_at = std::uint64_t{0}](std::uint64_t sequence) mutable {
         written.store(sequence, std::memory_order_release);
         wakeup->notify();
+        if (counters.bytes.value() < checked_at + disk_space_bytes) return;
+        checked_at = counters.bytes.value();
         if (space_monitor.check()) post([](Parts& self) { self.disk_space_changed(); });
     };
     writer.emplace(

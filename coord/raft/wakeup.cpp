@@ -1,5 +1,6 @@
 #include "coord/raft/wakeup.hpp"
 
+#include <boost/asio/buffer.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 
 #include <cassert>
@@ -17,6 +18,7 @@ namespace asio = boost::asio;
 struct Wakeup::Parts {
     asio::posix::stream_descriptor descriptor;
     std::function<void()> on_wakeup;
+    std::uint64_t times = 0;
 };
 
 namespace {
@@ -46,19 +48,16 @@ void Wakeup::notify() {
     assert(written == sizeof once);
 }
 
+// Reading resets the counter before `on_wakeup` is called, so a notification in the meantime causes
+// another call. A pending read, unlike a wait, need not register the descriptor again.
 void Wakeup::listen(const std::shared_ptr<Parts>& parts) {
-    parts->descriptor.async_wait(
-        asio::posix::stream_descriptor::wait_read,
-        [weak = std::weak_ptr(parts)](const boost::system::error_code& error) {
+    parts->descriptor.async_read_some(
+        asio::buffer(&parts->times, sizeof parts->times),
+        [weak = std::weak_ptr(parts)](const boost::system::error_code& error, std::size_t) {
             const auto self = weak.lock();
             if (error || !self || !self->descriptor.is_open()) return;
-            // Reset before calling `on_wakeup`, so that a notification in the meantime causes
-            // another call.
-            std::uint64_t times = 0;
-            const auto got = ::read(self->descriptor.native_handle(), &times, sizeof times);
-            assert(got == sizeof times || errno == EAGAIN);
             listen(self);
-            if (got == sizeof times) self->on_wakeup();
+            self->on_wakeup();
         });
 }
 
