@@ -22,6 +22,8 @@ namespace fs = std::filesystem;
 constexpr std::size_t first_segment_bytes = std::size_t{256} << 10U;
 constexpr std::size_t buffer_bytes = std::size_t{1} << 20U;
 constexpr std::size_t mark_bytes = std::size_t{64} << 10U;
+// Zeros go to the disk in pieces of this size: a sync of the log waits for all that are under way.
+constexpr std::size_t zeroed_bytes = std::size_t{512} << 10U;
 constexpr auto spare_name = "spare";
 constexpr auto unfinished_spare_name = "spare.new";
 constexpr std::string_view discarded_suffix = ".free";
@@ -58,7 +60,11 @@ std::vector<std::uint64_t> segment_numbers(const fs::path& directory) {
 File make_blank(const fs::path& path, std::size_t bytes) {
     try {
         File file(path, File::Mode::update);
-        file.zero(0, bytes);
+        for (std::size_t from = 0; from < bytes; from += zeroed_bytes) {
+            const auto to = std::min(from + zeroed_bytes, bytes);
+            file.zero(from, to);
+            file.write_back(from, to);
+        }
         file.sync();
         return file;
     } catch (...) {

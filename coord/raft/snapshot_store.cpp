@@ -7,8 +7,12 @@
 
 #include <algorithm>
 #include <cassert>
+#include <csignal>
+#include <fcntl.h>
 #include <limits>
 #include <stdexcept>
+#include <sys/stat.h>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -28,6 +32,8 @@ constexpr std::size_t kept = 2;
 // Write dirty pages back in small pieces: the log is on the same disk, and many at once would delay
 // its next sync.
 constexpr std::uint64_t written_back_bytes = std::uint64_t{512} << 10U;
+// Free them in pieces too: the disk may discard the freed blocks, and a sync waits for that.
+constexpr off_t freed_bytes = off_t{4} << 20U;
 constexpr auto unfinished_name = "unfinished";
 constexpr auto suffix = ".snapshot";
 
@@ -39,6 +45,29 @@ std::vector<fs::path> snapshots_in(const fs::path& directory) {
     }
     std::sort(found.begin(), found.end());
     return found;
+}
+
+// The kernel grants a write lease only while no other descriptor has the file open. If one is
+// opened before the lease is given back, the kernel sends a signal; SIGURG is ignored by default.
+bool is_open_only_as(int descriptor) {
+    return ::fcntl(descriptor, F_SETSIG, SIGURG) == 0 &&
+           ::fcntl(descriptor, F_SETLEASE, F_WRLCK) == 0 &&
+           ::fcntl(descriptor, F_SETLEASE, F_UNLCK) == 0;
+}
+
+// A file that has another name, or that a transfer or a backup still reads, keeps its content.
+void remove_in_pieces(const fs::path& path) {
+    const bool is_ours = !fs::is_symlink(path) && ::access(path.c_str(), R_OK | W_OK) == 0;
+    const auto file = is_ours ? File(path, File::Mode::update) : File();
+    const int descriptor = file.descriptor();
+    fs::remove(path);
+    struct stat found {};
+    if (::fstat(descriptor, &found) != 0 || found.st_size <= freed_bytes) return;
+    if (found.st_nlink > 0 || !is_open_only_as(descriptor)) return;
+    sync_directory(path.parent_path());  // A power cut must not leave a part of it under its name.
+    for (auto size = found.st_size - freed_bytes; size > 0; size -= freed_bytes) {
+        if (::ftruncate(descriptor, size) != 0 || ::fdatasync(descriptor) != 0) return;
+    }
 }
 
 std::string encode(const SnapshotMetadata& metadata) {
@@ -149,7 +178,7 @@ fs::path snapshot_path(const fs::path& directory, Index index) {
 void adopt_snapshot(const fs::path& file, const fs::path& directory, Index index) {
     rename_durably(file, snapshot_path(directory, index));
     const auto all = snapshots_in(directory);
-    for (std::size_t i = 0; i + kept < all.size(); ++i) fs::remove(all[i]);
+    for (std::size_t i = 0; i + kept < all.size(); ++i) remove_in_pieces(all[i]);
 }
 
 std::optional<SnapshotFileReader> open_newest_snapshot(const fs::path& directory) {

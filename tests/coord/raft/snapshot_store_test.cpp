@@ -71,6 +71,23 @@ TEST(SnapshotStore, the_newest_two_are_kept) {
                                               "00000000000000000010.snapshot"));
 }
 
+TEST(SnapshotStore, a_large_one_that_is_removed_stays_whole_for_its_reader_and_its_other_name) {
+    const TemporaryDirectory directory;
+    const TemporaryDirectory backups;
+    const std::string large(std::size_t{9} << 20U, 'x');
+    for (const auto index : {1U, 2U}) write_snapshot(directory.path(), index, {large});
+    SnapshotFileReader reader(snapshot_path(directory.path(), Index{1}));
+    fs::create_hard_link(snapshot_path(directory.path(), Index{2}), backups / "linked");
+
+    write_snapshot(directory.path(), 3, {large});
+    for (const auto index : {4U, 5U}) write_snapshot(directory.path(), index, {"x"});
+
+    SnapshotFileReader linked(backups / "linked");
+    EXPECT_TRUE(read_all(reader) == std::vector{large});
+    EXPECT_TRUE(read_all(linked) == std::vector{large});
+    EXPECT_EQ(std::distance(fs::directory_iterator(directory.path()), {}), 2);
+}
+
 TEST(SnapshotStore, an_unfinished_one_is_removed) {
     const TemporaryDirectory directory;
     write_snapshot(directory.path(), 1, {"x"});
