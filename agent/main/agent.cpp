@@ -124,6 +124,9 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         }
         declared_.update_checks(ids);
     });
+    registrar_.set_is_new_service([this](auto name) {
+        return follows_all() && catalog_.synced() && !catalog_.find_service(name);
+    });
     registrar_.on_ttl_reported(
         [this](const auto& id) { runner_.reported(id, registrar_.checks().at(id).status); });
     if (sockets_) sockets_->settle();

@@ -89,6 +89,7 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     // Each step makes the ensemble hold `content` at `path`; Errc::ok (no error) when it does.
     Task<Error> bring_about(const std::string& path, const std::string& content);
     Task<Error> create(const std::string& path, const std::string& content);
+    static Task<void> create_parent(std::shared_ptr<State> self, std::string path);
     Task<Error> adopt(const std::string& path, const std::string& content);
     Task<Error>
     take_over(const std::string& path, const std::string& content, const ZnodeData& found);
@@ -366,6 +367,8 @@ Task<Error> Reconciler::State::bring_about(const std::string& path, const std::s
 
 Task<Error> Reconciler::State::create(const std::string& path, const std::string& content) {
     constexpr int attempts = 5;  // A container may be reaped before it has its first child.
+    if (options.lacks_parent && options.lacks_parent(path))
+        spawn(io, "reconcile", create_parent(shared_from_this(), path));
     Error error;
     for (int i = 0; i < attempts; ++i) {
         const auto made = co_await client.create(path, content, CreateMode::ephemeral);
@@ -380,6 +383,12 @@ Task<Error> Reconciler::State::create(const std::string& path, const std::string
         if (error) co_return error;
     }
     co_return error;
+}
+
+// If this fails, so does the child's creation, which then tries again.
+Task<void> Reconciler::State::create_parent(std::shared_ptr<State> self, std::string path) {
+    const auto mode = self->options.parent_mode(path);
+    co_await ensure_parent(self->client, std::move(path), mode);
 }
 
 // The znode may exist. This session may have created it before the connection broke or the process

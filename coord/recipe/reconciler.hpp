@@ -43,6 +43,9 @@ struct ReconcilerOptions {
     // Called at each attempt while another one holds the claim, with both contents.
     std::function<void(const std::string& mine, const std::string& theirs)> on_rival = {};
     std::function<void()> on_claimed = {};  // whenever the claim is found to be ours
+    // Whether the parent of a path is probably missing. It is then created together with its
+    // child, which saves two round trips. A wrong answer does no harm.
+    std::function<bool(std::string_view path)> lacks_parent = {};
 };
 
 struct ReconcilerCounts {

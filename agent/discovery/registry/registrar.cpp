@@ -271,6 +271,10 @@ void Registrar::set_check_status(const std::string& check_id, CheckStatus status
     if (change == Change::health || change == Change::first_output) state.apply();
 }
 
+void Registrar::set_is_new_service(std::function<bool(std::string_view)> is_new) {
+    state_->is_new_service = std::move(is_new);
+}
+
 void Registrar::on_write(std::function<void(std::string_view path)> told) {
     state_->writes = std::move(told);
 }

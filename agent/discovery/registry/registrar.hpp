@@ -139,6 +139,8 @@ public:
     [[nodiscard]] std::chrono::milliseconds ttl_left(const std::string& check_id) const;
     // Called when a TTL check was reported, to restart its time to live.
     void on_ttl_reported(std::function<void(const std::string& check_id)> told);
+    // Sets a function that says whether no host has this service yet, as far as it knows.
+    void set_is_new_service(std::function<bool(std::string_view name)> is_new);
     // Called before a znode of this host is written or removed.
     void on_write(std::function<void(std::string_view path)> told);
 

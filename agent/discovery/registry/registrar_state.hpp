@@ -25,6 +25,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     void note_namesake(const std::string& mine, const std::string& theirs);
     void forget_namesake();
     std::optional<std::string> wanted(const std::string& path);
+    [[nodiscard]] bool lacks_parent(std::string_view path) const;
     void write_lines();
     void apply();
     void set_drained(const Drained& drained, const std::vector<std::string>* changed);
@@ -61,6 +62,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     bool stopped = false;
     std::function<void(const std::set<std::string>&)> checks_changed;
     std::function<void(std::string_view path)> writes;
+    std::function<bool(std::string_view name)> is_new_service;
     std::function<void(const std::string&)> registered;
     std::function<void(const std::string&)> ttl_reported;
     coord::MetricSet metrics;

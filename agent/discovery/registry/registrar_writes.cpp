@@ -1,8 +1,8 @@
 // Tested by: tests/system/main_job_test.py
 // Writes the changes of the registrations to their file and to the ensemble.
 #include "agent/discovery/registry/registrar_state.hpp"
-
 #include "coord/base/log.hpp"
+#include "coord/proto/path.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -29,7 +29,8 @@ Registrar::State::State(boost::asio::io_context& io,
            .claim = node_path(options.node.name),
            .on_rival = [this](const auto& mine,
                               const auto& theirs) { note_namesake(mine, theirs); },
-           .on_claimed = [this] { forget_namesake(); }},
+           .on_claimed = [this] { forget_namesake(); },
+           .lacks_parent = [this](auto path) { return lacks_parent(path); }},
           [this](const auto& path) { return wanted(path); },
           [this](const auto& path) {
               registrations.confirm_gone(path);
@@ -115,6 +116,13 @@ void Registrar::State::forget_namesake() {
               namesake->address);
     namesake.reset();
     name_taken.set(false);
+}
+
+bool Registrar::State::lacks_parent(std::string_view path) const {
+    const auto parent = coord::parent_path(path);
+    if (!is_new_service || coord::parent_path(parent) != services_root) return false;
+    const auto name = read_component(parent.substr(services_root.size() + 1));
+    return name && is_new_service(*name);
 }
 
 // Writes the file first: if the agent is killed, the file must not be older than the znode.

@@ -200,6 +200,27 @@ TEST_F(ReconcilerTest, makes_a_znode_again_that_somebody_removed) {
     EXPECT_EQ(read(path_)->data, "two");
 }
 
+TEST_F(ReconcilerTest, creates_a_missing_parent_with_its_child_and_survives_a_wrong_guess) {
+    const auto nothing = [](const auto&) {};
+    Reconciler guessing(
+        io_,
+        client_,
+        {.parent_mode = [](std::string_view) { return CreateMode::container; },
+         .lacks_parent = [](auto) { return true; }},
+        [](const auto&) { return "one"; },
+        nothing);
+    const auto create = [&](const std::string& path) {
+        guessing.changed(path);
+        return run_task(io_, guessing.reached(path, test_patience)) && read(path);
+    };
+
+    EXPECT_TRUE(create("/services/db/a@host1")) << "its grandparent is missing too";
+    EXPECT_TRUE(create("/services/db/b@host1")) << "its parent exists";
+    const auto before = static_cast<std::int64_t>(client_.last_zxid());
+    EXPECT_TRUE(create(path_));
+    EXPECT_EQ(static_cast<std::int64_t>(read(path_)->stat.czxid), before + 2) << "no failed write";
+}
+
 TEST_F(ReconcilerTest, mends_when_it_compares_what_somebody_removed_or_overwrote) {
     const std::string second = "/services/web/b@host1";
     want(path_, "one");
