@@ -282,6 +282,10 @@ TEST_F(Lists, are_after_random_changes_as_if_computed_anew) {
         asked.token = any({"", "one", "two"});
         auto reply = get(asked, random() % 2 == 0);
         const auto name = asked.target() + " by " + asked.token;
+        if (!asked.name.empty() && asked.name == hidden[asked.token].first) {
+            ASSERT_EQ(reply.status, 403) << step << " " << name;
+            continue;
+        }
 
         ASSERT_TRUE(reply.body == compute(asked))
             << step << " " << name << reply.body.substr(0, 99);

@@ -1,0 +1,66 @@
+#!/usr/bin/python3
+"""Long lists over HTTP: compressed for clients that ask, and shared by all who wait."""
+
+import concurrent.futures
+import gzip
+import http.client
+import json
+import subprocess
+import unittest
+
+import following_test
+from following_test import metric
+from roster import wait_until
+
+WEB = "/v1/health/service/web"
+
+
+def get_compressed(agent, path):
+    connection = http.client.HTTPConnection("127.0.0.1", agent.http_port, timeout=60)
+    try:
+        connection.request("GET", path, headers={"Accept-Encoding": "gzip"})
+        reply = connection.getresponse()
+        return reply.status, reply.headers["Content-Encoding"], reply.read()
+    finally:
+        connection.close()
+
+
+class Lists(following_test.Cluster):
+    def setUp(self):
+        self.start_server()
+        self.server.wait_for_node()
+        for number in range(1, 121):
+            self.register(self.server, "web", number, Check={"TTL": "1h", "Status": "passing"})
+
+    def test_curl_reads_every_compressed_list(self):
+        for path in (WEB, f"{WEB}?pretty", "/v1/catalog/service/web", "/v1/health/checks/web", "/v1/health/state/any", "/v1/agent/services",
+                     "/v1/roster/prometheus"):
+            with self.subTest(path):
+                curl = ["curl", "-sf", "--noproxy", "*", "--compressed", "-w", "%{stderr}%{size_download}"]
+                result = subprocess.run([*curl, f"http://127.0.0.1:{self.server.http_port}{path}"], capture_output=True, check=True)
+                self.assertEqual(result.stdout, self.server.get(path).body)
+                self.assertLess(5 * int(result.stderr), len(result.stdout))
+
+    def test_a_change_writes_one_instance_for_all_who_wait(self):
+        path = f"{WEB}?passing&index={self.server.get(f'{WEB}?passing').index}"
+        with concurrent.futures.ThreadPoolExecutor(40) as pool:
+            replies = [pool.submit(get_compressed, self.server, path) for _ in range(40)]
+            wait_until("all wait", lambda: metric(self.server, "roster_http_waiting_queries") == 40)
+            written = metric(self.server, "roster_http_list_items_written_total")
+            self.server.put("/v1/agent/check/fail/service:web-7")
+        bodies = {gzip.decompress(reply.result()[2]) for reply in replies}
+
+        self.assertEqual([len(json.loads(body)) for body in bodies], [119])
+        self.assertEqual(metric(self.server, "roster_http_list_items_written_total"), written + 1)
+
+    def test_what_a_server_answers_for_another_agent_is_compressed_once(self):
+        sparing = self.sparing()
+        for path in "/v1/health/checks/web", "/v1/health/state/any", "/v1/roster/page/instances?service=web":
+            with self.subTest(path):
+                status, encoding, body = get_compressed(sparing, path)
+                self.assertEqual((status, encoding), (200, "gzip"))
+                self.assertIn("web-1", json.dumps(json.loads(gzip.decompress(body))))
+
+
+if __name__ == "__main__":
+    unittest.main()
