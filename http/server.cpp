@@ -183,6 +183,7 @@ struct Server::Parts {
                .queries = queries,
                .events = events,
                .lists = lists,
+               .workers = workers,
                .agent = door,
                .gate = gate,
                .own_metrics = [this] { return metrics(); },

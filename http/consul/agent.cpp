@@ -8,6 +8,7 @@
 #include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/json.hpp"
+#include "http/server/workers.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json.hpp>
@@ -145,7 +146,7 @@ bool is_hidden(const Principal& who, const json::object& object) {
                            : who.is_hidden(agent::rights::Resource::service, service);
 }
 
-// Lists on the agent thread but filters on the http thread: a slow filter must not delay the agent.
+// Lists on the agent thread but leaves the rest to the workers: a slow filter must delay nobody.
 coord::Task<Response>
 list_local(Api& api, const Request& request, Filtered what, json::object (*list)(const Api&)) {
     const auto parsed = parse_filter(request.query("filter"), what);
@@ -155,12 +156,29 @@ list_local(Api& api, const Request& request, Filtered what, json::object (*list)
     };
     auto all = co_await api.agent.run<json::object>(std::move(work), agent_patience);
     if (!all) co_return refuse_late();
+    constexpr std::size_t quick_items_max = 50;
+    const bool is_long = all->size() > quick_items_max || parsed.filter.has_regex();
     json::object out;
-    for (auto& [id, object] : *all) {
-        if (is_hidden(*request.principal, object.as_object())) continue;
-        if (parsed.filter.matches(object.as_object())) out.emplace(id, std::move(object));
-    }
-    co_return parsed.filter.is_over() ? refuse_filter() : reply(request, out);
+    Response response;
+    auto* next = all->begin();
+    const Workers::Step step = [&] {
+        if (next != all->end()) {
+            auto& [id, object] = *next++;
+            if (!is_hidden(*request.principal, object.as_object()) &&
+                parsed.filter.matches(object.as_object()))
+                out.emplace(id, std::move(object));
+            return false;
+        }
+        response = parsed.filter.is_over() ? refuse_filter() : reply(request, std::move(out));
+        if (is_long) response.share();  // Compressing it would copy it on the http thread.
+        all.reset();
+        return true;
+    };
+    if (is_long)
+        co_await api.workers.run_apart(step);
+    else
+        co_await api.workers.run(step);
+    co_return response;
 }
 
 // Copies the part of a request that is safe to use on the agent thread.

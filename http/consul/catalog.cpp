@@ -6,6 +6,7 @@
 #include "http/consul/bodies.hpp"
 #include "http/consul/deed.hpp"
 #include "http/consul/lists.hpp"
+#include "http/consul/node_lists.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/json.hpp"
@@ -17,66 +18,6 @@
 
 namespace http {
 namespace {
-
-// The catalog's contents for one node. `node` is null if it has neither a znode nor an instance.
-struct NodeContents {
-    json::value node;
-    std::vector<const agent::catalog::InstanceView*> instances;
-};
-
-NodeContents contents_of(const Api& api, const std::string& name, const Selection& selection) {
-    NodeContents contents;
-    for (const auto& [service, entry] : api.catalog.services()) {
-        if (selection.hides(agent::rights::Resource::service, service)) continue;
-        for (const auto& instance : entry.view->instances) {
-            if (agent::catalog::is_same_name(instance.record.node(), name))
-                contents.instances.push_back(&instance);
-        }
-    }
-    if (const auto node = api.catalog.find_node(name)) {
-        contents.node = encode_node(*node);
-    } else if (!contents.instances.empty()) {
-        contents.node = encode_node_of(*contents.instances.front());
-    }
-    return contents;
-}
-
-json::value services_by_id(const Api& api, const std::string& node, const Selection& selection) {
-    auto contents = contents_of(api, node, selection);
-    if (contents.node.is_null()) return nullptr;
-    json::object services;
-    for (const auto* instance : contents.instances) {
-        auto object = encode_service(*instance);
-        if (selection.filter.matches(object))
-            services[std::string(instance->record.id())] = std::move(object);
-    }
-    return json::object{{"Node", std::move(contents.node)}, {"Services", std::move(services)}};
-}
-
-json::value services_in_list(const Api& api, const std::string& node, const Selection& selection) {
-    auto contents = contents_of(api, node, selection);
-    if (contents.node.is_null()) return nullptr;
-    json::array services;
-    for (const auto* instance : contents.instances) {
-        auto object = encode_service(*instance);
-        if (selection.filter.matches(object)) services.emplace_back(std::move(object));
-    }
-    return json::object{{"Node", std::move(contents.node)}, {"Services", std::move(services)}};
-}
-
-using ByNode = json::value (*)(const Api&, const std::string&, const Selection&);
-
-coord::Task<Response> answer_node(Api& api, const Request& request, ByNode encode) {
-    if (request.parameter.empty()) co_return plain(400, "Missing node name");
-    auto selection = parse_selection(api, request, Filtered::service);
-    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
-    const auto& wanted = std::get<Selection>(selection);
-    Query query{node_key(request.parameter), [&api, &request, &wanted, encode] {
-                    const auto value = encode(api, request.parameter, wanted);
-                    return Answer{api.catalog.index(), reply(request, value)};
-                }};
-    co_return co_await read(api, request, wanted, std::move(query));
-}
 
 // Returns the error in a catalog registration, in Consul's words; empty if there is none.
 std::string wrong_with(const CatalogRegistration& registration, std::string_view datacenter) {
@@ -187,11 +128,11 @@ coord::Task<Response> get_catalog_service(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_node(Api& api, const Request& request) {
-    return answer_node(api, request, services_by_id);
+    return read_node_list(api, request, OfNode::services_by_id);
 }
 
 coord::Task<Response> get_node_services(Api& api, const Request& request) {
-    return answer_node(api, request, services_in_list);
+    return read_node_list(api, request, OfNode::services_in_list);
 }
 
 coord::Task<Response> get_mesh_services(Api& api, const Request& request) {

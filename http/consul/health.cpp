@@ -1,6 +1,7 @@
 #include "http/consul/health.hpp"
 
 #include "http/consul/lists.hpp"
+#include "http/consul/node_lists.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 
@@ -10,11 +11,6 @@
 
 namespace http {
 namespace {
-
-void add_checks(json::array& out, json::array checks, const Filter& filter) {
-    for (auto& check : checks)
-        if (filter.matches(check.as_object())) out.emplace_back(std::move(check));
-}
 
 // Whether this is the service of the core's servers, which exists for Consul's clients.
 bool is_core(const agent::catalog::ServiceView& view) {
@@ -46,21 +42,6 @@ json::object sum_up(const Api& api, const CatalogView::Service& service) {
             {"Instances", view.instances.size()},
             {"Passing", passing},
             {"Held", std::move(held)}};
-}
-
-json::array node_checks(const Api& api, const std::string& name, const Selection& wanted) {
-    json::array out;
-    if (const auto node = api.catalog.find_node(name)) {
-        add_checks(out, encode_node_checks(*node), wanted.filter);
-    }
-    for (const auto& [service, entry] : api.catalog.services()) {
-        if (wanted.hides(agent::rights::Resource::service, service)) continue;
-        for (const auto& instance : entry.view->instances) {
-            if (!agent::catalog::is_same_name(instance.record.node(), name)) continue;
-            add_checks(out, encode_instance_checks(instance), wanted.filter);
-        }
-    }
-    return out;
 }
 
 void add_virtual_name(const Api& api, const Request& request, Response& response) {
@@ -104,15 +85,7 @@ coord::Task<Response> get_health_checks(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_health_node(Api& api, const Request& request) {
-    if (request.parameter.empty()) co_return plain(400, "Missing node name");
-    auto selection = parse_selection(api, request, Filtered::check);
-    if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
-    const auto& wanted = std::get<Selection>(selection);
-    Query query{node_key(request.parameter), [&api, &request, &wanted] {
-                    return Answer{api.catalog.index(),
-                                  reply(request, node_checks(api, request.parameter, wanted))};
-                }};
-    co_return co_await read(api, request, wanted, std::move(query));
+    return read_node_list(api, request, OfNode::checks);
 }
 
 coord::Task<Response> get_health_state(Api& api, const Request& request) {

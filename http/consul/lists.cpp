@@ -90,19 +90,8 @@ struct ListChoice {
         }
     }
 
-    // Returns false, and makes the list a refusal, if its filter has taken too long.
-    bool is_in_time(List& list) const {
-        list.extra = wanted.principal ? wanted.principal->from : nullptr;
-        if (!wanted.filter.is_over()) return true;
-        const auto refusal = refuse_filter();
-        list.sections.clear();
-        list.status = refusal.status;
-        list.body = std::make_shared<const Body>(refusal.body);
-        return false;
-    }
-
     void finish(List& list) const {
-        if (!is_in_time(list)) return;
+        if (!wanted.finish(list)) return;
         if (wanted.read.near.empty()) return join_array(list, is_pretty);
         const auto is_first = [this](const ListItem& item) { return is_near(item); };
         join_array(list, is_pretty, {is_first, what == Listed::checks_in_state});
@@ -291,7 +280,7 @@ private:
                     names.add(name, service.tags);
         }
         recipe.finish = [choice, names = std::move(names)](List& list) mutable {
-            if (!choice->is_in_time(list)) return;
+            if (!choice->wanted.finish(list)) return;
             names.add(list.sections);
             names.finish(list, choice->is_pretty);
         };

@@ -1,6 +1,7 @@
 #include "http/consul/selection.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
+#include "http/server/list_writer.hpp"
 
 namespace http {
 
@@ -35,14 +36,14 @@ Response refuse_filter() {
     return plain(400, "The filter takes too long on this much data: simplify it, or ask for less");
 }
 
-coord::Task<Response> read(Api& api, const Request& request, const Selection& wanted, Query query) {
-    query.evaluate = [&wanted, evaluate = std::move(query.evaluate)] {
-        wanted.filter.start();
-        auto answer = evaluate();
-        if (wanted.filter.is_over()) answer = {answer.index, refuse_filter()};
-        return answer;
-    };
-    return read(api, request, wanted.read, std::move(query));
+bool Selection::finish(List& list) const {
+    if (principal) list.extra = principal->from;
+    if (!filter.is_over()) return true;
+    const auto refusal = refuse_filter();
+    list.sections.clear();
+    list.status = refusal.status;
+    list.body = std::make_shared<const Body>(refusal.body);
+    return false;
 }
 
 std::variant<Selection, Response>

@@ -19,6 +19,8 @@
 
 namespace http {
 
+struct List;
+
 struct Selection {
     ReadOptions read;
     Filter filter;
@@ -40,10 +42,10 @@ struct Selection {
     // Returns the selected instances, except those whose host or service is hidden from the caller.
     [[nodiscard]] std::vector<const agent::catalog::InstanceView*>
     of(const agent::catalog::ServiceView& view) const;
+    // Lets the list keep the caller's rights: see name_rights(). Returns false, and makes the list a
+    // refusal, if the filter has taken too long.
+    bool finish(List& list) const;
 };
-
-// Answers a read of the selection; refuses it if its filter takes too long.
-coord::Task<Response> read(Api& api, const Request& request, const Selection& wanted, Query query);
 
 // The reply if the filter is_over().
 Response refuse_filter();

@@ -4,6 +4,7 @@
 #include "http/server/address_index.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
+#include "http/server/workers.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -40,8 +41,7 @@ struct Excerpt {
     std::vector<std::shared_ptr<const agent::catalog::NodeView>> nodes = {};
 };
 
-agent::catalog::SavedCatalog cut_out(CatalogView& catalog,
-                                     const agent::following::Subject& subject) {
+Excerpt cut_out(CatalogView& catalog, const agent::following::Subject& subject) {
     Excerpt excerpt{catalog};
     const auto& name = subject.name;
     using Kind = agent::following::Subject::Kind;
@@ -59,7 +59,7 @@ agent::catalog::SavedCatalog cut_out(CatalogView& catalog,
             excerpt.add_services_with([&](const auto& one) { return one.record.id() == name; });
             break;
     }
-    return agent::catalog::collect(std::move(excerpt.services), excerpt.nodes);
+    return excerpt;
 }
 
 }  // namespace
@@ -73,7 +73,18 @@ coord::Task<Response> get_excerpt(Api& api, const Request& request) {
     if (!api.catalog.synced()) co_return plain(503, "This agent has not read the catalog yet");
     Response response;
     response.content_type = "application/octet-stream";
-    response.body = encode(cut_out(api.catalog, *subject));
+    auto excerpt = cut_out(api.catalog, *subject);
+    constexpr std::size_t quick_instances_max = 500;
+    std::size_t instances = 0;
+    for (const auto& service : excerpt.services) instances += service->instances.size();
+    const Workers::Step write = [&] {
+        response.body = encode(agent::catalog::collect(std::move(excerpt.services), excerpt.nodes));
+        return true;
+    };
+    if (instances > quick_instances_max)
+        co_await api.workers.run_apart(write);
+    else
+        write();
     co_return response;
 }
 

@@ -29,6 +29,7 @@ class Gate;
 class KvView;
 class ListCache;
 class Proxy;
+class Workers;
 
 struct Api {
     const ServerOptions& options;
@@ -40,6 +41,7 @@ struct Api {
     BlockingQueries& queries;
     EventFeed& events;
     ListCache& lists;
+    Workers& workers;
     AgentDoor& agent;
     Gate& gate;
     std::function<std::vector<coord::Metric>()> own_metrics;

@@ -15,7 +15,7 @@ namespace {
 class Deflater {
 public:
     Deflater() {
-        constexpr int level = 4;
+        constexpr int level = 3;  // For lists, twice as fast as 4, and smaller.
         constexpr int raw_window_bits = -15;
         constexpr int memory_level = 8;
         if (::deflateInit2_(&stream_,

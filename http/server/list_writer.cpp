@@ -31,30 +31,36 @@ bool is_listed_alike(const ListItem& a, const ListItem& b) {
     return a.node != nullptr || facts_of(*a.instance) == facts_of(*b.instance);
 }
 
-// Each block of a large service is a section. Nodes and small services share sections. Their names
-// decide where one ends, so a new name does not move the ends of the others.
+// A large service has sections of its own; nodes and small services share theirs. Names decide where
+// a section ends, so a change does not move the ends of the others. Longer sections compress better.
 std::vector<SectionBlocks> cut_into_sections(const Recipe& recipe) {
-    constexpr std::size_t items_max = 96;
+    constexpr std::size_t items_max = 200;
     constexpr std::size_t usual_names = 16;
+    constexpr std::size_t usual_blocks = 4;
     std::vector<SectionBlocks> sections;
     std::size_t room = 0;  // in the last section
-    const auto add = [&](ListSection::Block block, std::size_t items, std::string_view name) {
+    const auto add = [&](ListSection::Block block, std::size_t hash, std::size_t usual) {
+        const auto items = block.node ? 1 : block.instances->size();
         if (items > room) {
             sections.emplace_back();
             room = items_max;
         }
         sections.back().push_back(std::move(block));
-        const bool is_last = std::hash<std::string_view>{}(name) % usual_names == 0;
-        room = is_last ? 0 : room - std::min(items, room);
+        room = hash % usual == 0 ? 0 : room - std::min(items, room);
     };
-    for (const auto& node : recipe.nodes) add({.node = node}, 1, node->record.name);
+    const std::hash<std::string_view> hash;
+    for (const auto& node : recipe.nodes) add({.node = node}, hash(node->record.name), usual_names);
     for (const auto& service : recipe.services) {
         const auto blocks = service->instances.blocks();
         if (blocks.size() == 1) {
-            add({blocks.front().instances}, service->instances.size(), service->name);
+            add({blocks.front().instances}, hash(service->name), usual_names);
             continue;
         }
-        for (const auto& block : blocks) sections.push_back({{block.instances}});
+        room = 0;
+        for (const auto& block : blocks) {
+            const auto& first = block.instances->front().record;
+            add({block.instances}, hash(first.id()) + hash(first.node()), usual_blocks);
+        }
         room = 0;
     }
     return sections;
@@ -215,6 +221,7 @@ bool ListWriter::step() {
 // Takes over the sections that have not changed, and notes the others.
 void ListWriter::plan() {
     is_planned_ = true;
+    if (recipe_.narrow) recipe_.narrow(recipe_.services);
     std::unordered_map<const void*, const std::shared_ptr<const ListSection>*> unused;
     if (previous_) {
         unused.reserve(previous_->sections.size());

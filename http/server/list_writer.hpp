@@ -4,7 +4,7 @@
 // Fed by:  ListCache, with a handler's Recipe.
 // Read by: ListCache.
 // Thread:  any, one at a time. A List never changes.
-// Holds:   a list is made of sections of a few dozen items. Only the sections with a changed block
+// Holds:   a list is made of sections of about a hundred items. Only the sections with a changed block
 //          are made anew, and in them only the changed items are written. A list may select from a
 //          base, which has all items: it then shares each section of which it takes everything.
 
@@ -76,10 +76,13 @@ struct List {
 };
 
 struct Recipe {
+    using Services = std::vector<std::shared_ptr<const agent::catalog::ServiceView>>;
+
     // The items: those of the base, or else these nodes and then the instances of these services.
     std::shared_ptr<const List> base = {};
     std::vector<std::shared_ptr<const agent::catalog::NodeView>> nodes = {};
-    std::vector<std::shared_ptr<const agent::catalog::ServiceView>> services = {};
+    Services services = {};
+    std::function<void(Services&)> narrow = {};  // replaces them first; may be empty
     // Appends the item's elements, with commas between them, or nothing. `in_base`: its text there.
     std::function<void(const ListItem& item, std::string_view in_base, std::string& out)> write =
         {};

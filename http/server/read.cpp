@@ -7,6 +7,8 @@
 #include "http/server/gate.hpp"
 #include "http/server/kv_view.hpp"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 
 namespace http {
@@ -23,7 +25,8 @@ bool parse_number(std::string_view text, std::uint64_t& number) {
 
 // Returns the parameter of Consul Enterprise that has a value other than "default"; or nothing.
 std::string_view foreign_scope(const Request& request) {
-    for (const std::string_view key : {"ns", "partition", "peer", "sg"}) {
+    static constexpr std::array<std::string_view, 4> keys{"ns", "partition", "peer", "sg"};
+    for (const auto key : keys) {
         const auto value = request.query(key);
         if (!value.empty() && value != "default") return key;
     }
@@ -76,6 +79,8 @@ const void* rights_of(const Request& request) {
 }  // namespace
 
 std::string name_of_query(const Request& request, std::string_view view) {
+    static constexpr std::array<std::string_view, 8> of_waiting{
+        "index", "wait", "token", "stale", "consistent", "cached", "hash", "dc"};
     std::string name;
     name.reserve(100);
     const auto add = [&name](std::string_view part) {
@@ -84,10 +89,7 @@ std::string name_of_query(const Request& request, std::string_view view) {
     add(request.target.path);
     add(view);
     for (const auto& [key, value] : request.target.query) {
-        if (key == "index" || key == "wait" || key == "token" || key == "stale" ||
-            key == "consistent" || key == "cached" || key == "hash" || key == "dc") {
-            continue;
-        }
+        if (std::ranges::find(of_waiting, key) != of_waiting.end()) continue;
         add(key);
         add(value);
     }

@@ -102,17 +102,22 @@ constexpr std::chrono::milliseconds catch_up_patience{400};
 }  // namespace
 
 Router::Router(Api& api, std::span<const Route> routes, PathRules rules)
-    : api_(api), table_(routes), rules_(rules), counts_(routes.size() + 1) {}
-
-std::size_t Router::find(std::string_view path) const {
-    std::size_t found = table_.size();
-    for (std::size_t i = 0; i < table_.size(); ++i) {
-        const auto pattern = table_[i].pattern;
-        if (path == pattern) return i;
-        if (!pattern.ends_with('/') || pattern == "/" || !path.starts_with(pattern)) continue;
-        if (found == table_.size() || pattern.size() > table_[found].pattern.size()) found = i;
+    : api_(api), table_(routes), rules_(rules), counts_(routes.size() + 1) {
+    for (const auto& route : routes) {
+        places_.emplace(route.pattern, static_cast<std::size_t>(&route - routes.data()));
+        pattern_bytes_max_ = std::max(pattern_bytes_max_, route.pattern.size());
     }
-    return found;
+}
+
+// Tries the whole path, and then its prefixes that end in a slash, except "/".
+std::size_t Router::find(std::string_view path) const {
+    for (;;) {
+        if (const auto found = places_.find(path); found != places_.end()) return found->second;
+        const auto shorter = path.substr(0, std::min(path.size() - 1, pattern_bytes_max_));
+        const auto slash = shorter.rfind('/');
+        if (slash == 0 || slash == std::string_view::npos) return table_.size();
+        path = path.substr(0, slash + 1);
+    }
 }
 
 coord::Task<Response> Router::dispatch(const Route& route, Request& request) {

@@ -20,6 +20,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 namespace http {
@@ -81,6 +82,8 @@ private:
 
     Api& api_;
     std::span<const Route> table_;
+    std::unordered_map<std::string_view, std::size_t> places_;  // in the table, by pattern
+    std::size_t pattern_bytes_max_ = 0;
     PathRules rules_;
     std::vector<Classes> counts_;  // one per route; the last is for unknown paths
 };

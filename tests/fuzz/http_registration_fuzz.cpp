@@ -178,6 +178,7 @@ private:
                          queries_,
                          events_,
                          lists_,
+                         workers_,
                          door_,
                          gate_,
                          {},
