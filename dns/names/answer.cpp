@@ -31,20 +31,28 @@ void write_pointer(std::uint8_t* to, std::size_t target) {
 // The octets of a record between its owner's labels and its rdata.
 constexpr std::size_t record_head_bytes = 12;
 
-// Appends the pointer that ends the owner, then TYPE, CLASS, TTL, RDLENGTH and RDATA.
-void append_record(std::vector<std::uint8_t>& to,
-                   std::uint16_t type,
-                   std::uint32_t ttl,
-                   Octets rdata) {
-    const auto at = to.size();
-    to.resize(at + record_head_bytes + rdata.size());
-    auto* const record = &to[at];
-    write_pointer(record, question_name_at);
-    write_u16(record + 2, type);
-    write_u16(record + 4, 1);
-    write_u32(record + 6, ttl);
-    write_u16(record + 10, rdata.size());
-    std::ranges::copy(rdata, record + record_head_bytes);
+struct RecordParts {
+    std::string_view owner;
+    std::uint16_t type;
+    std::uint32_t ttl;
+    Octets rdata;
+};
+
+// Writes the labels of the owner and the pointer that ends it, then TYPE, CLASS, TTL, RDLENGTH and
+// RDATA. Returns the end.
+inline std::uint32_t
+write_record(std::vector<std::uint8_t>& to, std::size_t at, const RecordParts& parts) {
+    const auto& [owner, type, ttl, rdata] = parts;
+    const auto end = at + owner.size() + record_head_bytes + rdata.size();
+    if (end > to.size()) to.resize(2 * end);
+    auto* const head = std::ranges::copy(octets(owner), &to[at]).out;
+    write_pointer(head, question_name_at);
+    write_u16(head + 2, type);
+    write_u16(head + 4, 1);
+    write_u32(head + 6, ttl);
+    write_u16(head + 10, rdata.size());
+    std::ranges::copy(rdata, head + record_head_bytes);
+    return static_cast<std::uint32_t>(end);
 }
 
 // Visits every index once, with a random start and a random stride. With a plain rotation, the next
@@ -199,9 +207,17 @@ void Answer::copy_extras(std::span<std::uint8_t> room, Anchors anchors, Copied& 
 
 void AnswerBuilder::add(std::uint16_t type, std::uint32_t ttl, Octets rdata, std::uint16_t weight) {
     assert(ends_.size() < UINT16_MAX && rdata.size() <= UINT16_MAX);
-    append_record(answers_, type, ttl, rdata);
-    ends_.push_back(static_cast<std::uint32_t>(answers_.size()));
+    ends_.push_back(write_record(answers_, bytes(), {{}, type, ttl, rdata}));
     weights_.push_back(weight);
+}
+
+void AnswerBuilder::reserve(std::size_t count, std::size_t room, bool has_extras) {
+    answers_.resize(bytes() + room);
+    ends_.reserve(count);
+    weights_.reserve(count);
+    if (!has_extras) return;
+    extras_.resize(extra_bytes() + room);
+    extra_ends_.reserve(count);
 }
 
 void AnswerBuilder::add_extra(std::string_view owner,
@@ -209,10 +225,9 @@ void AnswerBuilder::add_extra(std::string_view owner,
                               std::uint32_t ttl,
                               Octets rdata) {
     assert(extra_ends_.size() < UINT16_MAX);
-    append(extras_, octets(owner));
-    const auto pointer_at = static_cast<std::uint32_t>(extras_.size());
-    append_record(extras_, type, ttl, rdata);
-    extra_ends_.push_back({static_cast<std::uint32_t>(extras_.size()), pointer_at});
+    const auto pointer_at = static_cast<std::uint32_t>(extra_bytes() + owner.size());
+    extra_ends_.push_back(
+        {write_record(extras_, extra_bytes(), {owner, type, ttl, rdata}), pointer_at});
 }
 
 Octets AnswerBuilder::rdata(std::size_t i) const {
@@ -247,29 +262,28 @@ Answer::Pointer AnswerBuilder::build() const {
     for (std::size_t i = 0; i < ends_.size(); ++i) even &= ends_[i] == (i + 1) * ends_[0];
     even &= ends_[0] <= UINT16_MAX;
     const auto weights = sums();
-    const std::size_t bytes = sizeof(Answer) + extra_ends_.size() * sizeof(Answer::Extra) +
-                              (even ? 0 : ends_.size() * sizeof(std::uint32_t)) +
-                              weights.size() * sizeof(std::uint32_t) + answers_.size() +
-                              extras_.size();
-    auto* answer = new (::operator new(bytes)) Answer;
+    const std::size_t size = sizeof(Answer) + extra_ends_.size() * sizeof(Answer::Extra) +
+                             (even ? 0 : ends_.size() * sizeof(std::uint32_t)) +
+                             weights.size() * sizeof(std::uint32_t) + bytes() + extra_bytes();
+    auto* answer = new (::operator new(size)) Answer;
     answer->count_ = static_cast<std::uint16_t>(ends_.size());
     answer->extra_count_ = static_cast<std::uint16_t>(extra_ends_.size());
     answer->stride_ = static_cast<std::uint16_t>(even ? ends_[0] : 0);
     answer->picked_ = picked_ & 0x7FFFU;
     answer->weighted_ = weights.empty() ? 0 : 1;
-    answer->answer_bytes_ = static_cast<std::uint32_t>(answers_.size());
-    answer->extra_bytes_ = static_cast<std::uint32_t>(extras_.size());
+    answer->answer_bytes_ = static_cast<std::uint32_t>(bytes());
+    answer->extra_bytes_ = static_cast<std::uint32_t>(extra_bytes());
     auto* at = reinterpret_cast<std::uint8_t*>(answer + 1);
-    const auto put = [&at](const auto& items, std::size_t size) {
-        if (size == 0) return;
-        std::memcpy(at, items.data(), size);
-        at += size;
+    const auto put = [&at](const auto& items, std::size_t length) {
+        if (length == 0) return;
+        std::memcpy(at, items.data(), length);
+        at += length;
     };
     put(extra_ends_, extra_ends_.size() * sizeof(Answer::Extra));
     put(ends_, even ? 0 : ends_.size() * sizeof(std::uint32_t));
     put(weights, weights.size() * sizeof(std::uint32_t));
-    put(answers_, answers_.size());
-    put(extras_, extras_.size());
+    put(answers_, bytes());
+    put(extras_, extra_bytes());
     return Answer::Pointer(answer);
 }
 

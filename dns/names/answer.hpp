@@ -117,6 +117,8 @@ public:
     // At most 65,535 records, each with at most 65,535 octets of rdata. The compiler's limits are
     // far lower.
     void add(std::uint16_t type, std::uint32_t ttl, Octets rdata, std::uint16_t weight = 1);
+    // Makes room for this many answer records and octets; with `has_extras`, for as many of those.
+    void reserve(std::size_t count, std::size_t room, bool has_extras);
     // Adds to the weight of answer record `i`.
     void add_weight(std::size_t i, std::uint16_t weight) { weights_[i] += weight; }
     // Adds an additional record. `owner` is relative to the zone's apex.
@@ -126,7 +128,7 @@ public:
 
     [[nodiscard]] bool empty() const { return ends_.empty(); }
     [[nodiscard]] std::size_t count() const { return ends_.size(); }
-    [[nodiscard]] std::size_t bytes() const { return answers_.size(); }
+    [[nodiscard]] std::size_t bytes() const { return empty() ? 0 : ends_.back(); }
     [[nodiscard]] Octets rdata(std::size_t i) const;
     [[nodiscard]] std::size_t extra_count() const { return extra_ends_.size(); }
     [[nodiscard]] Octets extra_owner(std::size_t i) const;
@@ -135,8 +137,11 @@ public:
 
 private:
     [[nodiscard]] std::vector<std::uint32_t> sums() const;
+    [[nodiscard]] std::size_t extra_bytes() const {
+        return extra_ends_.empty() ? 0 : extra_ends_.back().end;
+    }
 
-    std::vector<std::uint8_t> answers_;
+    std::vector<std::uint8_t> answers_;  // with spare room at the end, like extras_
     std::vector<std::uint32_t> ends_;
     std::vector<std::uint64_t> weights_;
     std::vector<std::uint8_t> extras_;

@@ -16,20 +16,6 @@ using std::string_view_literals::operator""sv;
 
 constexpr std::string_view services_key = "\11_services\7_dns-sd\4_udp";
 
-// Converts any text to a label. Long text is cut at a character boundary and gets a hash, so that
-// it stays unique.
-std::string label_of(const std::string& text) {
-    if (text.size() <= label_bytes_max) return text;
-    constexpr std::size_t hash_bytes = 17;  // "~" and 16 digits
-    std::size_t kept = label_bytes_max - hash_bytes;
-    const auto continues = [&](char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80; };
-    while (kept > 0 && continues(text[kept])) --kept;
-    std::string label = text.substr(0, kept) + "~";
-    const auto hash = hash_octets(octets(text), 1);
-    for (int shift = 60; shift >= 0; shift -= 4) label += "0123456789abcdef"[hash >> shift & 15U];
-    return label;
-}
-
 }  // namespace
 
 bool is_browsable(const Compilation& compilation, std::string_view service) {
@@ -39,20 +25,6 @@ bool is_browsable(const Compilation& compilation, std::string_view service) {
     if (std::ranges::none_of(compilation.options.browse, covers)) return false;
     const auto type = Grammar::type_of(service);
     return type && compilation.grammar.fits(*type);
-}
-
-std::optional<Labels> browse_name(const Grammar& grammar,
-                                  const agent::catalog::InstanceView& instance,
-                                  const Labels& type) {
-    const auto& record = instance.record;
-    std::string text(record.id());
-    if (!record.node().empty()) text.append("@").append(record.node());
-    Labels labels;
-    labels.reserve(1 + text.size() + type.size());
-    if (text == "*" || !append_label(labels, label_of(text))) return std::nullopt;
-    labels += type;
-    if (!grammar.fits(labels)) return std::nullopt;
-    return labels;
 }
 
 class BrowseNames::TypeList final : public AnswerSource {

@@ -20,7 +20,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,10 +27,6 @@ namespace dns {
 
 // Whether the service can be browsed. All its spellings have the same result.
 bool is_browsable(const Compilation& compilation, std::string_view service);
-// Returns <instance>.<type>; nothing if DNS cannot represent it.
-std::optional<Labels> browse_name(const Grammar& grammar,
-                                  const agent::catalog::InstanceView& instance,
-                                  const Labels& type);
 
 class BrowseNames {
 public:

@@ -1,6 +1,7 @@
 #include "dns/names/name_records.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <cstring>
 #include <vector>
@@ -11,8 +12,8 @@ namespace {
 
 // Prevents one node's metadata from filling a message.
 constexpr std::size_t txt_bytes_max = 4096;
-constexpr std::size_t attributes_bytes_max = 1300;  // RFC 6763 §6.2
-constexpr std::uint64_t index_seed = 0x9E37'79B9'7F4A'7C15;
+constexpr std::size_t attributes_bytes_max = 1300;             // RFC 6763 §6.2
+constexpr std::uint64_t golden_ratio = 0x9E37'79B9'7F4A'7C15;  // for hashing
 
 std::string replaced(std::string_view text, char what, std::string_view with) {
     std::string result;
@@ -100,16 +101,17 @@ bool fits_txt(const std::map<std::string, std::string>& meta, bool is_browsed) {
 
 template <NameRecords::Index::OctetsOf octets_of>
 std::size_t NameRecords::Index::find(const AnswerBuilder& builder,
-                                     Octets wanted,
+                                     Hashed wanted,
                                      std::size_t next,
                                      bool is_added) {
-    if (2 * used_ >= entries_.size()) grow();
-    const auto hash = static_cast<std::uint32_t>(hash_octets(wanted, index_seed)) | 1U << 31U;
+    if (2 * used_ >= entries_.size()) reserve(std::max<std::size_t>(4, 4 * used_));
+    const auto hash = static_cast<std::uint32_t>(wanted.hash >> 32U) | 1U << 31U;
     const auto mask = entries_.size() - 1;
     auto i = hash & mask;
     for (; entries_[i].hash != 0; i = (i + 1) & mask) {
         const auto [its_hash, number] = entries_[i];
-        if (its_hash == hash && text((builder.*octets_of)(number)) == text(wanted)) return number;
+        if (its_hash == hash && text((builder.*octets_of)(number)) == text(wanted.octets))
+            return number;
     }
     if (!is_added) return next;
     entries_[i] = {hash, static_cast<std::uint32_t>(next)};
@@ -117,8 +119,9 @@ std::size_t NameRecords::Index::find(const AnswerBuilder& builder,
     return next;
 }
 
-void NameRecords::Index::grow() {
-    const auto size = std::max<std::size_t>(64, 8 * entries_.size());
+void NameRecords::Index::reserve(std::size_t count) {
+    const auto size = std::bit_ceil(3 * count);
+    if (size <= entries_.size()) return;
     for (const auto& entry : std::exchange(entries_, std::vector<Entry>(size))) {
         if (entry.hash == 0) continue;
         auto i = entry.hash & (size - 1);
@@ -129,6 +132,14 @@ void NameRecords::Index::grow() {
 
 NameRecords::NameRecords(Compilation& compilation, std::chrono::seconds ttl)
     : compilation_(compilation), ttl_(count_of(ttl)) {}
+
+void NameRecords::reserve(Slot slot, std::size_t instances) {
+    const auto count = std::min(instances, compilation_.options.records_max);
+    const bool is_srv = slot == Slot::srv;
+    at(slot).reserve(count, std::min(count * (is_srv ? 80 : 16), answer_bytes_max), is_srv);
+    rdata_[static_cast<std::size_t>(slot)].reserve(count);
+    if (is_srv) owners_[static_cast<std::size_t>(slot)].reserve(count);
+}
 
 void NameRecords::add_address(const std::string& text, std::uint16_t weight) {
     if (text.empty()) return;
@@ -152,7 +163,10 @@ void NameRecords::add_addresses(const Candidate& candidate, std::uint16_t weight
 }
 
 void NameRecords::add_ip(const IpAddress& ip, std::uint16_t weight) {
-    add(ip.is_v4() ? Slot::a : Slot::aaaa, ip.is_v4() ? rr::a : rr::aaaa, ip.octets(), weight);
+    if (ip.is_v4())
+        add(Slot::a, rr::a, {ip.octets(), read_u32(ip.octets(), 0) * golden_ratio}, weight);
+    else
+        add(Slot::aaaa, rr::aaaa, ip.octets(), weight);
 }
 
 void NameRecords::add_txt(const std::map<std::string, std::string>& meta) {
@@ -178,7 +192,10 @@ void NameRecords::add_srv(const Selected& selected) {
 }
 
 void NameRecords::add_srv(const Selected& selected, std::uint16_t port, const Target& target) {
-    if (add(Slot::srv, rr::srv, SrvRdata(selected, port, target).octets()))
+    const SrvRdata rdata(selected, port, target);
+    const auto numbers =
+        std::uint64_t{selected.priority} << 32U | std::uint64_t{selected.weight} << 16U | port;
+    if (add(Slot::srv, rr::srv, {rdata.octets(), (target.hash ^ numbers) * golden_ratio}))
         add_address_of(target, Slot::srv);
 }
 
@@ -224,10 +241,15 @@ AnswerSet NameRecords::build() {
     return set;
 }
 
-// If two instances have the same record, it is published once with the sum of their weights.
 bool NameRecords::add(Slot slot, std::uint16_t type, Octets rdata, std::uint16_t weight) {
+    return add(slot, type, {rdata, hash_octets(rdata, golden_ratio)}, weight);
+}
+
+// If two instances have the same record, it is published once with the sum of their weights.
+bool NameRecords::add(Slot slot, std::uint16_t type, Hashed rdata, std::uint16_t weight) {
     auto& builder = at(slot);
-    const bool fits = !is_full(slot) && builder.bytes() + 12 + rdata.size() <= answer_bytes_max;
+    const bool fits =
+        !is_full(slot) && builder.bytes() + 12 + rdata.octets.size() <= answer_bytes_max;
     const auto number = rdata_[static_cast<std::size_t>(slot)].find<&AnswerBuilder::rdata>(
         builder, rdata, builder.count(), fits);
     if (number < builder.count()) {
@@ -235,7 +257,7 @@ bool NameRecords::add(Slot slot, std::uint16_t type, Octets rdata, std::uint16_t
         return false;
     }
     if (fits)
-        builder.add(type, ttl_, rdata, weight);
+        builder.add(type, ttl_, rdata.octets, weight);
     else
         ++left_out_;
     return fits;
@@ -248,7 +270,8 @@ void NameRecords::add_address_of(const Target& target, Slot beside) {
     const auto owner = std::string_view(target.name).substr(0, target.owner.size());
     const auto next = builder.extra_count();
     auto& owners = owners_[static_cast<std::size_t>(beside)];
-    if (owners.find<&AnswerBuilder::extra_owner>(builder, octets(owner), next, true) != next)
+    if (owners.find<&AnswerBuilder::extra_owner>(
+            builder, {octets(owner), target.hash}, next, true) != next)
         return;
     const auto ttl = count_of(compilation_.options.ttl);
     builder.add_extra(owner, target.ip->is_v4() ? rr::a : rr::aaaa, ttl, target.ip->octets());

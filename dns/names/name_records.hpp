@@ -40,6 +40,8 @@ class NameRecords {
 public:
     NameRecords(Compilation& compilation, std::chrono::seconds ttl);
 
+    // Makes room for the A or SRV records of this many instances.
+    void reserve(Slot slot, std::size_t instances);
     // Adds an A or AAAA record, or a CNAME if the text is a hostname. build() drops the CNAME if
     // there is any address.
     void add_address(const std::string& text, std::uint16_t weight = 1);
@@ -67,6 +69,10 @@ public:
     [[nodiscard]] AnswerSet build();
 
 private:
+    struct Hashed {
+        Octets octets;
+        std::uint64_t hash;  // All records of a slot use the same function.
+    };
     // A hash table of the numbers of records. Their octets are in an AnswerBuilder.
     class Index {
     public:
@@ -76,14 +82,14 @@ private:
         // notes that for later calls if `is_added`.
         template <OctetsOf octets_of>
         std::size_t
-        find(const AnswerBuilder& builder, Octets wanted, std::size_t next, bool is_added);
+        find(const AnswerBuilder& builder, Hashed wanted, std::size_t next, bool is_added);
+        void reserve(std::size_t count);
 
     private:
         struct Entry {
             std::uint32_t hash = 0;  // 0: free
             std::uint32_t number = 0;
         };
-        void grow();
 
         std::vector<Entry> entries_;
         std::size_t used_ = 0;
@@ -91,6 +97,7 @@ private:
 
     AnswerBuilder& at(Slot slot) { return builders_[static_cast<std::size_t>(slot)]; }
     bool add(Slot slot, std::uint16_t type, Octets rdata, std::uint16_t weight = 1);
+    bool add(Slot slot, std::uint16_t type, Hashed rdata, std::uint16_t weight = 1);
     void add_ip(const IpAddress& ip, std::uint16_t weight);
     void add_srv(const Selected& selected, std::uint16_t port, const Target& target);
     void add_address_of(const Target& target, Slot beside);

@@ -111,6 +111,12 @@ const Tags& Candidate::tags() const {
     return tags_ ? *tags_ : tags_.emplace(tags_of(choice.instance->record.tags()));
 }
 
+const Labels& Candidate::browse_key(const Grammar& grammar, const Labels& type) const {
+    if (browse_key_.empty())
+        browse_key_ = fold(browse_name(grammar, *choice.instance, type).value_or(""));
+    return browse_key_;
+}
+
 bool is_setting(std::string_view meta_key) {
     constexpr std::array keys{ttl_key,
                               priority_key,

@@ -45,6 +45,8 @@ public:
     [[nodiscard]] const std::optional<Ips>& ips() const;
     [[nodiscard]] const std::optional<Target>& target(const Grammar& grammar) const;
     [[nodiscard]] const Tags& tags() const;
+    // Returns its browse_name() in lower case; empty if it has none.
+    [[nodiscard]] const Labels& browse_key(const Grammar& grammar, const Labels& type) const;
 
     agent::catalog::Choice choice;  // the input of agent::catalog::select()
     std::optional<std::chrono::seconds> ttl;
@@ -58,6 +60,7 @@ private:
     mutable std::optional<std::optional<Ips>> ips_;
     mutable std::optional<std::optional<Target>> target_;
     mutable std::optional<Tags> tags_;
+    mutable Labels browse_key_;
 };
 
 using agent::catalog::priority_key;

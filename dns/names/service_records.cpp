@@ -1,7 +1,6 @@
 #include "dns/names/service_records.hpp"
 
 #include "agent/base/net/duration.hpp"
-#include "dns/names/browse_names.hpp"
 #include "dns/names/tag_sets.hpp"
 
 #include <algorithm>
@@ -58,6 +57,7 @@ keys_of_binding(const BindingSettings& settings, std::uint16_t port, std::string
 
 // A, AAAA and CNAME cannot express priorities, so only the first instances get them.
 void add_addresses(const Selection& selection, std::string_view port, NameRecords& records) {
+    records.reserve(Slot::a, selection.instances.size());
     records.pick_addresses(selection.addresses.value_or(0));
     const bool weighted = std::ranges::any_of(selection.instances, [&](const auto& selected) {
         return selected.weight != selection.instances.front().weight;
@@ -65,8 +65,12 @@ void add_addresses(const Selection& selection, std::string_view port, NameRecord
     for (const auto& selected : selection.instances) {
         if (!selected.first) continue;
         const std::uint16_t weight = weighted ? selected.weight : 1;
-        const auto address = port.empty() ? "" : endpoint(*selected.instance, port).address;
-        if (port.empty() || address == selected.instance->address())
+        if (port.empty()) {
+            records.add_addresses(*selected.candidate, weight);
+            continue;
+        }
+        const auto address = endpoint(*selected.instance, port).address;
+        if (address == selected.instance->address())
             records.add_addresses(*selected.candidate, weight);
         else
             records.add_address(address, weight);
@@ -174,7 +178,7 @@ bool ServiceRecords::has_below(std::string_view key) {
         const auto has_subtype = [&](const auto& tag) { return subtype_of(tag).has_value(); };
         const bool is_parent = below.labels == subtypes_label && content_.tags &&
                                std::ranges::any_of(*content_.tags, has_subtype);
-        return is_parent || instances().contains(Labels(key));
+        return is_parent || instances().contains(key);
     }
     const auto labels = split_labels(below.labels);
     if (labels.back().starts_with('_')) return ports().contains(key);
@@ -198,7 +202,7 @@ std::set<Labels> ServiceRecords::keys_below() {
     for (const auto& [key, having] : ports())
         if (!having.empty()) keys.insert(key);
     if (content_.is_browsable)
-        for (const auto& [key, selected] : instances()) keys.insert(key);
+        for (const auto& [key, selected] : instances()) keys.emplace(key);
     if (!content_.tags) return keys;
     for (const auto& tags : tag_sets())
         keys.insert(Grammar::tags_key(tags, content_.name()).value());
@@ -281,21 +285,21 @@ const std::set<Labels, std::less<>>& ServiceRecords::binding_keys() {
 // Instances whose names differ only in case share one DNS name.
 const ServiceRecords::Instances& ServiceRecords::instances() {
     if (instances_) return *instances_;
-    auto& names = instances_.emplace();
+    auto& names = instances_.emplace(std::min(all_.size(), compilation_.options.records_max));
     const auto type = Grammar::type_of(content_.name()).value();
     const auto& selected = selection().instances;  // in the order of all_
     auto next = selected.begin();
     for (const auto* candidate : all_) {
         const bool is_selected = next != selected.end() && next->candidate == candidate;
         const auto* own = is_selected ? &*next++ : nullptr;
-        const auto name = browse_name(compilation_.grammar, *candidate->choice.instance, type);
-        if (!name) {
+        const auto& key = candidate->browse_key(compilation_.grammar, type);
+        if (key.empty()) {
             compilation_.counters.unpublishable.add();
             continue;
         }
         const auto found = names.size() < compilation_.options.records_max
-                               ? names.try_emplace(fold(*name)).first
-                               : names.find(fold(*name));
+                               ? names.try_emplace(key).first
+                               : names.find(key);
         if (found == names.end())
             compilation_.counters.records_left_out.add();
         else if (is_selected)
@@ -341,7 +345,7 @@ AnswerSet ServiceRecords::compile_browsed(std::string_view key,
         add_pointers(tagged, records);
         return records.build();
     }
-    const auto found = instances().find(Labels(key));
+    const auto found = instances().find(key);
     if (found == instances().end()) return {};  // the parent of the subtypes
     NameRecords records(compilation_, ttl_of(selection()));
     for (const auto* selected : found->second) {
@@ -356,6 +360,7 @@ ServiceRecords::collect(const Selection& selection, const Kinds& wanted, std::st
     NameRecords records(compilation_, ttl_of(selection));
     if (has(wanted, Slot::a)) add_addresses(selection, port, records);
     if (has(wanted, Slot::srv)) {
+        records.reserve(Slot::srv, selection.instances.size());
         for (const auto& selected : selection.instances) {
             if (port.empty())
                 records.add_srv(selected);

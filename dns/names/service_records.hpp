@@ -76,7 +76,7 @@ private:
     using Groups = std::map<const Tags*, Candidates, ByTags>;  // by their complete set of tags
     // By key: the instances that have a named port. Empty for a binding, and for a mere parent.
     using Ports = std::map<Labels, Candidates, std::less<>>;
-    using Instances = std::unordered_map<Labels, std::vector<const Selected*>>;  // by key
+    using Instances = std::unordered_map<std::string_view, std::vector<const Selected*>>;  // by key
 
     [[nodiscard]] std::shared_ptr<const Block> read(std::shared_ptr<const Views> instances) const;
     const Selection& selection();

@@ -13,6 +13,20 @@ bool is_hostname(std::string_view text) {
                                                    "0123456789-_.") == std::string_view::npos;
 }
 
+// Converts any text to a label. Long text is cut at a character boundary and gets a hash, so that
+// it stays unique.
+std::string label_of(const std::string& text) {
+    if (text.size() <= label_bytes_max) return text;
+    constexpr std::size_t hash_bytes = 17;  // "~" and 16 digits
+    std::size_t kept = label_bytes_max - hash_bytes;
+    const auto continues = [&](char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80; };
+    while (kept > 0 && continues(text[kept])) --kept;
+    std::string label = text.substr(0, kept) + "~";
+    const auto hash = hash_octets(octets(text), 1);
+    for (int shift = 60; shift >= 0; shift -= 4) label += "0123456789abcdef"[hash >> shift & 15U];
+    return label;
+}
+
 }  // namespace
 
 bool is_mapped(const IpAddress& address) {
@@ -54,6 +68,20 @@ std::optional<Target> find_target(const Grammar& grammar,
     }
     if (!owner) owner = grammar.address_target(*ip);
     return Target{*owner + grammar.domain(), *owner, ip};
+}
+
+std::optional<Labels> browse_name(const Grammar& grammar,
+                                  const agent::catalog::InstanceView& instance,
+                                  const Labels& type) {
+    const auto& record = instance.record;
+    std::string text(record.id());
+    if (!record.node().empty()) text.append("@").append(record.node());
+    Labels labels;
+    labels.reserve(1 + text.size() + type.size());
+    if (text == "*" || !append_label(labels, label_of(text))) return std::nullopt;
+    labels += type;
+    if (!grammar.fits(labels)) return std::nullopt;
+    return labels;
 }
 
 }  // namespace dns

@@ -26,10 +26,17 @@ struct Target {
     Labels name;                  // complete
     Labels owner;                 // the name relative to the domain; empty for a hostname
     std::optional<IpAddress> ip;  // empty for a hostname
+    std::uint64_t hash =
+        hash_octets(octets(name), 0x2545'F491'4F6C'DD1D);  // for finding duplicates
 };
 
 std::optional<Target> find_target(const Grammar& grammar,
                                   const agent::catalog::InstanceView& instance,
                                   std::string_view address);
+
+// Returns <instance>.<type>, the target of PTR records in DNS-SD; nothing if DNS cannot represent it.
+std::optional<Labels> browse_name(const Grammar& grammar,
+                                  const agent::catalog::InstanceView& instance,
+                                  const Labels& type);
 
 }  // namespace dns

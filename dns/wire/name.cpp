@@ -150,10 +150,19 @@ bool append_label(Labels& labels, std::string_view label) {
 std::uint64_t hash_octets(Octets octets, std::uint64_t seed) {
     constexpr std::uint64_t odd = 0x9E3779B97F4A7C15;
     std::uint64_t hash = seed ^ octets.size();
-    for (std::size_t i = 0; i < octets.size(); i += 8) {
-        std::uint64_t word = 0;
-        std::memcpy(&word, octets.data() + i, std::min<std::size_t>(8, octets.size() - i));
+    const auto mix = [&](std::uint64_t word) {
         hash = multiply_fold(hash ^ word ^ seed, odd) ^ std::rotl(hash, 23);
+    };
+    for (; octets.size() >= 8; octets = octets.subspan(8)) {
+        std::uint64_t word = 0;
+        std::memcpy(&word, octets.data(), 8);
+        mix(word);
+    }
+    if (!octets.empty()) {
+        // Reading a word that memcpy() has written in part would stall the processor.
+        std::uint64_t word = 0;
+        for (std::size_t i = 0; i < octets.size(); ++i) word |= std::uint64_t{octets[i]} << 8 * i;
+        mix(word);
     }
     return multiply_fold(hash, seed | 1U);
 }

@@ -11,7 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 import cases  # noqa: E402
 from roster import Agent  # noqa: E402
 
-INSTANCES = 150
+INSTANCES = 250
 
 
 class Changes(unittest.TestCase):
@@ -19,9 +19,17 @@ class Changes(unittest.TestCase):
         self.agent = self.enterContext(Agent())
 
     def register(self, number):
-        self.agent.put("/v1/agent/service/register", {
-            "Name": "web", "ID": f"i{number}", "Address": f"10.0.0.{number}", "Port": 80, "Tags": ["all", f"t{number}"],
-            "Check": {"CheckID": f"c{number}", "TTL": "1h", "Status": "passing"}})
+        self.agent.put(
+            "/v1/agent/service/register",
+            {
+                "Name": "web",
+                "ID": f"i{number}",
+                "Address": f"10.0.0.{number}",
+                "Port": 80,
+                "Tags": ["all", f"t{number}"],
+                "Check": {"CheckID": f"c{number}", "TTL": "1h", "Status": "passing"},
+            },
+        )
 
     def count(self, name, type="A"):
         rcode, answers = self.agent.dig(f"{name}.roster.internal", type, "+tcp")
@@ -44,13 +52,14 @@ class Changes(unittest.TestCase):
         for number in range(1, INSTANCES + 1):
             self.register(number)
         self.assertEqual(self.count("web.service"), INSTANCES)
+        self.agent.put("/v1/agent/check/fail/c8")  # Each thread reads the service once.
         before = self.instances_read()
 
         self.agent.put("/v1/agent/check/fail/c7")
 
-        self.assertEqual(self.count("web.service"), INSTANCES - 1)
-        self.assertEqual(self.count("web.service", "SRV"), INSTANCES - 1)
-        self.assertLess(self.instances_read() - before, INSTANCES, "two threads read one block each")
+        self.assertEqual(self.count("web.service"), INSTANCES - 2)
+        self.assertEqual(self.count("web.service", "SRV"), INSTANCES - 2)
+        self.assertLess(self.instances_read() - before, INSTANCES, "only the blocks that changed")
 
 
 if __name__ == "__main__":

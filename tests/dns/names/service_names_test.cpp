@@ -187,6 +187,23 @@ TEST(ServiceNamingLimits, apply_to_the_named_ports_of_a_service) {
     EXPECT_EQ(face.compiler.counters().ports_left_out.value(), 1U);
 }
 
+TEST(ServiceNamingLimits, raise_a_fault_without_a_question_while_instances_are_missing) {
+    DnsFace face({.records_max = 2});
+    const auto is_raised_by = [&](const std::vector<support::Instance>& instances) {
+        face.publish({make_service("web", instances)});
+        return std::ranges::count(
+                   coord::list_faults(), "dns_incomplete", &coord::RaisedFault::name) > 0;
+    };
+    const support::Instance one{.node = nullptr, .address = "10.0.0.1"};
+    const support::Instance two{.node = nullptr, .address = "10.0.0.2"};
+
+    EXPECT_TRUE(is_raised_by({one, two, {.node = nullptr, .address = "10.0.0.3"}}));
+    EXPECT_FALSE(is_raised_by(
+        {one, two, {.node = nullptr, .address = "10.0.0.3", .health = Health::critical}}));
+    EXPECT_TRUE(is_raised_by({one, {.node = nullptr, .address = "no such host"}}));
+    EXPECT_FALSE(is_raised_by({one}));
+}
+
 TEST(ServiceNamingTtl, comes_from_the_service_or_the_configuration) {
     using std::chrono::seconds;
     DnsFace face({.service_ttl = {{"web", seconds(20)}, {"w*", seconds(30)}, {"*", seconds(40)}}});
