@@ -25,6 +25,7 @@ constexpr std::size_t zone_kib_each = 4;
 // Returns the address as balancers write it, too; empty if they cannot take it.
 std::string carried_address(std::string_view text) {
     if (!net::is_ip_address(text) || text.find('%') != std::string_view::npos) return {};
+    if (text.find(':') == std::string_view::npos) return std::string(text);  // IPv4 has one form.
     return boost::asio::ip::make_address(std::string(text)).to_string();
 }
 
