@@ -31,8 +31,7 @@ DeclaredServices::DeclaredServices(boost::asio::io_context& io,
       directory_(
           io,
           options_.directory,
-          [this](const auto& all) {
-              in_files_ = all;
+          [this](const auto&) {
               coord::spawn(io_, "apply files", [this]() -> coord::Task<void> { co_await apply(); });
           },
           options_.scripts),
@@ -87,16 +86,17 @@ std::vector<config::Repairable> DeclaredServices::list_repairables() const {
 }
 
 coord::Task<std::string> DeclaredServices::apply() {
+    const auto& in_files = directory_.declared();
     auto services = configured_.services;
-    services.insert(services.end(), in_files_.services.begin(), in_files_.services.end());
+    services.insert(services.end(), in_files.services.begin(), in_files.services.end());
     auto checks = configured_.node_checks;
-    checks.insert(checks.end(), in_files_.node_checks.begin(), in_files_.node_checks.end());
+    checks.insert(checks.end(), in_files.node_checks.begin(), in_files.node_checks.end());
     const config::ServicesById by_id(services);
     std::erase_if(checks, [&](const auto& check) { return by_id.attach(check); });
     awaited_.clear();
     for (const auto& check : checks) awaited_.insert(check.service_id);
     repairs_ = configured_.repairs;
-    repairs_.insert(repairs_.end(), in_files_.repairs.begin(), in_files_.repairs.end());
+    repairs_.insert(repairs_.end(), in_files.repairs.begin(), in_files.repairs.end());
     repairables_.clear();
     if (!repairs_.empty()) repairables_ = config::list_repairables({services, checks, repairs_});
     const auto of_units = std::stable_partition(
@@ -137,7 +137,7 @@ Problems DeclaredServices::problems() const {
 // The files of services.d are read without the commands, which are in roster.toml.
 std::string DeclaredServices::find_repair_faults() const {
     std::string faults;
-    for (const auto& rule : in_files_.repairs) {
+    for (const auto& rule : directory_.declared().repairs) {
         const auto fault = find_action_fault(rule.action, commands_);
         if (fault.empty()) continue;
         const auto file = directory_.find_file(rule.service);

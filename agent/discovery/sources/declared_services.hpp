@@ -79,8 +79,7 @@ private:
     const DeclaredServicesOptions options_;
     config::ServicesFile configured_;              // by roster.toml
     std::vector<config::CommandConfig> commands_;  // of roster.toml
-    config::ServicesFile in_files_;                // by those of services.d
-    std::vector<config::RepairRule> repairs_;      // of both
+    std::vector<config::RepairRule> repairs_;      // of that and services.d
     std::vector<config::Repairable> repairables_;  // of both, but not of units
     std::set<std::string> unit_faults_;            // in the Repair= of loaded units
     std::set<std::string> awaited_;  // services that checks name, but no file declares

@@ -348,6 +348,11 @@ void ServicesDir::reload() {
     state_->take_up();
 }
 
+const config::ServicesFile& ServicesDir::declared() const {
+    static const config::ServicesFile nothing;
+    return state_->told ? *state_->told : nothing;
+}
+
 std::string ServicesDir::find_file(const std::string& service_id) const {
     for (const auto& [file, declared] : state_->files) {
         const auto& services = declared.content.services;

@@ -38,6 +38,8 @@ public:
 
     void start();   // reads everything and calls `changed`, then after every change
     void reload();  // reads everything again
+    // The last argument of `changed`; empty before start().
+    [[nodiscard]] const config::ServicesFile& declared() const;
     // The file that declares the service with this id; empty if none does.
     [[nodiscard]] std::string find_file(const std::string& service_id) const;
     // Whether each file has been read without an error since the start. If not, a service that no
