@@ -1,6 +1,7 @@
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 
 #include "agent/discovery/dns_updates/store.hpp"
+#include "tests/support/catalog_step.hpp"
 #include "tests/support/running_agent.hpp"
 
 #include <gtest/gtest.h>
@@ -79,6 +80,20 @@ TEST(LeaseReaper, of_several_agents_remove_once_what_is_over_and_nothing_else) {
     EXPECT_EQ(one.metric(1) + two.metric(1), 2);
     view = run_task(io, entries.read(wanted)).value();
     EXPECT_EQ(view.names.at("a.dyn").name.records.size(), 1U);
+}
+
+TEST(LeaseReaper, finds_the_leases_that_a_saved_catalog_had_already) {
+    boost::asio::io_context io;
+    coord::Client unused(io, {.connect = "127.0.0.1:1", .resume = {}});
+    LeaseReaper reaper(io, unused, "one", [] { return 0; });
+    auto web = std::make_shared<catalog::ServiceView>();
+    web->name = "web";
+    support::edit(*web)->push_back({.record = PackedRecord(leased("late", 9'000'000))});
+
+    reaper.publish(support::changed_services({{web, web}}));
+    EXPECT_EQ(reaper.metrics().at(0).value, 1);
+    reaper.publish(support::changed_services({{web, nullptr}}));
+    EXPECT_EQ(reaper.metrics().at(0).value, 0);
 }
 
 // Any client may write into a znode, and create children.
