@@ -208,7 +208,7 @@ bool ReachWatch::is_unit_active(const std::string& id) const {
     return check != registrar_.checks().end() && check->second.status.health == Health::passing;
 }
 
-// Adds it to the suspects if its clients may not reach it.
+// Adds it to the suspects if it seems unreachable for its clients.
 void ReachWatch::examine(const registry::LocalService& local) {
     const auto& service = local.definition;
     const auto& id = service.id;
