@@ -102,6 +102,7 @@ Answers::Answers(const Kinds& kinds, bool with_source) {
 
 Answers::Sourced* Answers::sourced() const {
     if (state_.load(std::memory_order_relaxed) >> has_source_at == 0) return nullptr;
+    // NOLINTNEXTLINE(*-const-cast): readers fill its places, which are atomic
     return reinterpret_cast<Sourced*>(const_cast<Place*>(place_of(0)));
 }
 

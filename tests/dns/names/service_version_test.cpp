@@ -129,12 +129,12 @@ TEST_F(ServiceVersions, threads_never_get_an_older_answer_than_was_published) {
     const auto keep_asking = [&] {
         for (std::size_t most = all; most > 1; ++rounds, rounds.notify_all()) {
             most = healthy;
-            for (const auto* name : {"web.service", "a.web.service"}) {
-                for (const auto slot : {Slot::a, Slot::srv}) {
-                    const auto found = count(name, slot);
-                    EXPECT_TRUE(found <= most && found + 1 >= healthy) << name << " " << found;
-                }
-            }
+            const auto [least, greatest] = std::minmax({count("web.service", Slot::a),
+                                                        count("web.service", Slot::srv),
+                                                        count("a.web.service", Slot::a),
+                                                        count("a.web.service", Slot::srv)});
+            EXPECT_LE(greatest, most);
+            EXPECT_GE(least + 1, healthy);
             EXPECT_LE(count("_a._sub._web._tcp", Slot::ptr), most);
             EXPECT_GE(count("_services._dns-sd._udp", Slot::ptr), 1U);
         }
