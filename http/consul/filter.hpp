@@ -36,8 +36,6 @@ public:
     explicit Filter(std::shared_ptr<const Expression> root) : root_(std::move(root)) {}
 
     [[nodiscard]] bool matches(const boost::json::object& object) const;
-    // Resets the time for the next response.
-    void start() const { spent_ = {}; }
     [[nodiscard]] bool is_over() const;
     [[nodiscard]] bool empty() const { return root_ == nullptr; }
     [[nodiscard]] bool has_regex() const;  // Matching one object may take long then.

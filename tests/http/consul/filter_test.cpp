@@ -78,14 +78,14 @@ TEST(Filter, that_takes_long_over_many_objects_ends) {
     const json::object costly{{"Node", text}};
     const json::object matching{{"Node", std::string(201, 'a') + "c"}};
     ASSERT_TRUE(parsed.filter.matches(matching));
+    const auto unused = parsed.filter;  // A copy has its own time.
 
     int matched = 0;
     while (!parsed.filter.is_over()) ++matched, static_cast<void>(parsed.filter.matches(costly));
 
     EXPECT_LT(matched, 100'000);
     EXPECT_FALSE(parsed.filter.matches(matching));
-    parsed.filter.start();
-    EXPECT_TRUE(parsed.filter.matches(matching));
+    EXPECT_TRUE(unused.matches(matching));
 }
 
 TEST(Filter, through_a_list_of_objects_matches_if_any_element_does) {
