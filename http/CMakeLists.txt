@@ -1,4 +1,4 @@
-room(http . UNITS 1 OPTIMISE -O1 USES agent PkgConfig::zlib page_assets openapi_document)
+room(http . UNITS 1 OPTIMISE -O2 USES agent PkgConfig::zlib page_assets openapi_document)
 
 # A change to the web page compiles only this small source again. It is a library of its own: with a generated source,
 # `http` would wait for all libraries that it uses.
