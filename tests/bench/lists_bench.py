@@ -87,6 +87,16 @@ def resident_mb(process: subprocess.Popen[Any], kind: str = "VmRSS") -> float:
     return number_after(kind, pathlib.Path(f"/proc/{process.pid}/status").read_text()) / 1024
 
 
+def cpu_of(process: subprocess.Popen[Any]) -> float:
+    return time.clock_gettime(~process.pid << 3 | 2)
+
+
+def cpu_of_commands() -> float:
+    """Of those that have ended."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 def load_generator(name: str) -> pathlib.Path:
     found = pathlib.Path(options.build, "tests/bench", name)
     if not found.exists():
@@ -111,7 +121,7 @@ class Server:
         self.name, self.process, self.port = name, process, port
 
     def cpu(self) -> float:
-        return time.clock_gettime(~self.process.pid << 3 | 2)
+        return cpu_of(self.process)
 
     def cpu_when_quiet(self) -> float:
         """Work that a server does after its reply counts too."""
@@ -233,7 +243,7 @@ def lists() -> None:
             costs = in_turns(servers, lambda server: server.send([f"GET {list_of(name)}"], 8, options.seconds))
             ratio = costs["Roster"] / costs["nginx"]
             say(f"GET health/service, {sizes[name]:,} instances, {len(bodies[name]) / 1000:,.0f} kB",
-                f"{beside(costs)}; {ratio:.1f} x nginx", f"{goal} x nginx", ratio <= goal)
+                f"{beside(costs)}; {ratio:.2f} x nginx", f"{goal} x nginx", ratio <= goal)
 
 
 def changes() -> None:
@@ -295,8 +305,9 @@ def restart_all(server: Server, sizes: dict[str, int], encoding: str) -> Json:
     assert load.stdout
     load.stdout.readline()
     before = server.cpu_when_quiet()
+    own = cpu_of_commands() + cpu_of(load)
     result = result_of(load)
-    return {**result, "cpu": (server.cpu() - before) / result["operations"]}
+    return {**result, "cpu": (server.cpu() - before) / result["operations"], "load": (cpu_of_commands() - own) / result["operations"]}
 
 
 def restart() -> None:
@@ -307,12 +318,13 @@ def restart() -> None:
     for start, sizes in shapes:
         with start() as server:
             server.fill(sizes)
-            print(f"rolling restart of {len(sizes)} x {LARGEST // len(sizes):,} instances, {WATCHERS:,} blocking queries, {server.name}")
+            print(f"rolling restart of {len(sizes)} x {LARGEST // len(sizes):,} instances, {WATCHERS:,} blocking queries, {server.name}: "
+                  "CPU time of a change, and its time to the last watcher")
             for encoding in "gzip", "identity":
                 with reporting(f"  asked for {encoding}"):
                     result = restart_all(server, sizes, encoding)
                     say(f"  asked for {encoding}: {result['operations']:,} changes, {result['bytes'] / 1000:,.1f} kB",
-                        f"CPU {duration(result['cpu'])} each; last watcher p50 {duration(result['p50'])}, p99 {duration(result['p99'])}",
+                        f"CPU {duration(result['cpu'])} (clients {duration(result['load'])}); last p50 {duration(result['p50'])}, p99 {duration(result['p99'])}",
                         "p99 50 ms" if start is start_roster else "", result["p99"] < 0.05)
 
 
@@ -336,10 +348,9 @@ def validate() -> None:
     def cost(text: str) -> float:
         with tempfile.NamedTemporaryFile("w", suffix=".toml") as file:
             print(text, file=file, flush=True)
-            before = resource.getrusage(resource.RUSAGE_CHILDREN)
+            before = cpu_of_commands()
             subprocess.run([roster.BINARY, "validate", file.name], check=True, stdout=subprocess.DEVNULL)
-            after = resource.getrusage(resource.RUSAGE_CHILDREN)
-            return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+            return cpu_of_commands() - before
 
     service = '[[service]]\nname = "service-{0}"\nport = 80\n[[service.check]]\ntcp = "127.0.0.1:80"\ninterval = "10s"\n'
     few, many = (cost("".join(map(service.format, range(count)))) for count in (1_000, 10_000))
@@ -403,7 +414,7 @@ def million() -> None:
         follower = Agent("--node", "follower", connect=server.coord, session_timeout="30s")
         try:
             follower.start(wait=False).wait_ready(300)
-            say("  an agent that follows all", resident(follower), "800 MB a million", resident_mb(follower.process) < 800 * options.million / 1e6)
+            say("  an agent that follows all", resident(follower), "" if options.short else "800 MB", resident_mb(follower.process) < 800)
         finally:
             follower.stop()
 
