@@ -324,7 +324,7 @@ def restart() -> None:
                 with reporting(f"  asked for {encoding}"):
                     result = restart_all(server, sizes, encoding)
                     say(f"  asked for {encoding}: {result['operations']:,} changes, {result['bytes'] / 1000:,.1f} kB",
-                        f"CPU {duration(result['cpu'])} (clients {duration(result['load'])}); last p50 {duration(result['p50'])}, p99 {duration(result['p99'])}",
+                        f"CPU {duration(result['cpu'])} (clients {duration(result['load'])}); p50 {duration(result['p50'])}, p99 {duration(result['p99'])}",
                         "p99 50 ms" if start is start_roster else "", result["p99"] < 0.05)
 
 
