@@ -151,6 +151,7 @@ struct Server::Parts {
     std::optional<boost::asio::steady_timer> next_draft;  // empty: there are no pauses
     std::chrono::steady_clock::time_point next_draft_at;
     bool awaits_draft = false;
+    bool is_draft_taken = false;  // the last one was exact, and has become a version of the zones
     bool is_stopped = false;
     std::function<void()> compiled;  // see when_compiled()
     AnswerCompiler compiler;
@@ -449,29 +450,34 @@ void Server::Parts::apply(const Publication& publication) {
     compile_time.add(std::chrono::steady_clock::now() - begin);
 }
 
-// Secondaries get all names of a changed service. A pause after each version lets the changes of a
-// large service share that work.
+// Secondaries get all names of a changed service. A pause after each draft lets the changes of a
+// large service share that work. If a draft was not exact, the next exact state does not wait.
 void Server::Parts::draft_zones() {
     const auto begin = std::chrono::steady_clock::now();
-    if (next_draft && backlog.is_empty() && begin < next_draft_at) {
+    const bool is_due = !is_draft_taken && compiler.exact_at();
+    if (next_draft && backlog.is_empty() && !is_due && begin < next_draft_at) {
         if (std::exchange(awaits_draft, true)) return;
         next_draft->expires_at(next_draft_at);
         return next_draft->async_wait(
             [this, weak = std::weak_ptr(alive)](const auto& /*cancelled*/) {
                 if (weak.expired() || is_stopped) return;
                 awaits_draft = false;
+                const auto woken = std::chrono::steady_clock::now();
                 draft_zones();
+                compile_time.add(std::chrono::steady_clock::now() - woken);
             });
     }
     compiler.draft();
-    if (!compiler.exact_at()) return;
+    const auto end = std::chrono::steady_clock::now();
+    const auto pause =
+        std::min<std::chrono::nanoseconds>(draft_pause_factor * (end - begin), draft_pause_max);
+    next_draft_at = std::max(next_draft_at, end + pause);
+    is_draft_taken = compiler.exact_at().has_value();
+    if (!is_draft_taken) return;
     boost::asio::post(
         io, [this, serial = serial_of(*compiler.exact_at()), changes = draft.take()]() mutable {
             transfers->take(serial, std::move(changes));
         });
-    const auto end = std::chrono::steady_clock::now();
-    next_draft_at = end + std::min<std::chrono::nanoseconds>(draft_pause_factor * (end - begin),
-                                                             draft_pause_max);
 }
 
 void Server::Parts::work_off_backlog() {

@@ -545,6 +545,37 @@ TEST_F(DnsServer, counts_queries_and_names_in_its_metrics) {
     EXPECT_GT(sums["roster_dns_compile_seconds_total"], 0);
 }
 
+// No state is exact while the guard holds instances.
+TEST_F(DnsServer, shares_the_work_for_secondaries_also_while_no_state_is_exact) {
+    constexpr std::size_t instances = 500;
+    constexpr std::size_t changes = 40;
+    ServerOptions options{.config = {},
+                          .domain = "roster.internal",
+                          .datacenter = "dc1",
+                          .node = "host1",
+                          .address = "127.0.0.1",
+                          .agent_io = &io};
+    options.config.listen = {"127.0.0.1:0"};
+    options.config.transfers = {{.to = {"127.0.0.1/32"}}};
+    server = std::make_unique<Server>(std::move(options));
+    server->start();
+    auto step = web();
+    step.exact = false;
+    step.services = {{.after = support::make_service(
+                          "web", std::vector<support::Instance>(instances, {.node = host1}))}};
+
+    for (std::size_t i = 0; i < changes; ++i) publish(step);
+
+    const auto metrics = server->metrics();
+    const auto read =
+        std::ranges::find(metrics, "roster_dns_instances_read_total", &coord::Metric::name);
+    ASSERT_NE(read, metrics.end());
+    EXPECT_LT(read->value, instances * changes / 2);
+
+    publish(web());
+    EXPECT_TRUE(dig("roster.internal AXFR").has("8081")) << "the exact state does not wait";
+}
+
 TEST_F(DnsServer, is_not_compiled_before_it_knows_the_dynamic_names) {
     using agent::dns_updates::DynamicEntries;
     using agent::dns_updates::DynamicNames;
