@@ -24,7 +24,7 @@ bool is_browsable(const Compilation& compilation, std::string_view service) {
     };
     if (std::ranges::none_of(compilation.options.browse, covers)) return false;
     const auto type = Grammar::type_of(service);
-    return type && compilation.grammar.fits(*type);
+    return type && compilation.grammar.fits(*type) && Grammar::service_key(service);
 }
 
 class BrowseNames::TypeList final : public AnswerSource {

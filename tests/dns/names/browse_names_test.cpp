@@ -1,5 +1,6 @@
 #include "dns/names/browse_names.hpp"
 
+#include "agent/discovery/catalog/name_list.hpp"
 #include "tests/support/compiled_names.hpp"
 
 #include <gtest/gtest.h>
@@ -174,6 +175,16 @@ TEST(BrowsingSome, lists_only_the_configured_services) {
                      "_web-a._tcp.roster.internal."}));
     EXPECT_TRUE(face.ask("_dbx._tcp.roster.internal", rr::ptr).answers.empty());
     EXPECT_EQ(face.ask("dbx-1@host1._dbx._tcp.roster.internal", rr::srv).rcode, 3U);
+}
+
+TEST_F(Browsing, leaves_out_a_service_of_the_directory_that_has_no_name_in_dns) {
+    auto step = support::publication(1);
+    step.directory = std::make_shared<const agent::catalog::NameList>(
+        std::vector<std::string_view>{"_acme-challenge", "a.b", "web"});
+
+    face.compiler.apply(step);
+
+    EXPECT_EQ(ask(services, rr::ptr), Lines{"_web._tcp.roster.internal."});
 }
 
 TEST(BrowsingNone, has_no_names) {
