@@ -2,7 +2,7 @@
 // Compiles any one name of a service: its own, and those of its tags, ports, bindings and instances.
 //
 // Fed by:  ServiceVersion, for a question; ServiceNames, for the draft of the zone.
-// Thread:  any, but one for each object.
+// Thread:  any, but one at a time for each object.
 // Holds:   a name exists even if no instance is healthy. What several names need is derived at the
 //          first use, and kept.
 // Fails:   names that DNS cannot represent or that exceed a limit are left out and counted.

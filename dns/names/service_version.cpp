@@ -1,7 +1,9 @@
 #include "dns/names/service_version.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
+#include <mutex>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -93,6 +95,26 @@ struct RecordsCache {
 
 }  // namespace
 
+// Each version hands this on to the next.
+struct ServiceVersion::SharedRecords {
+    std::size_t most_instances = 0;  // of all these versions; for the agent thread
+    std::mutex mutex;
+    std::uint64_t version = 0;
+    std::unique_ptr<ServiceRecords> records;
+};
+
+template <class Use>
+auto ServiceVersion::with_records_below(Use use) const {
+    if (!shared_) return use(cached_records());
+    const std::scoped_lock lock(shared_->mutex);
+    if (shared_->version != number_) {
+        shared_->records = std::make_unique<ServiceRecords>(
+            compilation_, content_, compilation_.options.selection, shared_->records.get());
+        shared_->version = number_;
+    }
+    return use(*shared_->records);
+}
+
 // It is used only while its version is the one in the table, or was in this ReadSection.
 class ServiceVersion::NameSource final : public AnswerSource {
 public:
@@ -100,7 +122,8 @@ public:
         : service_(service), key_(key) {}
 
     [[nodiscard]] AnswerSet compile(const Kinds& wanted) const override {
-        auto answers = service_.cached_records().compile_below(key_, wanted);
+        auto answers = service_.with_records_below(
+            [&](ServiceRecords& records) { return records.compile_below(key_, wanted); });
         for (const auto& answer : answers.slots)
             if (answer) NameCache::of_thread().charge(key_, answer->memory_bytes());
         return answers;
@@ -140,7 +163,15 @@ ServiceVersion::ServiceVersion(Compilation& compilation,
     : compilation_(compilation),
       content_(std::move(content)),
       number_(next_version_number()),
-      first_number_(earlier != nullptr ? earlier->first_number_ : number_) {}
+      first_number_(earlier != nullptr ? earlier->first_number_ : number_) {
+    const auto instances = content_.instances();
+    if (instances <= uncached_instances_max) return;
+    if (earlier != nullptr) shared_ = earlier->shared_;
+    // Otherwise a service that has shrunk would keep its former instances until it is asked for.
+    if (!shared_ || shared_->most_instances > 2 * instances)
+        shared_ = std::make_shared<SharedRecords>();
+    shared_->most_instances = std::max(shared_->most_instances, instances);
+}
 
 AnswerSet ServiceVersion::compile(const Kinds& wanted) const {
     return compile_with([&](ServiceRecords& records) { return records.compile_own(wanted); });
@@ -149,7 +180,8 @@ AnswerSet ServiceVersion::compile(const Kinds& wanted) const {
 const Answers* ServiceVersion::find_below(std::string_view key) const {
     auto& cache = NameCache::of_thread();
     if (const auto* answers = cache.find(key, number_)) return answers;
-    if (!content_.may_have_below(key) || !cached_records().has_below(key)) return nullptr;
+    const auto has_it = [&](ServiceRecords& records) { return records.has_below(key); };
+    if (!content_.may_have_below(key) || !with_records_below(has_it)) return nullptr;
     return cache.add(key, number_, std::make_shared<const NameSource>(*this, key));
 }
 

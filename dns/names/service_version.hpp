@@ -3,10 +3,12 @@
 //
 // Fed by:  ServiceNames.
 // Read by: AnswerTable, on the thread that asks for a name.
-// Thread:  any; immutable. Each thread has a cache of its own, so none waits for another.
+// Thread:  any. A thread waits only while another compiles a name below the same large service.
 // Holds:   the answers of <service>.service stay in the table until the service changes. Those of
 //          the names below it are in the cache of the thread that asked. So are the instances that
-//          were read for them, of which a later version shares all unchanged blocks.
+//          were read for them, of which a later version shares all unchanged blocks. But what was
+//          read for the names below a large service stays with it, for all threads: anybody can ask
+//          for any number of such names, and that must not make us read the service again.
 // Fails:   never: a full cache is emptied.
 
 #include "agent/consul/query.hpp"
@@ -43,15 +45,19 @@ public:
 private:
     class NameSource;
     class QuerySource;
+    struct SharedRecords;
 
     [[nodiscard]] ServiceRecords& cached_records() const;
     template <class Compile>
     [[nodiscard]] AnswerSet compile_with(Compile compile) const;
+    template <class Use>
+    [[nodiscard]] auto with_records_below(Use use) const;
 
     Compilation& compilation_;
     const ServiceContent content_;
-    const std::uint64_t number_;        // unique in the process
-    const std::uint64_t first_number_;  // of the service's first version
+    const std::uint64_t number_;             // unique in the process
+    const std::uint64_t first_number_;       // of the service's first version
+    std::shared_ptr<SharedRecords> shared_;  // null: the service is small
 };
 
 }  // namespace dns

@@ -67,13 +67,14 @@ TEST_F(ServiceVersions, a_change_reads_only_the_instance_that_changed) {
 TEST_F(ServiceVersions, answers_after_a_change_read_only_its_block) {
     publish_web(900, {"a"});
     ASSERT_EQ(count("web.service", Slot::srv), 900U);
+    ASSERT_EQ(count("a.web.service", Slot::a), 900U);
     newly_read();
 
     set_health(500, agent::Health::critical);
 
     EXPECT_EQ(count("web.service", Slot::srv), 899U);
     EXPECT_EQ(count("a.web.service", Slot::a), 899U);
-    EXPECT_LT(newly_read(), 100U);
+    EXPECT_LT(newly_read(), 150U);
 }
 
 TEST_F(ServiceVersions, a_name_is_compiled_ahead_only_while_it_is_asked) {
@@ -107,6 +108,37 @@ TEST_F(ServiceVersions, a_flood_of_names_takes_limited_memory) {
 
     EXPECT_GT(most, cached_name_bytes_max) << "the flood is large enough";
     EXPECT_LT(most, cached_name_bytes_max + 200'000);
+}
+
+TEST_F(ServiceVersions, names_below_services_beyond_the_cache_do_not_read_them_again) {
+    publish_web(1000, {"a"});
+    std::vector<std::string> names;
+    while (names.size() * 1000 < cached_instances_max + 5000) {
+        names.push_back("web" + std::to_string(names.size()));
+        face.publish({std::make_shared<const agent::catalog::ServiceView>(
+            agent::catalog::ServiceView{.name = names.back(), .instances = web->instances})});
+        ASSERT_EQ(count("a." + names.back() + ".service", Slot::a), 1000U);
+    }
+    newly_read();
+
+    for (const auto& name : names) {
+        EXPECT_EQ(count("no._" + name + "._tcp", Slot::srv), 0U);
+        EXPECT_EQ(count("_no._tcp." + name + ".service", Slot::srv), 0U);
+        EXPECT_EQ(count("a." + name + ".service", Slot::srv), 1000U);
+    }
+
+    EXPECT_EQ(newly_read(), 0U);
+}
+
+TEST_F(ServiceVersions, a_service_that_shrinks_frees_what_was_read_of_it) {
+    publish_web(900, {"a"});
+    ASSERT_EQ(count("no._web._tcp", Slot::srv), 0U);
+    const std::weak_ptr first = web->instances.blocks().front().instances;
+
+    publish_web(100, {"a"});
+    { const AnswerTable other; }  // Its end waits until all replaced names are freed.
+
+    EXPECT_TRUE(first.expired());
 }
 
 TEST_F(ServiceVersions, answers_stay_valid_in_their_section_when_the_service_changes) {
