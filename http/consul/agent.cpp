@@ -146,7 +146,7 @@ bool is_hidden(const Principal& who, const json::object& object) {
                            : who.is_hidden(agent::rights::Resource::service, service);
 }
 
-// Lists on the agent thread but leaves the rest to the workers: a slow filter must delay nobody.
+// Lists on the agent thread, and filters on the workers: a filter may be slow.
 coord::Task<Response>
 list_local(Api& api, const Request& request, Filtered what, json::object (*list)(const Api&)) {
     const auto parsed = parse_filter(request.query("filter"), what);

@@ -44,7 +44,7 @@ void write_whole_item(Listed what, const ListItem& item, std::string& out) {
     }
 }
 
-// What one request takes of a list.
+// Selects the items of a list for one request.
 struct ListChoice {
     Listed what;
     Selection wanted;

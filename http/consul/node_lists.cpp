@@ -13,7 +13,7 @@
 namespace http {
 namespace {
 
-// What one request takes of a node.
+// Selects a node's checks or services for one request.
 struct NodeChoice {
     OfNode what;
     std::string name;

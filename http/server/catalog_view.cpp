@@ -17,6 +17,19 @@ std::size_t status_of(const agent::catalog::InstanceView& instance) {
 
 using TagUses = std::map<std::string_view, std::ptrdiff_t>;
 
+void count_instance(const agent::catalog::Instances::Change& instance,
+                    StatusCounts& counts,
+                    TagUses& tags) {
+    if (instance.before != nullptr) {
+        --counts.at(status_of(*instance.before));
+        for (const auto tag : instance.before->record.tags()) --tags[tag];
+    }
+    if (instance.after != nullptr) {
+        ++counts.at(status_of(*instance.after));
+        for (const auto tag : instance.after->record.tags()) ++tags[tag];
+    }
+}
+
 // Adds `more` to the uses of the service's tags. Returns whether a tag has come or gone.
 bool count_tags(CatalogView::Service& service, TagUses more) {
     bool has_unused = false;
@@ -67,14 +80,7 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::ServiceView
     TagUses tags;
     for (const auto& instance :
          agent::catalog::changed_instances(before.get(), change.after.get())) {
-        if (instance.before != nullptr) {
-            --service.counts.at(status_of(*instance.before));
-            for (const auto tag : instance.before->record.tags()) --tags[tag];
-        }
-        if (instance.after != nullptr) {
-            ++service.counts.at(status_of(*instance.after));
-            for (const auto tag : instance.after->record.tags()) ++tags[tag];
-        }
+        count_instance(instance, service.counts, tags);
         if (instance.before != nullptr && instance.after != nullptr &&
             is_same_on_node(*instance.before, *instance.after))
             continue;

@@ -32,7 +32,7 @@ struct Principal;
 // A question for a list. It owns all that it needs: it may outlive its request.
 class ListQuery {
 public:
-    // What the question means for the catalog as it is now.
+    // The question's meaning in the current catalog.
     struct Scope {
         std::string name;           // equal only for those who get the same list
         std::uint64_t version = 0;  // of the CatalogView when the list's items last changed

@@ -103,7 +103,7 @@ struct ListOrder {
 // Makes a JSON array the list's body.
 void join_array(List& list, bool is_pretty, const ListOrder& order = {});
 
-// What all lists of a cache take together.
+// For all lists of a cache together.
 struct ListCounters {
     std::atomic<std::size_t> section_bytes = 0;
     std::atomic<std::uint64_t> written = 0;  // calls of Recipe::write, without those on a base

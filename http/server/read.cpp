@@ -70,7 +70,13 @@ Response share(const Answer& answer) {
     return response;
 }
 
-// What the caller may see depends on the agent's rights, which can change while it waits.
+coord::Task<Answer> evaluate_now(const Query& query) { co_return query.evaluate(); }
+
+coord::Task<Answer> find_answer(const Query& query) {
+    return query.fetch ? query.fetch() : evaluate_now(query);
+}
+
+// The caller's view depends on the agent's rights, which can change while it waits.
 const void* rights_of(const Request& request) {
     const auto& who = request.principal;
     return who && who->is_filtered() ? who->from.get() : nullptr;
@@ -175,11 +181,7 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
         co_return plain(500, "No cluster leader: this agent has not read the catalog yet");
     }
     const auto name = name_of_query(request, request.principal ? request.principal->view() : "");
-    Answer answer;
-    if (query.fetch)
-        answer = co_await query.fetch();
-    else
-        answer = query.evaluate();
+    auto answer = co_await find_answer(query);
     const auto seen = api.queries.settle(name, answer, newest_of(api, query));
     // An index above all of ours comes from another agent, or from before a restore.
     // The same result may have an index that is ahead of the catalog's: see settle().
@@ -200,10 +202,7 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
         } else {
             if (!co_await verified(api, options, nothing_more))
                 co_return plain(500, "No cluster leader");
-            if (query.fetch)
-                answer = co_await query.fetch();
-            else
-                answer = query.evaluate();
+            answer = co_await find_answer(query);
             const auto now = api.queries.settle(name, answer, newest_of(api, query));
             if (now == seen) {
                 answer.index = std::max(answer.index, options.index);

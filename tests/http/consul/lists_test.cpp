@@ -191,8 +191,9 @@ struct Lists : testing::Test {
                 (!asked.passing || one.health == agent::Health::passing))
                 chosen.push_back(one);
         }
-        std::ranges::stable_partition(
-            chosen, [&](const auto& one) { return one.record.node() == asked.near; });
+        std::stable_partition(chosen.begin(), chosen.end(), [&](const auto& one) {
+            return one.record.node() == asked.near;
+        });
         return chosen;
     }
     json::object compute_names(const Asked& asked) {

@@ -17,7 +17,8 @@ struct ListWriterTest : testing::Test {
         web = *support::make_service("web", std::vector<support::Instance>(500, {node}));
         std::ranges::sort(support::edit(web), agent::catalog::in_order);
     }
-    std::shared_ptr<const List> write(Recipe recipe, std::shared_ptr<const List> previous = {}) {
+    [[nodiscard]] std::shared_ptr<const List>
+    write(Recipe recipe, std::shared_ptr<const List> previous = {}) const {
         recipe.finish = [](List& list) { join_array(list, false); };
         ListWriter writer(std::move(recipe), std::move(previous), counters);
         while (!writer.step()) {
