@@ -4,6 +4,7 @@
 #include "agent/status/overview/conditions.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace agent::diagnosis {
@@ -82,6 +83,8 @@ void IllList::publish(const catalog::Publication& publication) {
         if (service.either().name != servers_service) look_at(service);
     while (ill_.size() < ill_max && !waiting_.empty())
         ill_.insert(waiting_.extract(waiting_.begin()));
+    if (waiting_.empty()) return;
+    for (const auto& service : publication.services) list_first_of(service.either().name);
 }
 
 void IllList::look_at(const catalog::Change<catalog::ServiceView>& service) {
@@ -105,6 +108,18 @@ void IllList::put(Patient patient, std::optional<Illness> illness) {
     if (was_listed || is_listed) ++revision_;
     if (illness && (is_listed || waiting_.size() < waiting_max))
         (is_listed ? ill_ : waiting_).emplace(std::move(patient), std::move(*illness));
+}
+
+void IllList::list_first_of(const std::string& service) {
+    for (;;) {
+        const auto first = waiting_.lower_bound({service});
+        if (first == waiting_.end() || first->first.service != service) return;
+        const auto end = ill_.lower_bound({service + '\0'});
+        if (end == ill_.begin() || std::prev(end)->first < first->first) return;
+        waiting_.insert(ill_.extract(std::prev(end)));
+        ill_.insert(waiting_.extract(first));
+        ++revision_;
+    }
 }
 
 void IllList::remember(const InstanceView& instance) {

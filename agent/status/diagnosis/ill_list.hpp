@@ -8,6 +8,7 @@
 //          check has not run yet is starting. A host is ill if a check of its own fails, or if its
 //          disk is full or a repair has failed. The list has ill_max entries at most; further
 //          patients wait for room. Below that, all agents have the same list of the same catalog.
+//          Of one service, it has the first in order, so agents also agree in a large outage.
 
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -63,6 +64,7 @@ public:
 private:
     void look_at(const catalog::Change<catalog::ServiceView>& service);
     void put(Patient patient, std::optional<Illness> illness);
+    void list_first_of(const std::string& service);
     void remember(const catalog::InstanceView& instance);
 
     std::map<Patient, Illness> ill_;

@@ -134,6 +134,18 @@ TEST(IllList, follows_random_changes_as_if_it_read_all_anew) {
     EXPECT_FALSE(list.all().empty());
 }
 
+TEST(IllList, agents_agree_on_the_patients_of_a_service_beyond_the_limit) {
+    support::RandomService web(1000, 90);
+    IllList list;
+    for (int step = 0; step < 1500; ++step) list.publish(web.change());
+
+    IllList anew;
+    anew.publish(support::changed_services({{nullptr, web.view()}}));
+
+    EXPECT_EQ(list.all().size(), IllList::ill_max);
+    EXPECT_TRUE(list.all() == anew.all());
+}
+
 TEST(IllList, patients_beyond_the_limit_are_listed_when_others_are_well) {
     std::vector<Instance> instances;
     for (std::size_t i = 0; i < IllList::ill_max + 5; ++i)
