@@ -111,6 +111,8 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     }
 
     void note(const HostFacts& facts) {
+        noted_at = std::chrono::steady_clock::now();
+        full_disks = describe_full(facts.disks);
         const HostNotes notes{.disks = facts.disks,
                               .clock_ahead_ms = options.clock_ahead_ms(),
                               .metrics = options.metrics(),
@@ -144,6 +146,8 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     const HostWatchOptions options;
     OwnState own{.node = options.node};
     Conditions of_host;
+    std::chrono::steady_clock::time_point noted_at;
+    std::string full_disks;           // at that time
     bool does_server_refuse = false;  // this agent's own
     bool was_write_refused = false;   // the last one that was tried
     bool is_trying = false;
@@ -183,14 +187,18 @@ coord::Task<void> HostWatch::look_now() {
     const auto state = state_;
     if (std::chrono::steady_clock::now() < state->next_asked_look) co_return;
     state->next_asked_look = std::chrono::steady_clock::now() + asked_looks_every;
-    co_await find_full_disk();
+    const auto facts = co_await state->read();
+    if (!state->is_stopped) state->note(facts);
     if (!state->own.stalled_since_ms) co_await State::try_write(state);
 }
 
 coord::Task<std::string> HostWatch::find_full_disk() {
     const auto state = state_;
     const auto facts = co_await state->read();
-    if (!state->is_stopped) state->note(facts);
+    // Noting reads all metrics and problems, and hundreds of instances may fail together.
+    const bool is_due = std::chrono::steady_clock::now() >= state->noted_at + asked_looks_every ||
+                        describe_full(facts.disks) != state->full_disks;
+    if (is_due && !state->is_stopped) state->note(facts);
     const auto full = state->of_host.find(disk_is_full);
     co_return full == state->of_host.end() ? std::string() : full->second;
 }

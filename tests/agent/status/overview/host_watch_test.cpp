@@ -42,6 +42,29 @@ TEST(HostWatch, publishes_conditions_once_and_answers) {
     EXPECT_FALSE(published[1].contains("sink_failing"));
 }
 
+TEST(HostWatch, many_questions_for_a_full_disk_share_the_metrics) {
+    boost::asio::io_context io;
+    int readings = 0;
+    const auto read_metrics = [&] {
+        ++readings;
+        return std::vector<coord::Metric>{
+            {.name = "roster_raft_disk_full", .help = {}, .value = 1}};
+    };
+    HostWatch host(io,
+                   {.node = "host1",
+                    .version = {},
+                    .data_dir = "/tmp",
+                    .clock_ms = [] { return 1; },
+                    .clock_ahead_ms = [] { return 0; },
+                    .metrics = read_metrics,
+                    .problems = [] { return Problems(); },
+                    .publish = [](const auto&) {}});
+
+    for (int i = 0; i < 100; ++i) EXPECT_NE(coord::run_task(io, host.find_full_disk()), "");
+
+    EXPECT_LT(readings, 50);
+}
+
 TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
     boost::asio::io_context io;
     int tries = 0;
