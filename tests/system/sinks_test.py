@@ -730,6 +730,24 @@ frontend web
 
         self.assertEqual((self.worker(), self.sink()["Error"]), (worker, ""))
 
+    def test_the_sessions_of_a_server_that_leaves_a_large_backend_show_with_the_change(self):
+        first, second = self.instances(2)
+        self.register(first)
+        self.expect_answers(first)
+        request = self.hold_request(first)
+        for number in range(60):
+            self.agent.put("/v1/agent/service/register", {"Name": "web", "ID": f"web-{number}", "Address": "127.0.0.1", "Port": second.port})
+        wait_until("HAProxy has them", lambda: len(self.rows()) == 61)
+        wait_until("the sink is live", lambda: (sink := self.sink())["Live"] == sink["Wanted"])
+        before = self.sink()["Live"]
+
+        self.deregister(first)
+
+        sink = wait_until("the change is live", lambda: (sink := self.sink())["Live"] > before and sink)
+        self.assertEqual(sink["Leaving"], {f"web/{self.name(first)}": 1})
+        first.let_go.set()
+        self.assertEqual(request.result(), str(first.port))
+
     def test_an_instance_that_registers_too_early_loses_no_request(self):
         self.agent.stop()
         self.start_agent(self.sink_table(server=""))  # With a check, HAProxy would not use the instance yet.

@@ -317,9 +317,9 @@ HaproxyDifference compare_haproxy(const DesiredSet& wanted,
     return all;
 }
 
-std::optional<std::vector<std::string>> advance(SettledBackend& backend,
-                                                std::shared_ptr<const DesiredService> wanted,
-                                                const std::string& keywords) {
+std::optional<HaproxyChanges> advance(SettledBackend& backend,
+                                      std::shared_ptr<const DesiredService> wanted,
+                                      const std::string& keywords) {
     const auto& before = *backend.service;
     if (has_keyword(keywords, "agent-check") || has_scaled_weights(before) ||
         has_scaled_weights(*wanted))
@@ -336,19 +336,21 @@ std::optional<std::vector<std::string>> advance(SettledBackend& backend,
 
     const auto prefix = haproxy_name(wanted->name) + "/";
     auto found = servers_among(before, different);
-    std::vector<std::string> commands;
+    HaproxyChanges changes;
     for (const auto& [name, server] : servers_among(*wanted, different)) {
         found.insert(backend.retired.extract(name));
-        add_commands(prefix + name, server, found, keywords, commands);
+        add_commands(prefix + name, server, found, keywords, changes.commands);
+        if (server.weight == 0) changes.leaving.push_back(prefix + name);
         found.erase(name);
     }
     for (auto& [name, server] : found) {
-        commands.push_back("set server " + (prefix + name) + " state maint");
+        changes.leaving.push_back(prefix + name);
+        changes.commands.push_back("set server " + changes.leaving.back() + " state maint");
         server.admin_state = forced_maintenance;
     }
     backend.retired.merge(found);
     backend.service = std::move(wanted);
-    return commands;
+    return changes;
 }
 
 bool are_accepted(std::string_view replies) {
@@ -360,6 +362,20 @@ bool are_accepted(std::string_view replies) {
         if (!line.empty() && std::ranges::none_of(successes, begins_line)) return false;
     }
     return true;
+}
+
+bool are_idle(std::string_view replies, const std::vector<std::string>& paths) {
+    const auto find_line = [replies](const std::string& first_word) {
+        const auto found = replies.find("\n" + first_word + " ");
+        auto rest = found == std::string_view::npos ? "" : replies.substr(found + 1);
+        return take_line(rest);
+    };
+    const auto header_line = find_line("# bkname/svname");
+    if (header_line.empty()) return paths.empty();
+    const auto header = split(header_line.substr(2), ' ');
+    return std::ranges::all_of(paths, [&](const auto& path) {
+        return HaproxyRow(header, find_line(path)).text("used_cur") == "0";
+    });
 }
 
 bool has_been_unused(std::string_view reply,

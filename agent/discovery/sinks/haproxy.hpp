@@ -86,14 +86,21 @@ struct SettledBackend {
     HaproxyServers retired = {};  // in maintenance
 };
 
-// Returns the commands for the servers that differ from `wanted`, and takes them as done. Returns
+struct HaproxyChanges {
+    std::vector<std::string> commands;
+    std::vector<std::string> leaving;  // "backend/server": these get no new sessions
+};
+
+// Returns the changes for the servers that differ from `wanted`, and takes them as done. Returns
 // nothing if HAProxy has to be asked: if more than one instance in 50 has changed, if the sessions
 // of a newly drained one must be counted, or if weights are scaled and so depend on each other.
-std::optional<std::vector<std::string>> advance(SettledBackend& backend,
-                                                std::shared_ptr<const DesiredService> wanted,
-                                                const std::string& keywords);
+std::optional<HaproxyChanges> advance(SettledBackend& backend,
+                                      std::shared_ptr<const DesiredService> wanted,
+                                      const std::string& keywords);
 // Whether the replies to these commands are all known to mean success.
 bool are_accepted(std::string_view replies);
+// Whether the replies to `show servers conn` list all of these servers without a session.
+bool are_idle(std::string_view replies, const std::vector<std::string>& paths);
 
 // Where a server is in HAProxy.
 struct HaproxyPlace {

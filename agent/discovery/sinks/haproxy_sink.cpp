@@ -172,18 +172,30 @@ coord::Task<Outcome> HaproxySink::apply(DesiredSet set) {
 coord::Task<DesiredSet> HaproxySink::send_changes(DesiredSet set) {
     DesiredSet due;
     DesiredSet sent;
-    std::vector<std::string> commands;
+    HaproxyChanges all;
+    auto questions = haproxy_questions({}, config_);
     for (const auto& service : set) {
         const auto known = settled_.find(service->name);
         if (known != settled_.end() && known->second.service == service) continue;
         const auto more =
             known == settled_.end() ? std::nullopt : advance(known->second, service, keywords_);
         (more ? sent : due).push_back(service);
-        if (more) commands.insert(commands.end(), more->begin(), more->end());
+        if (!more) continue;
+        all.commands.insert(all.commands.end(), more->commands.begin(), more->commands.end());
+        all.leaving.insert(all.leaving.end(), more->leaving.begin(), more->leaving.end());
+        if (!more->leaving.empty())
+            questions.push_back("show servers conn " + haproxy_name(service->name));
     }
-    const auto replies = co_await ask_haproxy(io_, socket_, std::move(commands));
-    if (!replies.value || !are_accepted(*replies.value))
-        due.insert(due.end(), sent.begin(), sent.end());
+    if (!sent.empty()) {
+        const auto replies = co_await ask_haproxy(io_, socket_, std::move(all.commands));
+        Parsed<std::string> state;
+        if (replies.value && are_accepted(*replies.value))
+            state = co_await ask_haproxy(io_, socket_, std::move(questions));
+        // After a reload, HAProxy has the servers of the file, which may be older.
+        if (!state.value || parse_haproxy_process(*state.value, config_).id != process_.id ||
+            !are_idle(*state.value, all.leaving))
+            due.insert(due.end(), sent.begin(), sent.end());
+    }
     for (const auto& service : due) settled_.erase(service->name);
     co_return due;
 }

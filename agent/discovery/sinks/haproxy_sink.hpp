@@ -5,8 +5,9 @@
 // Fed by:  Sinks.
 // Thread:  agent; the file is written on a thread of `disk`.
 // Holds:   after a change, HAProxy is asked whether it took effect. If only a few servers of a large
-//          backend have changed, the replies to their commands say so. Everything is compared every
-//          few seconds, because a reload loses changes that are not in the file yet. The file is
+//          backend have changed, the replies to their commands say so, unless HAProxy has been
+//          reloaded or a removed server still has sessions. Everything is compared every few
+//          seconds, because a reload loses changes that are not in the file yet. The file is
 //          written within a second or two, but less often if it is large and changes all the time.
 //          If HAProxy refuses a change at run time, it is reloaded to read the file.
 // Fails:   an error message. The file is kept up to date even while HAProxy is down.

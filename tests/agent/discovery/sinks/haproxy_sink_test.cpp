@@ -26,8 +26,9 @@ class HaproxySinkTest : public testing::Test {
 protected:
     // `statistics` answers `show stat`, `reply` all else.
     void serve(std::string reply, std::string statistics = "") {
+        reply_ = std::move(reply);
         acceptor_.emplace(io_, stream_protocol::endpoint(socket_));
-        coord::spawn(io_, "haproxy", [this, reply, statistics]() -> coord::Task<void> {
+        coord::spawn(io_, "haproxy", [this, statistics]() -> coord::Task<void> {
             for (;;) {
                 auto [error, client] = co_await acceptor_->async_accept(coord::use_tuple);
                 if (error) co_return;
@@ -35,18 +36,20 @@ protected:
                 co_await asio::async_read_until(
                     client, asio::dynamic_buffer(line), '\n', coord::use_tuple);
                 lines_.push_back(line);
-                const auto& answer = line.starts_with("show stat ") ? statistics : reply;
+                auto answer = line.starts_with("show stat ") ? statistics : reply_;
+                if (line.starts_with("set server ") && line.find("show") == std::string::npos)
+                    answer = "\n";
                 co_await asio::async_write(client, asio::buffer(answer), coord::use_tuple);
             }
         });
     }
-    agent::sinks::Outcome apply() {
+    agent::sinks::Outcome apply(std::size_t instances = 1) {
         auto config = support::make_template_sink("edge", "", folder_ / "roster.cfg");
         config.socket = socket_;
         config.timeout = std::chrono::milliseconds(100);
         if (!sink_) sink_.emplace(io_, disk_, config, [this] { return now_; });
         agent::sinks::DesiredSet set{std::make_shared<const agent::sinks::DesiredService>(
-            agent::sinks::resize({.name = "web", .instances = {}}, 1))};
+            agent::sinks::resize({.name = "web", .instances = {}}, instances))};
         return coord::run_task(io_, sink_->apply(std::move(set)));
     }
     // How often HAProxy was told so.
@@ -59,6 +62,7 @@ protected:
     asio::io_context io_;
     asio::thread_pool disk_{1};
     std::optional<stream_protocol::acceptor> acceptor_;
+    std::string reply_;
     std::vector<std::string> lines_;
     agent::sinks::HaproxySink::Clock::time_point now_ = agent::sinks::HaproxySink::Clock::now();
     std::optional<agent::sinks::HaproxySink> sink_;
@@ -133,6 +137,56 @@ TEST_F(HaproxySinkTest, a_server_to_which_requests_still_try_to_get_stays) {
 
     EXPECT_EQ(told("show stat 3 4 2"), 1);
     EXPECT_EQ(told("del server web/old.host1"), 0);
+}
+
+// A backend of 60 servers. The last one is in maintenance if it `is_off`, and has `sessions`.
+std::string describe_large_backend(int process, bool is_off = false, int sessions = 0) {
+    const auto all = agent::sinks::resize({.name = "web", .instances = {}}, 60);
+    std::string state = "# be_name srv_name srv_addr srv_port srv_uweight srv_admin_state\n";
+    std::string connections = "# bkname/svname used_cur\n";
+    for (const auto& one : all.instances) {
+        const bool is_last = one == all.instances.back();
+        state += "web " + one.id + ".example " + one.address + " 80 1 ";
+        state += is_last && is_off ? "1\n" : "0\n";
+        connections +=
+            "web/" + one.id + ".example " + std::to_string(is_last ? sessions : 3) + "\n";
+    }
+    return "Pid: " + std::to_string(process) + "\n\n# name\nweb\n\n" + state + "\n" + connections;
+}
+
+class LargeBackendTest : public HaproxySinkTest {
+protected:
+    void SetUp() override {
+        serve(describe_large_backend(1));
+        apply(60);
+        lines_.clear();
+    }
+    [[nodiscard]] bool was_compared() const {
+        return std::ranges::any_of(lines_, [](const auto& line) {
+            return line.find("show servers state") != std::string::npos;
+        });
+    }
+};
+
+TEST_F(LargeBackendTest, an_idle_server_is_removed_without_a_comparison) {
+    EXPECT_TRUE(apply(59).leaving.empty());
+
+    EXPECT_EQ(told("set server web/web-60.example state maint"), 1);
+    EXPECT_FALSE(was_compared());
+}
+
+TEST_F(LargeBackendTest, the_sessions_of_a_removed_server_show_at_once) {
+    reply_ = describe_large_backend(1, true, 2);
+
+    EXPECT_THAT(apply(59).leaving, testing::ElementsAre(testing::Pair("web/web-60.example", 2)));
+}
+
+TEST_F(LargeBackendTest, the_first_change_after_a_reload_compares_all_servers) {
+    reply_ = describe_large_backend(2, true);
+
+    apply(59);
+
+    EXPECT_TRUE(was_compared());
 }
 
 }  // namespace

@@ -276,13 +276,13 @@ TEST(Haproxy, a_few_changes_get_the_commands_that_a_comparison_would_find) {
         web.change();
         const auto wanted = desire();
         const auto compared = agent::sinks::compare_haproxy({wanted}, {{"web", servers}}, "check");
-        const auto commands = agent::sinks::advance(backend, wanted, "check");
+        const auto changes = agent::sinks::advance(backend, wanted, "check");
 
         for (auto& [name, server] : servers) server.admin_state = 1;
         for (const auto& [name, server] : agent::sinks::haproxy_servers(*wanted, "check"))
             servers[name] = server;
-        if (commands) {
-            ASSERT_EQ(*commands, compared.commands) << step;
+        if (changes) {
+            ASSERT_EQ(changes->commands, compared.commands) << step;
             ++advanced;
         } else {
             const auto settled =
