@@ -14,6 +14,7 @@ namespace {
 
 // A service of this size is read again for its own name, so that it takes no room in a cache.
 constexpr std::size_t uncached_instances_max = 24;
+static_assert(uncached_instances_max <= cached_names_service_max);
 constexpr std::size_t cached_name_overhead_bytes = 320;  // besides its answers and its key
 constexpr std::size_t cached_service_overhead_instances = 2;
 
@@ -35,17 +36,20 @@ public:
         tidy();
         const auto found = names_.find(key);
         if (found == names_.end() || found->second.version != version) return nullptr;
-        return found->second.answers.get();
+        return found->second.answers;
     }
 
-    const Answers*
-    add(std::string_view key, std::uint64_t version, std::shared_ptr<const AnswerSource> source) {
+    // `owned` is `answers`, or null if the version owns them.
+    const Answers* add(std::string_view key,
+                       std::uint64_t version,
+                       const Answers* answers,
+                       std::unique_ptr<SourcedAnswers> owned) {
         auto& name = names_[Labels(key)];
-        if (name.answers) replaced_.push_back(std::move(name.answers));
+        if (name.owned) replaced_.push_back(std::move(name.owned));
         bytes_ -= name.bytes;
-        name = {version, 0, std::make_unique<SourcedAnswers>(std::move(source))};
+        name = {version, 0, answers, std::move(owned)};
         charge(key, cached_name_overhead_bytes + 2 * key.size());
-        return name.answers.get();
+        return answers;
     }
 
     // The cache must have the name.
@@ -59,7 +63,8 @@ private:
     struct Name {
         std::uint64_t version = 0;
         std::size_t bytes = 0;
-        std::unique_ptr<SourcedAnswers> answers;
+        const Answers* answers = nullptr;
+        std::unique_ptr<SourcedAnswers> owned;
     };
     struct Hash : std::hash<std::string_view> {
         using is_transparent = void;
@@ -124,6 +129,7 @@ public:
     [[nodiscard]] AnswerSet compile(const Kinds& wanted) const override {
         auto answers = service_.with_records_below(
             [&](ServiceRecords& records) { return records.compile_below(key_, wanted); });
+        if (service_.keeps_names()) return answers;
         for (const auto& answer : answers.slots)
             if (answer) NameCache::of_thread().charge(key_, answer->memory_bytes());
         return answers;
@@ -182,7 +188,16 @@ const Answers* ServiceVersion::find_below(std::string_view key) const {
     if (const auto* answers = cache.find(key, number_)) return answers;
     const auto has_it = [&](ServiceRecords& records) { return records.has_below(key); };
     if (!content_.may_have_below(key) || !with_records_below(has_it)) return nullptr;
-    return cache.add(key, number_, std::make_shared<const NameSource>(*this, key));
+    auto source = std::make_shared<const NameSource>(*this, key);
+    if (keeps_names()) {
+        std::unique_lock lock(shared_->mutex);
+        const auto& kept = kept_names_.try_emplace(Labels(key), std::move(source)).first->second;
+        lock.unlock();
+        return cache.add(key, number_, &kept, nullptr);
+    }
+    auto owned = std::make_unique<SourcedAnswers>(std::move(source));
+    const auto* answers = owned.get();
+    return cache.add(key, number_, answers, std::move(owned));
 }
 
 // The result is valid until the thread's next call.

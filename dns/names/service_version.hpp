@@ -9,6 +9,7 @@
 //          were read for them, of which a later version shares all unchanged blocks. But what was
 //          read for the names below a large service stays with it, for all threads: anybody can ask
 //          for any number of such names, and that must not make us read the service again.
+//          The names below the largest services stay, too, until they change.
 // Fails:   never: a full cache is emptied.
 
 #include "agent/consul/query.hpp"
@@ -18,6 +19,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string_view>
 
@@ -26,6 +28,8 @@ namespace dns {
 // The limits of a thread's cache. The service that was read last does not count.
 inline constexpr std::size_t cached_name_bytes_max = std::size_t{16} << 20U;
 inline constexpr std::size_t cached_instances_max = 50'000;
+// A name below a larger service takes too long to compile for a cache, so the version keeps it.
+inline constexpr std::size_t cached_names_service_max = 1000;
 
 class ServiceVersion final : public AnswerSource {
 public:
@@ -47,6 +51,9 @@ private:
     class QuerySource;
     struct SharedRecords;
 
+    [[nodiscard]] bool keeps_names() const {
+        return content_.instances() > cached_names_service_max;
+    }
     [[nodiscard]] ServiceRecords& cached_records() const;
     template <class Compile>
     [[nodiscard]] AnswerSet compile_with(Compile compile) const;
@@ -55,9 +62,10 @@ private:
 
     Compilation& compilation_;
     const ServiceContent content_;
-    const std::uint64_t number_;             // unique in the process
-    const std::uint64_t first_number_;       // of the service's first version
-    std::shared_ptr<SharedRecords> shared_;  // null: the service is small
+    const std::uint64_t number_;                           // unique in the process
+    const std::uint64_t first_number_;                     // of the service's first version
+    std::shared_ptr<SharedRecords> shared_;                // null: the service is small
+    mutable std::map<Labels, SourcedAnswers> kept_names_;  // under the mutex of shared_
 };
 
 }  // namespace dns

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
@@ -128,6 +129,25 @@ TEST_F(ServiceVersions, names_below_services_beyond_the_cache_do_not_read_them_a
     }
 
     EXPECT_EQ(newly_read(), 0U);
+}
+
+TEST_F(ServiceVersions, a_name_below_a_very_large_service_is_compiled_once_for_each_change) {
+    publish_web(cached_names_service_max + 1, {"a"});
+    const auto left_out = [&] { return face.compiler.counters().records_left_out.value(); };
+    const auto before = left_out();
+    const auto count_on_new_thread = [&] {
+        return std::async(std::launch::async, [&] { return count("a.web.service", Slot::a); })
+            .get();
+    };
+
+    EXPECT_EQ(count("a.web.service", Slot::a), 1000U);
+    EXPECT_EQ(count_on_new_thread(), 1000U) << "whose cache is empty";
+    EXPECT_EQ(left_out() - before, 1U);
+
+    publish_web(cached_names_service_max + 1, {"b"});
+    EXPECT_EQ(count("a.web.service", Slot::a), 0U);
+    publish_web(999, {"a"});
+    EXPECT_EQ(count("a.web.service", Slot::a), 999U);
 }
 
 TEST_F(ServiceVersions, a_service_that_shrinks_frees_what_was_read_of_it) {
