@@ -90,9 +90,7 @@ void TreeCache::State::unfollow(std::string_view child) {
     }
     if (!ChosenChildren::can_exist(name)) return;
     subscription.drop(name);
-    const auto [first, last] = known_below(prefix + name);
-    known.erase(first, last);
-    known.erase(prefix + name);
+    for (const auto& path : unseen(prefix + name, walks + 1)) known.erase(path);
 }
 
 // ---- what the server tells
@@ -212,32 +210,34 @@ void TreeCache::State::take_children(const std::string& path,
 }
 
 void TreeCache::State::put(const CachedZnode& znode) {
-    const auto [entry, is_new] = known.try_emplace(znode.path);
-    const auto before = std::exchange(entry->second, {znode.stat.czxid, znode.stat.mzxid, walks});
+    const auto before = known.put(znode.path, {znode.stat.czxid, znode.stat.mzxid, walks});
     const bool news =
-        is_new || before.czxid != znode.stat.czxid || before.mzxid != znode.stat.mzxid;
+        !before || before->czxid != znode.stat.czxid || before->mzxid != znode.stat.mzxid;
     if (news && callbacks.put) callbacks.put(znode);
 }
 
 void TreeCache::State::remove(std::string_view path, Zxid zxid) {
-    const auto entry = known.find(path);
-    if (entry == known.end()) return;
-    known.erase(entry);
-    if (callbacks.removed) callbacks.removed(path, zxid);
+    if (known.erase(path) && callbacks.removed) callbacks.removed(path, zxid);
 }
 
 void TreeCache::State::name(std::string_view path, bool exists) const {
     if (names_listed && !stopped && callbacks.named) callbacks.named(child_of(path), exists);
 }
 
+std::vector<std::string> TreeCache::State::unseen(const std::string& top,
+                                                  std::uint64_t walk) const {
+    std::vector<std::string> paths;
+    if (const auto itself = known.find(top); itself && itself->seen < walk) paths.push_back(top);
+    known.each(top == "/" ? top : top + '/', [&](const std::string& path, const Known& znode) {
+        if (znode.seen < walk) paths.push_back(path);
+        return true;
+    });
+    return paths;
+}
+
 // Znodes that the walk did not find are gone. Children are reported before their parents.
 void TreeCache::State::sweep(const std::string& top) {
-    std::vector<std::string> gone;
-    const auto itself = known.find(top);
-    if (itself != known.end() && itself->second.seen != walks) gone.push_back(top);
-    for (auto [at, last] = known_below(top); at != last; ++at) {
-        if (at->second.seen != walks) gone.push_back(at->first);
-    }
+    const auto gone = unseen(top, walks);
     const auto zxid = client.last_zxid();
     for (auto path = gone.rbegin(); path != gone.rend() && !stopped; ++path) remove(*path, zxid);
 }

@@ -21,6 +21,7 @@
 // look at the stat of each znode instead would cost Apache ZooKeeper nine times as much CPU time.
 
 #include "coord/base/awaited.hpp"
+#include "coord/base/compact_map.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/client/subscription.hpp"
 #include "coord/recipe/chosen_children.hpp"
@@ -31,7 +32,6 @@
 #include <algorithm>
 #include <deque>
 #include <list>
-#include <map>
 #include <random>
 #include <unordered_set>
 #include <utility>
@@ -135,11 +135,8 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     [[nodiscard]] std::size_t level(std::string_view path) const;
     [[nodiscard]] std::string_view child_of(std::string_view path) const;
     [[nodiscard]] bool is_followed(std::string_view path) const;
-    [[nodiscard]] auto known_below(const std::string& top) {
-        const auto stem = top == "/" ? "" : top;
-        return std::pair(known.lower_bound(stem + '/'),
-                         known.lower_bound(stem + static_cast<char>('/' + 1)));
-    }
+    // Returns the known znodes at and below `top` that no walk has seen since this one, in order.
+    [[nodiscard]] std::vector<std::string> unseen(const std::string& top, std::uint64_t walk) const;
     [[nodiscard]] bool has_names() const { return following == Following::chosen_and_names; }
     [[nodiscard]] bool idle() const {
         return connected && !in_round && due == Due::nothing && dirty.empty() && !has_news &&
@@ -168,7 +165,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     bool is_subscribed = false;
     bool stopped = false;
     bool synced = false;
-    std::map<std::string, Known, std::less<>> known;
+    CompactMap<Known> known;  // by path
 
     ChosenChildren chosen;
     // Numbers of calls to follow(): all, those that the present round reads, those that are read.
