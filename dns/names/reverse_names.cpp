@@ -6,6 +6,13 @@
 #include <utility>
 
 namespace dns {
+namespace {
+
+std::string address_key(const IpAddress& ip) {
+    return std::string(1, static_cast<char>(ip.size)).append(text(ip.octets()));
+}
+
+}  // namespace
 
 void ReverseNames::count(Side side,
                          const Labels& key,
@@ -20,49 +27,67 @@ void ReverseNames::count(Side side,
 void ReverseNames::count(Side side, const Labels& key, std::string_view address, int by) {
     const auto ip = parse_host_ip(address);
     if (!ip || !compilation_.grammar.is_ours(*ip)) return;
-    auto& owners = owners_[*ip].of(side);
-    const auto [owner, is_new] = owners.try_emplace(key);
-    owner->second += by;
-    if (is_new || owner->second == 0) changed_.insert(*ip);
-    if (owner->second == 0) owners.erase(owner);
+    const auto at = address_key(*ip);
+    const auto use = at + static_cast<char>(side) + key;
+    const auto before = uses_.find(use).value_or(0);
+    const auto after = before + by;
+    if ((before == 0 || after == 0) && !changed_.find(at))
+        changed_.put(at, before != 0 || updated_.contains(at) || has_owners(at));
+    if (after == 0)
+        uses_.erase(use);
+    else
+        uses_.put(use, after);
+}
+
+bool ReverseNames::has_owners(const std::string& address) const {
+    bool is_found = false;
+    uses_.each(address, [&](const std::string& /*use*/, int /*count*/) {
+        is_found = true;
+        return false;
+    });
+    return is_found;
 }
 
 void ReverseNames::put(const IpAddress& ip, AnswerSet answers) {
-    auto& owners = owners_[ip];
-    owners.published = owners.updated = true;
+    updated_.insert(address_key(ip));
     compilation_.table.put(Space::reverse, reverse_labels(ip), std::move(answers));
 }
 
 void ReverseNames::remove(const IpAddress& ip) {
-    const auto found = owners_.find(ip);
-    if (found == owners_.end() || !std::exchange(found->second.updated, false)) return;
-    changed_.insert(ip);
+    const auto at = address_key(ip);
+    if (updated_.erase(at) > 0) changed_.put(at, true);
 }
 
 void ReverseNames::publish(const TargetOf& target_of) {
-    auto& table = compilation_.table;
-    for (const auto& ip : std::exchange(changed_, {})) {
-        auto& owners = owners_.at(ip);
-        if (owners.updated) continue;
-        const auto key = reverse_labels(ip);
-        if (owners.nodes.empty() && owners.services.empty()) {
-            if (owners.published) table.remove(Space::reverse, key);
-            owners_.erase(ip);
-            continue;
+    std::exchange(changed_, {}).each("", [&](const std::string& address, bool was_published) {
+        if (!updated_.contains(address)) publish(address, was_published, target_of);
+        return true;
+    });
+}
+
+void ReverseNames::publish(const std::string& address,
+                           bool was_published,
+                           const TargetOf& target_of) {
+    NameRecords records(compilation_, compilation_.options.ttl);
+    std::optional<Side> first;  // Nodes come first.
+    std::size_t left = compilation_.options.records_max;
+    uses_.each(address, [&](const std::string& use, int /*count*/) {
+        const auto side = static_cast<Side>(use[address.size()]);
+        if (side != first.value_or(side)) return false;
+        first = side;
+        if (left-- == 0) {
+            compilation_.counters.records_left_out.add();
+            return false;
         }
-        owners.published = true;
-        NameRecords records(compilation_, compilation_.options.ttl);
-        const auto side = owners.nodes.empty() ? Side::service : Side::node;
-        std::size_t left = compilation_.options.records_max;
-        for (const auto& [owner, uses] : owners.of(side)) {
-            if (left-- == 0) {
-                compilation_.counters.records_left_out.add();
-                break;
-            }
-            if (const auto target = target_of(side, owner)) records.add_ptr(*target);
-        }
-        table.put(Space::reverse, key, records.build());
-    }
+        if (const auto target = target_of(side, use.substr(address.size() + 1)))
+            records.add_ptr(*target);
+        return true;
+    });
+    const auto key = reverse_labels(*ip_of(octets(address).subspan(1)));
+    if (first)
+        compilation_.table.put(Space::reverse, key, records.build());
+    else if (was_published)
+        compilation_.table.remove(Space::reverse, key);
 }
 
 }  // namespace dns

@@ -8,15 +8,15 @@
 //          take precedence over nodes, and nodes over services, as in Consul.
 
 #include "agent/discovery/catalog/catalog.hpp"
+#include "coord/base/compact_map.hpp"
 #include "dns/names/compilation.hpp"
 #include "dns/wire/ip_address.hpp"
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
-#include <vector>
+#include <string>
 
 namespace dns {
 
@@ -42,21 +42,15 @@ public:
     void publish(const TargetOf& target_of);
 
 private:
-    // The nodes and services that have an address, by key: how often.
-    struct Owners {
-        std::map<Labels, int> nodes;
-        std::map<Labels, int> services;
-        bool published = false;
-        bool updated = false;  // has records from DNS UPDATE
-
-        std::map<Labels, int>& of(Side side) { return side == Side::node ? nodes : services; }
-    };
-
     void count(Side side, const Labels& key, std::string_view address, int by);
+    [[nodiscard]] bool has_owners(const std::string& address) const;
+    void publish(const std::string& address, bool was_published, const TargetOf& target_of);
 
+    // Here an address is its size and its octets.
     Compilation& compilation_;
-    std::map<IpAddress, Owners> owners_;
-    std::set<IpAddress> changed_;
+    coord::CompactMap<int> uses_;      // by address, side, and the key of the node or service
+    coord::CompactMap<bool> changed_;  // by address: whether the table has its name
+    std::set<std::string> updated_;    // addresses with records from DNS UPDATE
 };
 
 }  // namespace dns
