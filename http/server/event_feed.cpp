@@ -35,7 +35,7 @@ std::optional<std::set<std::string>> EventFeed::changed_since(std::uint64_t inde
 
 void EventFeed::add(const agent::journal::News& news) {
     journal_revision_ = news.revision;
-    for (const auto& entry : news.entries) entries_.push_back(entry);
+    for (const auto& entry : news.entries) entries_.emplace_back(entry);
     entries_told_ += news.entries.size();
     while (entries_.size() > changes_max_) entries_.pop_front();
 }
@@ -43,8 +43,10 @@ void EventFeed::add(const agent::journal::News& news) {
 std::uint64_t
 EventFeed::visit_journal(std::uint64_t seen, std::uint64_t index, const Visit& visit) const {
     auto number = entries_told_ - entries_.size();
-    for (const auto& entry : entries_)
-        if (++number > seen && (index == 0 || entry.index > index)) visit(entry);
+    for (const auto& packed : entries_) {
+        if (++number <= seen) continue;
+        if (const auto entry = packed.unpack(); index == 0 || entry.index > index) visit(entry);
+    }
     return entries_told_;
 }
 

@@ -7,6 +7,7 @@
 // Holds:   the last changes_max changes, so a client that reconnects soon misses none. The overview
 //          is written once for all callers who see the same.
 
+#include "agent/base/model/packed.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/status/journal/journal.hpp"
 
@@ -53,7 +54,7 @@ private:
     std::size_t changes_max_;
     std::deque<Changed> changes_;    // by index
     std::uint64_t complete_from_{};  // all changes after this index are there
-    std::deque<agent::journal::Entry> entries_;
+    std::deque<agent::Packed<agent::journal::Entry>> entries_;
     std::uint64_t entries_told_ = 0;  // in total; the number of the newest one
     std::uint64_t journal_revision_ = 0;
     std::map<std::string, std::shared_ptr<const std::string>> overviews_;

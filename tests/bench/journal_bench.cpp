@@ -8,6 +8,7 @@
 
 #include "agent/status/journal/changes.hpp"
 #include "agent/status/journal/segments.hpp"
+#include "tests/support/packed_entries.hpp"
 
 #include <fmt/format.h>
 
@@ -169,7 +170,8 @@ int main(int argc, char** argv) {
         }
         making += cpu_seconds() - begin;
         begin = cpu_seconds();
-        const auto failure = segments.append(batch, begin_ms + std::int64_t{1000} * second);
+        const auto failure =
+            segments.append(support::packed_entries(batch), begin_ms + std::int64_t{1000} * second);
         writing += cpu_seconds() - begin;
         if (!failure.empty()) return std::fprintf(stderr, "%s\n", failure.c_str()), 1;
         entries += batch.size();

@@ -14,6 +14,7 @@
 #include "agent/status/journal/segments.hpp"
 #include "tests/fuzz/fuzz_directory.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
+#include "tests/support/packed_entries.hpp"
 
 #include <boost/crc.hpp>
 
@@ -44,7 +45,7 @@ void continue_journal(std::string_view segment) {
     const journal::Entry added{.time_ms = 1'800'000'000'000, .service = "web", .what = "gone"};
     journal::Segments segments(folder.path());
     for (const auto& entry : segments.open(10)) describe(entry);
-    fuzz::expect(segments.append({added}, added.time_ms).empty());
+    fuzz::expect(segments.append(support::packed_entries({added}), added.time_ms).empty());
     const auto found = journal::read_entries(folder.path(), {}).entries;
     fuzz::expect(!found.empty() && found.back() == added);
 }

@@ -348,8 +348,10 @@ bool is_deregistration(const Entry& entry) {
     return entry.kind == Subject::instance && entry.what == gone && entry.why == deregistered;
 }
 
-void blame_session(Entry& entry, std::string_view host) {
-    if (is_deregistration(entry) && entry.host == host) entry.why = ended_session(host);
+bool blame_session(Entry& entry, std::string_view host) {
+    if (!is_deregistration(entry) || entry.host != host) return false;
+    entry.why = ended_session(host);
+    return true;
 }
 
 }  // namespace agent::journal

@@ -41,7 +41,7 @@ private:
 
 bool is_deregistration(const Entry& entry);
 // Corrects an entry that says that an instance of this host was deregistered: its session ended, as
-// the next publication shows.
-void blame_session(Entry& entry, std::string_view host);
+// the next publication shows. Returns whether it has changed the entry.
+bool blame_session(Entry& entry, std::string_view host);
 
 }  // namespace agent::journal

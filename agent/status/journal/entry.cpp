@@ -1,12 +1,15 @@
 #include "agent/status/journal/entry.hpp"
 
 #include "agent/base/model/field_json.hpp"
+#include "agent/base/model/packer.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <fmt/format.h>
 
 #include <type_traits>
+
+template class agent::Packed<agent::journal::Entry>;
 
 namespace agent::journal {
 namespace {

@@ -44,22 +44,22 @@ void Journal::start() {
         auto earlier = segments_.open(options_.recent_max);
         damaged_.add(segments_.damaged());
         size_.set(segments_.size());
-        boost::asio::post(
-            io_, [this, earlier = std::move(earlier), since_ms = segments_.since_ms()]() mutable {
-                if (since_ms != 0) since_ms_ = since_ms;
-                load(std::move(earlier));
-            });
+        boost::asio::post(io_,
+                          [this, earlier = std::move(earlier), since_ms = segments_.since_ms()] {
+                              if (since_ms != 0) since_ms_ = since_ms;
+                              load(earlier);
+                          });
     });
 }
 
-void Journal::load(std::vector<Entry> earlier) {
-    for (auto& entry : earlier) {
+void Journal::load(const std::vector<Entry>& earlier) {
+    for (const auto& entry : earlier) {
         const bool is_note = !entry.by.empty() && entry.index != 0;
         if (is_note && entry.time_ms >= noted_ms_) {
             noted_index_ = entry.index;
             noted_ms_ = entry.time_ms;
         }
-        keep(std::move(entry));
+        keep(entry);
     }
     forget_oldest();
     is_loaded_ = true;
@@ -120,10 +120,10 @@ void Journal::add_notes(std::vector<Entry> notes) {
 }
 
 // Returns false if the entry is known.
-bool Journal::keep(Entry entry) {
-    if (!ids_.insert(id_of(entry)).second) return false;
+bool Journal::keep(const Entry& entry) {
+    if (ids_.put(id_of(entry), true).has_value()) return false;
     revision_ = std::max(revision_, entry.index);
-    recent_.push_back(std::move(entry));
+    recent_.emplace_back(entry);
     return true;
 }
 
@@ -132,7 +132,7 @@ void Journal::forget_oldest() {
     while (recent_.size() > options_.recent_max) {
         const bool is_unwritten = recent_.size() == unwritten_;
         if (is_unwritten && unwritten_ <= options_.unwritten_max) return;
-        ids_.erase(id_of(recent_.front()));
+        ids_.erase(id_of(recent_.front().unpack()));
         recent_.pop_front();
         if (!is_unwritten) continue;
         --unwritten_;
@@ -147,8 +147,10 @@ void Journal::blame(const catalog::Publication& publication) {
     for (const auto& node : publication.nodes) {
         if (node.after || deregistering_.erase(node.before->record.name) == 0) continue;
         const auto still_here = static_cast<std::ptrdiff_t>(unwritten_ - in_flight_);
-        for (auto entry = recent_.end() - still_here; entry != recent_.end(); ++entry)
-            blame_session(*entry, node.before->record.name);
+        for (auto packed = recent_.end() - still_here; packed != recent_.end(); ++packed) {
+            auto entry = packed->unpack();
+            if (blame_session(entry, node.before->record.name)) *packed = Packed(entry);
+        }
     }
 }
 
@@ -166,7 +168,9 @@ void Journal::write_soon(std::chrono::milliseconds pause) {
 void Journal::write() {
     if (options_.folder.empty() || !is_loaded_) return;
     const auto waiting = static_cast<std::ptrdiff_t>(unwritten_ - in_flight_);
-    std::vector<Entry> entries(recent_.end() - waiting, recent_.end());
+    std::vector<Packed<Entry>> entries;
+    for (auto packed = recent_.end() - waiting; packed != recent_.end(); ++packed)
+        entries.emplace_back(packed->unpack());
     in_flight_ = unwritten_;
     deregistering_.clear();
     boost::asio::post(
@@ -211,24 +215,26 @@ coord::Task<FoundEntries> Journal::find(EntryQuestion question) {
     if (!is_loaded_) co_await loaded_.wait();
     FoundEntries found;
     found.since_ms = since_ms_;
-    for (auto entry = recent_.rbegin(); entry != recent_.rend() && !found.is_cut; ++entry) {
-        if (!asks_for(question, *entry)) continue;
+    for (auto packed = recent_.rbegin(); packed != recent_.rend() && !found.is_cut; ++packed) {
+        auto entry = packed->unpack();
+        if (!asks_for(question, entry)) continue;
         found.is_cut = found.entries.size() == question.limit;
-        if (!found.is_cut) found.entries.push_back(*entry);
+        if (!found.is_cut) found.entries.push_back(std::move(entry));
     }
     std::reverse(found.entries.begin(), found.entries.end());
     const bool has_all = found.is_cut || recent_.size() < options_.recent_max ||
-                         recent_.front().time_ms < question.from_ms;
+                         recent_.front().unpack().time_ms < question.from_ms;
     if (options_.folder.empty() || has_all) co_return found;
 
     // The files may get these entries before they are read.
     std::vector<Entry> newest;
     std::unordered_set<std::string> ids;
-    for (auto entry = recent_.end() - static_cast<std::ptrdiff_t>(unwritten_);
-         entry != recent_.end();
-         ++entry) {
-        ids.insert(id_of(*entry));
-        if (asks_for(question, *entry)) newest.push_back(*entry);
+    for (auto packed = recent_.end() - static_cast<std::ptrdiff_t>(unwritten_);
+         packed != recent_.end();
+         ++packed) {
+        auto entry = packed->unpack();
+        ids.insert(id_of(entry));
+        if (asks_for(question, entry)) newest.push_back(std::move(entry));
     }
     auto answer = std::make_shared<coord::Awaited<FoundEntries>>(io_);
     const auto limit = question.limit;

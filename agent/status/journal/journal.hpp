@@ -9,10 +9,12 @@
 // Fails:   if the disk refuses the entries, they stay in memory as long as there is room, and are
 //          written later. Nothing else is affected. It is counted, and logged once.
 
+#include "agent/base/model/packed.hpp"
 #include "agent/status/journal/changes.hpp"
 #include "agent/status/journal/segments.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/compact_map.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 
@@ -74,9 +76,9 @@ public:
     [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
 
 private:
-    void load(std::vector<Entry> earlier);
+    void load(const std::vector<Entry>& earlier);
     void keep_early(std::vector<Entry>& early, std::vector<Entry> entries);
-    bool keep(Entry entry);
+    bool keep(const Entry& entry);
     void forget_oldest();
     void blame(const catalog::Publication& publication);
     void write_soon(std::chrono::milliseconds pause);
@@ -92,8 +94,8 @@ private:
     boost::asio::thread_pool reading_{1};
     boost::asio::steady_timer timer_;
 
-    std::deque<Entry> recent_;
-    std::unordered_set<std::string> ids_;            // of recent_
+    std::deque<Packed<Entry>> recent_;
+    coord::CompactMap<bool> ids_;                    // of recent_
     std::size_t unwritten_ = 0;                      // at the end of recent_
     std::size_t in_flight_ = 0;                      // the first of them, on their way to the disk
     std::unordered_set<std::string> deregistering_;  // hosts, since the last write

@@ -90,8 +90,8 @@ std::optional<Entry> Packer::unpack(std::string_view& octets) {
 
 void Packer::pack_text(const std::string& text, std::string& to) {
     const auto known = numbers_.find(text);
-    pack_number(known == numbers_.end() ? 0 : known->second, to);
-    if (known != numbers_.end()) return;
+    pack_number(known.value_or(0), to);
+    if (known) return;
     pack_number(text.size(), to);
     to += text;
     learn(text);
@@ -108,14 +108,13 @@ bool Packer::unpack_text(std::string_view& octets, std::string& text) {
     if (!unpack_number(octets, size) || size > octets.size()) return false;
     text = octets.substr(0, size);
     octets.remove_prefix(size);
+    if (texts_.size() < texts_max) texts_.push_back(text);
     learn(text);
     return true;
 }
 
 void Packer::learn(const std::string& text) {
-    if (texts_.size() == texts_max) return;
-    texts_.push_back(text);
-    numbers_.emplace(texts_.back(), texts_.size());
+    if (learned_ < texts_max) numbers_.put(text, ++learned_);
 }
 
 }  // namespace agent::journal

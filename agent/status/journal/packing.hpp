@@ -8,6 +8,7 @@
 // Fails:   unpack() returns nothing for octets that no Packer has written.
 
 #include "agent/status/journal/entry.hpp"
+#include "coord/base/compact_map.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -15,16 +16,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 
 namespace agent::journal {
 
 class Packer {
 public:
-    Packer() = default;
-    Packer(Packer&&) = default;  // not copied: numbers_ points into texts_
-    Packer& operator=(Packer&&) = default;
-
     void pack(const Entry& entry, std::string& to);
     // Takes one entry from the front of `octets`.
     std::optional<Entry> unpack(std::string_view& octets);
@@ -34,10 +30,11 @@ private:
     bool unpack_text(std::string_view& octets, std::string& text);
     void learn(const std::string& text);
 
-    static constexpr std::size_t texts_max = 20'000;  // Later ones are written each time.
+    static constexpr std::uint16_t texts_max = 20'000;  // Later ones are written each time.
 
-    std::deque<std::string> texts_;
-    std::unordered_map<std::string_view, std::uint64_t> numbers_;  // of the texts, from 1
+    coord::CompactMap<std::uint16_t> numbers_;  // of the texts, from 1
+    std::uint16_t learned_ = 0;
+    std::deque<std::string> texts_;  // only those that were unpacked
     std::int64_t time_ms_ = 0;
     std::uint64_t index_ = 0;
 };

@@ -207,7 +207,7 @@ void Segments::find_since() {
         since_ms_ = read_begin(file->path);
 }
 
-std::string Segments::append(const std::vector<Entry>& entries, std::int64_t now_ms) {
+std::string Segments::append(const std::vector<Packed<Entry>>& entries, std::int64_t now_ms) {
     if (entries.empty()) return "";
     const auto age = std::chrono::milliseconds(now_ms - begun_ms_);
     const bool is_full =
@@ -216,7 +216,7 @@ std::string Segments::append(const std::vector<Entry>& entries, std::int64_t now
     if (file_ < 0)
         if (auto failure = begin_file(now_ms); !failure.empty()) return failure;
     std::string batch;
-    for (const auto& entry : entries) packer_.pack(entry, batch);
+    for (const auto& entry : entries) packer_.pack(entry.unpack(), batch);
     std::string octets;
     put(batch.size(), 4, octets);
     put(checksum(batch), 4, octets);

@@ -10,6 +10,7 @@
 // Fails:   append() returns why it wrote nothing. Damaged files, and those of a later version, are
 //          counted, and logged once. Nothing throws.
 
+#include "agent/base/model/packed.hpp"
 #include "agent/status/journal/entry.hpp"
 #include "agent/status/journal/packing.hpp"
 
@@ -50,7 +51,7 @@ public:
     // entries of the last run. Call it before append().
     std::vector<Entry> open(std::size_t newest);
     // Returns the error; empty: everything is written.
-    std::string append(const std::vector<Entry>& entries, std::int64_t now_ms);
+    std::string append(const std::vector<Packed<Entry>>& entries, std::int64_t now_ms);
 
     [[nodiscard]] std::uint64_t damaged() const { return damaged_; }  // files, when it was opened
     [[nodiscard]] std::uintmax_t size() const;

@@ -1,5 +1,6 @@
 #include "agent/status/journal/segments.hpp"
 
+#include "tests/support/packed_entries.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <gtest/gtest.h>
@@ -51,11 +52,11 @@ TEST_F(SegmentsTest, are_read_as_they_were_written_over_restarts) {
     {
         Segments segments(folder_.path());
         EXPECT_TRUE(segments.open(10).empty());
-        EXPECT_EQ(segments.append({stored(1), stored(2)}, 1000), "");
+        EXPECT_EQ(segments.append(support::packed_entries({stored(1), stored(2)}), 1000), "");
     }
     Segments segments(folder_.path());
     EXPECT_EQ(segments.open(10), (std::vector{stored(1), stored(2)}));
-    EXPECT_EQ(segments.append({stored(3)}, 1000), "");
+    EXPECT_EQ(segments.append(support::packed_entries({stored(3)}), 1000), "");
 
     EXPECT_EQ(read(), (Indexes{1, 2, 3}));
     EXPECT_EQ(files().size(), 1U) << "a restart goes on in the same file";
@@ -67,7 +68,10 @@ TEST_F(SegmentsTest, answer_by_time_by_anything_else_and_with_the_newest) {
     Segments segments(folder_.path(), {.segment_bytes = 100});
     segments.open(10);
     for (std::uint64_t i = 1; i <= 50; ++i)
-        EXPECT_EQ(segments.append({stored(i, static_cast<std::int64_t>(i) * 1000)}, 1000), "");
+        EXPECT_EQ(
+            segments.append(
+                support::packed_entries({stored(i, static_cast<std::int64_t>(i) * 1000)}), 1000),
+            "");
 
     EXPECT_GT(files().size(), 5U);
     EXPECT_EQ(read({.from_ms = 10'000, .to_ms = 12'000}), (Indexes{10, 11, 12}));
@@ -84,8 +88,8 @@ TEST_F(SegmentsTest, lose_only_an_end_that_is_cut_or_damaged) {
         {
             Segments segments(folder_.path());
             segments.open(10);
-            EXPECT_EQ(segments.append({stored(10)}, 1000), "");
-            EXPECT_EQ(segments.append({stored(11), stored(12)}, 1000), "");
+            EXPECT_EQ(segments.append(support::packed_entries({stored(10)}), 1000), "");
+            EXPECT_EQ(segments.append(support::packed_entries({stored(11), stored(12)}), 1000), "");
         }
         const auto file = files().back();
         if (is_cut)
@@ -99,7 +103,7 @@ TEST_F(SegmentsTest, lose_only_an_end_that_is_cut_or_damaged) {
         EXPECT_EQ(segments.damaged(), 1U);
         before.push_back(10);
         EXPECT_EQ(read(), before);
-        EXPECT_EQ(segments.append({stored(13)}, 1000), "");
+        EXPECT_EQ(segments.append(support::packed_entries({stored(13)}), 1000), "");
         before.push_back(13);
         EXPECT_EQ(read(), before);
     }
@@ -111,25 +115,25 @@ TEST_F(SegmentsTest, go_on_after_a_batch_with_a_good_checksum_and_an_unknown_ent
         segments.open(10);
         auto unknown = stored(3);
         unknown.kind = Subject{200};
-        EXPECT_EQ(segments.append({stored(1)}, 1000), "");
-        EXPECT_EQ(segments.append({stored(2, 5000), unknown}, 1000), "");
+        EXPECT_EQ(segments.append(support::packed_entries({stored(1)}), 1000), "");
+        EXPECT_EQ(segments.append(support::packed_entries({stored(2, 5000), unknown}), 1000), "");
     }
     Segments segments(folder_.path());
 
     EXPECT_EQ(segments.open(10), std::vector{stored(1)});
-    EXPECT_EQ(segments.append({stored(2)}, 1000), "");
+    EXPECT_EQ(segments.append(support::packed_entries({stored(2)}), 1000), "");
 
     EXPECT_EQ(read_entries(folder_.path(), {}).entries, (std::vector{stored(1), stored(2)}));
 }
 
 TEST_F(SegmentsTest, take_any_time_in_a_header_or_a_question) {
-    EXPECT_EQ(Segments(folder_.path()).append({stored(1)}, 1000), "");
+    EXPECT_EQ(Segments(folder_.path()).append(support::packed_entries({stored(1)}), 1000), "");
     change(files().front(), 24, '\x80');  // the highest octet of the header's time
     Segments segments(folder_.path());
     segments.open(10);
 
     EXPECT_EQ(segments.since_ms(), 0);
-    EXPECT_EQ(segments.append({stored(2)}, day_ms), "");
+    EXPECT_EQ(segments.append(support::packed_entries({stored(2)}), day_ms), "");
     EXPECT_EQ(read({.from_ms = std::numeric_limits<std::int64_t>::min()}), (Indexes{1, 2}));
 }
 
@@ -141,7 +145,7 @@ TEST_F(SegmentsTest, leave_files_of_later_versions_and_strangers_alone) {
 
     EXPECT_TRUE(segments.open(10).empty());
     EXPECT_EQ(segments.damaged(), 2U);
-    EXPECT_EQ(segments.append({stored(1)}, 1000), "");
+    EXPECT_EQ(segments.append(support::packed_entries({stored(1)}), 1000), "");
 
     EXPECT_EQ(read(), Indexes{1});
     EXPECT_TRUE(fs::exists(folder_ / "0000000008.entries"));
@@ -151,7 +155,8 @@ TEST_F(SegmentsTest, leave_files_of_later_versions_and_strangers_alone) {
 TEST_F(SegmentsTest, stay_below_their_size_and_forget_the_oldest_first) {
     Segments segments(folder_.path(), {.segment_bytes = 1000, .bytes = 5000});
     segments.open(10);
-    for (std::uint64_t i = 1; i <= 1000; ++i) EXPECT_EQ(segments.append({stored(i)}, 1000), "");
+    for (std::uint64_t i = 1; i <= 1000; ++i)
+        EXPECT_EQ(segments.append(support::packed_entries({stored(i)}), 1000), "");
 
     std::uintmax_t bytes = 0;
     for (const auto& file : files()) bytes += fs::file_size(file);
@@ -167,10 +172,10 @@ TEST_F(SegmentsTest, stay_for_a_week_and_survive_a_clock_in_the_far_future) {
     Segments segments(folder_.path());
     segments.open(10);
     for (int day = 0; day < 6; ++day)
-        EXPECT_EQ(segments.append({stored(1)}, now_ms + day * day_ms), "");
+        EXPECT_EQ(segments.append(support::packed_entries({stored(1)}), now_ms + day * day_ms), "");
     ASSERT_EQ(files().size(), 6U) << "one for each day";
 
-    EXPECT_EQ(segments.append({stored(1)}, now_ms + 100 * day_ms), "");
+    EXPECT_EQ(segments.append(support::packed_entries({stored(1)}), now_ms + 100 * day_ms), "");
 
     EXPECT_EQ(files().size(), 5U) << "two are removed, not all";
 }
@@ -181,10 +186,11 @@ TEST_F(SegmentsTest, say_why_they_cannot_write_and_go_on_later) {
     Segments segments(place);
     segments.open(10);
 
-    EXPECT_NE(segments.append({stored(1)}, 1000).find("Not a directory"), std::string::npos);
+    EXPECT_NE(segments.append(support::packed_entries({stored(1)}), 1000).find("Not a directory"),
+              std::string::npos);
     fs::remove(place);
 
-    EXPECT_EQ(segments.append({stored(1)}, 1000), "");
+    EXPECT_EQ(segments.append(support::packed_entries({stored(1)}), 1000), "");
     EXPECT_EQ(read_entries(place, {}).entries.size(), 1U);
 }
 
