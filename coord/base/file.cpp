@@ -25,6 +25,25 @@ int flags_of(File::Mode mode) {
     return O_RDONLY;
 }
 
+File fill_beside(const std::filesystem::path& path,
+                 const std::function<void(File&)>& write,
+                 mode_t mode) {
+    auto beside = path;
+    beside += ".new";
+    std::error_code ignored;
+    std::filesystem::remove(beside, ignored);  // of a process that was killed
+    File file(beside, File::Mode::create);
+    try {
+        if (::fchmod(file.descriptor(), mode) != 0) fail("cannot write", beside);
+        write(file);
+        file.sync();
+    } catch (const std::system_error&) {
+        std::filesystem::remove(beside, ignored);
+        throw;
+    }
+    return file;
+}
+
 }  // namespace
 
 File::File(std::filesystem::path path, Mode mode)
@@ -129,21 +148,14 @@ File replace_file(const std::filesystem::path& path, std::string_view content, m
     return file;
 }
 
+void replace_file_in_pieces(const std::filesystem::path& path,
+                            const std::function<void(File&)>& write) {
+    rename_durably(fill_beside(path, write, 0600).path(), path);
+}
+
 File write_beside(const std::filesystem::path& path, std::string_view content, mode_t mode) {
-    auto beside = path;
-    beside += ".new";
-    std::error_code ignored;
-    std::filesystem::remove(beside, ignored);  // of a process that was killed
-    File file(beside, File::Mode::create);
-    try {
-        if (::fchmod(file.descriptor(), mode) != 0) fail("cannot write", beside);
-        file.write_at(0, content);
-        file.sync();
-    } catch (const std::system_error&) {
-        std::filesystem::remove(beside, ignored);
-        throw;
-    }
-    return file;
+    return fill_beside(
+        path, [&](File& file) { file.write_at(0, content); }, mode);
 }
 
 }  // namespace coord

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <sys/types.h>
@@ -52,6 +53,9 @@ void rename_durably(const std::filesystem::path& from, const std::filesystem::pa
 // old or the new one. Ignores the umask, because other users must be able to read files that are
 // meant for them. Replaces a symbolic link, not its target. Returns the new file, open for writing.
 File replace_file(const std::filesystem::path& path, std::string_view content, mode_t mode = 0600);
+// The same for content that is too large for memory: `write` writes it in pieces.
+void replace_file_in_pieces(const std::filesystem::path& path,
+                            const std::function<void(File&)>& write);
 // The first half of it: writes and syncs a new file `path`.new, which waits for its rename.
 File write_beside(const std::filesystem::path& path, std::string_view content, mode_t mode = 0600);
 

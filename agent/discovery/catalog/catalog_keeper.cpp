@@ -98,7 +98,9 @@ void CatalogKeeper::save() {
 void CatalogKeeper::write(SavedCatalog catalog) {
     const auto begin = std::chrono::steady_clock::now();
     try {
-        coord::replace_file(options_.file, encode(catalog));
+        coord::replace_file_in_pieces(options_.file, [&](coord::File& file) {
+            encode(catalog, [&](auto offset, auto octets) { file.write_at(offset, octets); });
+        });
         fault_.clear();
     } catch (const std::runtime_error& unwritable) {
         fault_.raise(

@@ -1,12 +1,15 @@
 #include "agent/discovery/catalog/saved_catalog.hpp"
 
 #include "agent/discovery/catalog/name_list.hpp"
+#include "coord/base/freed.hpp"
 #include "coord/proto/jute.hpp"
 
 #include <algorithm>
 #include <array>
 #include <map>
+#include <openssl/evp.h>
 #include <openssl/sha.h>
+#include <stdexcept>
 #include <tuple>
 #include <unordered_set>
 
@@ -26,6 +29,44 @@ std::string digest_of(std::string_view octets) {
     SHA256(reinterpret_cast<const unsigned char*>(octets.data()), octets.size(), digest.data());
     return {digest.begin(), digest.end()};
 }
+
+// Writes the body of the file in pieces, and at last its head.
+class PieceWriter {
+public:
+    explicit PieceWriter(const WriteAt& write_at) : write_at_(write_at) {
+        check(::EVP_DigestInit(digest_.get(), ::EVP_sha256()));
+    }
+
+    // Call this between the calls of the encoder.
+    void write_if_full() {
+        if (piece_.size() >= piece_bytes) write();
+    }
+    void finish() {
+        write();
+        std::array<unsigned char, digest_bytes> digest{};
+        check(::EVP_DigestFinal(digest_.get(), digest.data(), nullptr));
+        write_at_(0, first_line().append(digest.begin(), digest.end()));
+    }
+    [[nodiscard]] coord::Encoder encoder() { return coord::Encoder(piece_); }
+
+private:
+    static constexpr std::size_t piece_bytes = 60'000;
+
+    static void check(int result) {
+        if (result != 1) throw std::runtime_error("OpenSSL cannot compute SHA-256");
+    }
+    void write() {
+        check(::EVP_DigestUpdate(digest_.get(), piece_.data(), piece_.size()));
+        write_at_(offset_, piece_);
+        offset_ += piece_.size();
+        piece_.clear();
+    }
+
+    const WriteAt& write_at_;
+    std::unique_ptr<::EVP_MD_CTX, coord::Freed<::EVP_MD_CTX_free>> digest_{::EVP_MD_CTX_new()};
+    std::string piece_;
+    std::size_t offset_ = first_line().size() + digest_bytes;
+};
 
 void put_index(coord::Encoder& out, CatalogIndex index) {
     out.int64(static_cast<std::int64_t>(index));
@@ -158,9 +199,17 @@ SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
 }
 
 std::string encode(const SavedCatalog& catalog) {
-    auto octets = first_line() + std::string(digest_bytes, '\0');
-    const auto begin = octets.size();
-    coord::Encoder out(octets);
+    std::string all;
+    encode(catalog, [&](std::size_t offset, std::string_view octets) {
+        all.resize(std::max(all.size(), offset));
+        all.replace(offset, octets.size(), octets);
+    });
+    return all;
+}
+
+void encode(const SavedCatalog& catalog, const WriteAt& write_at) {
+    PieceWriter pieces(write_at);
+    auto out = pieces.encoder();
     const auto put_count = [&](const auto& list) {
         out.int32(static_cast<std::int32_t>(list.size()));
     };
@@ -173,6 +222,7 @@ std::string encode(const SavedCatalog& catalog) {
         put_index(out, node->create_index);
         put_index(out, node->modify_index);
         out.int64(node->modified_ms);
+        pieces.write_if_full();
     }
     put_count(catalog.services);
     for (const auto& service : catalog.services) {
@@ -184,6 +234,7 @@ std::string encode(const SavedCatalog& catalog) {
             put_index(out, instance.create_index);
             put_index(out, instance.modify_index);
             out.int64(instance.since_ms);
+            pieces.write_if_full();
         }
     }
     put_count(catalog.dynamic_names);
@@ -201,9 +252,7 @@ std::string encode(const SavedCatalog& catalog) {
             out.int64(left_ms);
         }
     }
-    octets.replace(
-        begin - digest_bytes, digest_bytes, digest_of(std::string_view(octets).substr(begin)));
-    return octets;
+    pieces.finish();
 }
 
 Parsed<SavedCatalog> decode_catalog(std::string_view octets) {

@@ -9,7 +9,9 @@
 
 #include "agent/discovery/catalog/views.hpp"
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -38,6 +40,9 @@ SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
                      const std::vector<std::shared_ptr<const NodeView>>& nodes);
 
 std::string encode(const SavedCatalog& catalog);
+// The same in pieces, which do not come in order: a million instances would take 250 MB at once.
+using WriteAt = std::function<void(std::size_t offset, std::string_view octets)>;
+void encode(const SavedCatalog& catalog, const WriteAt& write_at);
 Parsed<SavedCatalog> decode_catalog(std::string_view octets);
 
 }  // namespace agent::catalog

@@ -43,6 +43,23 @@ TEST(SavedCatalog, is_read_back_as_it_was) {
     EXPECT_EQ(catalog.acl, "{}");
 }
 
+TEST(SavedCatalog, that_is_large_is_written_in_small_pieces) {
+    auto catalog = small_catalog();
+    for (int i = 10'000; i < 20'000; ++i)
+        catalog.services.push_back(
+            support::make_service("x" + std::to_string(i), {{catalog.nodes[0]}}));
+    const auto all = encode(catalog);
+    std::size_t largest = 0;
+
+    encode(catalog, [&](std::size_t offset, std::string_view octets) {
+        EXPECT_EQ(all.substr(offset, octets.size()), octets);
+        largest = std::max(largest, octets.size());
+    });
+
+    EXPECT_LT(largest, all.size() / 5);
+    EXPECT_EQ(decode_catalog(all).value.value().services.size(), catalog.services.size());
+}
+
 TEST(SavedCatalog, has_no_field_that_the_last_release_cannot_read) {
     auto catalog = small_catalog();
     auto web = *catalog.services.back();
