@@ -94,11 +94,13 @@ public:
     coord::Result<void> ask(const Request& request,
                             const std::function<bool(const ::nlmsghdr&)>& found) {
         if (fd_ < 0 || ::send(fd_, &request, sizeof request, 0) < 0) return last_error();
+        // Not a member: every thread of the process would have that of a thread_local socket.
+        alignas(::nlmsghdr) std::array<char, buffer_bytes> buffer;  // NOLINT(*-member-init)
         for (;;) {
-            const auto size = ::recv(fd_, buffer_.data(), buffer_.size(), 0);
+            const auto size = ::recv(fd_, buffer.data(), buffer.size(), 0);
             if (size < 0) return last_error();
             auto left = static_cast<unsigned>(size);
-            const auto* message = reinterpret_cast<const ::nlmsghdr*>(buffer_.data());
+            const auto* message = reinterpret_cast<const ::nlmsghdr*>(buffer.data());
             for (; NLMSG_OK(message, left); message = NLMSG_NEXT(message, left)) {
                 if (message->nlmsg_seq != request.header.nlmsg_seq) continue;  // A late answer.
                 // Both begin with an error code: a dump that fails ends with NLMSG_DONE too.
@@ -115,7 +117,6 @@ public:
 
 private:
     int fd_;
-    alignas(::nlmsghdr) std::array<char, buffer_bytes> buffer_{};
 };
 
 // The port that all endpoints have, in network byte order, as the kernel filters by it; or 0.
