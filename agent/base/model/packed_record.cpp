@@ -280,38 +280,39 @@ PackedRecord::PackedRecord(const InstanceRecord& record)
 PackedRecord::PackedRecord(const InstanceRecord& record, std::string_view znode)
     : PackedRecord(std::string_view(pack(record, znode))) {}
 
-PackedRecord::PackedRecord(std::string_view packed) {
-    auto octets = std::make_shared_for_overwrite<char[]>(packed.size());  // NOLINT(*-c-arrays)
-    std::memcpy(octets.get(), packed.data(), packed.size());
-    octets_ = std::move(octets);
+PackedRecord::PackedRecord(std::string_view packed)
+    : shared_(new (::operator new(sizeof(Shared) + packed.size())) Shared) {
+    std::memcpy(static_cast<void*>(shared_.get() + 1), packed.data(), packed.size());
 }
 
 std::optional<PackedRecord> PackedRecord::parse(std::string_view octets) {
     return is_packed(octets) ? std::optional(PackedRecord(octets)) : std::nullopt;
 }
 
-std::string_view PackedRecord::octets() const { return Layout(octets_.get()).all(octets_.get()); }
+std::string_view PackedRecord::octets() const {
+    return Layout(shared_->octets()).all(shared_->octets());
+}
 
 InstanceRecord PackedRecord::unpack() const {
     InstanceRecord record;
-    Layout(octets_.get()).get_all(record);
+    Layout(shared_->octets()).get_all(record);
     return record;
 }
 
-std::string_view PackedRecord::id() const { return Layout(octets_.get()).id; }
+std::string_view PackedRecord::id() const { return Layout(shared_->octets()).id; }
 
-std::string_view PackedRecord::node() const { return Layout(octets_.get()).node; }
+std::string_view PackedRecord::node() const { return Layout(shared_->octets()).node; }
 
 std::string_view PackedRecord::znode() const {
-    const Layout layout(octets_.get());
+    const Layout layout(shared_->octets());
     return layout.znode.empty() ? layout.name : layout.znode;
 }
 
-Health PackedRecord::health() const { return Layout(octets_.get()).health; }
+Health PackedRecord::health() const { return Layout(shared_->octets()).health; }
 
 template <auto member, class T>
 T PackedRecord::get() const {
-    return Layout(octets_.get()).get<member, T>();
+    return Layout(shared_->octets()).get<member, T>();
 }
 
 std::string_view PackedRecord::service() const {

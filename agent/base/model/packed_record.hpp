@@ -10,6 +10,9 @@
 
 #include "agent/base/model/service.hpp"
 
+#include <boost/smart_ptr/intrusive_ptr.hpp>
+
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -60,14 +63,25 @@ public:
     [[nodiscard]] std::vector<Check> checks() const;
 
     // Whether both share their memory. If so, they are equal.
-    [[nodiscard]] bool is_same(const PackedRecord& other) const { return octets_ == other.octets_; }
+    [[nodiscard]] bool is_same(const PackedRecord& other) const { return shared_ == other.shared_; }
 
 private:
     explicit PackedRecord(std::string_view octets);
     template <auto member, class T>
     [[nodiscard]] T get() const;
 
-    std::shared_ptr<const char[]> octets_;  // NOLINT(*-avoid-c-arrays): sized at run time
+    // The octets follow it in memory. A shared_ptr would take 36 octets more.
+    struct Shared {
+        std::atomic<std::uint32_t> users{0};
+
+        [[nodiscard]] const char* octets() const { return reinterpret_cast<const char*>(this + 1); }
+        friend void intrusive_ptr_add_ref(Shared* shared) { ++shared->users; }
+        friend void intrusive_ptr_release(Shared* shared) {
+            if (--shared->users == 0) ::operator delete(shared);
+        }
+    };
+
+    boost::intrusive_ptr<Shared> shared_;
 };
 
 }  // namespace agent

@@ -260,8 +260,7 @@ void CatalogTree::touch_services_of(std::string_view node, CatalogIndex at) {
     index_ = std::max(index_, at);
     const auto found = services_of_node_.find(node);
     if (found == services_of_node_.end()) return;
-    for (const auto& on_node : found->second)
-        touch(*on_node.service, at).changed_nodes.emplace(node);
+    for (const auto* service : found->second) touch(*service, at).changed_nodes.emplace(node);
 }
 
 bool CatalogTree::has_room(const std::string& service, std::size_t size, std::size_t max) {
@@ -524,18 +523,10 @@ void CatalogTree::attach_node(InstanceView& instance) {
     attach(instance, std::move(node));
 }
 
-bool CatalogTree::is_before(const ServiceOnNode& on_node, const std::string* service) {
-    return std::less<>()(on_node.service, service);
-}
-
 void CatalogTree::count_in(const std::string& service, const InstanceView& instance) {
     instance_count_.add(1);
     auto& on_node = services_of_node_[std::string(instance.record.node())];
-    const auto found = std::lower_bound(on_node.begin(), on_node.end(), &service, is_before);
-    if (found == on_node.end() || found->service != &service)
-        on_node.insert(found, {&service, 1});
-    else
-        ++found->instances;
+    on_node.insert(std::ranges::upper_bound(on_node, &service), &service);
 }
 
 void CatalogTree::count_out(const std::string& service, const InstanceView& instance) {
@@ -543,9 +534,9 @@ void CatalogTree::count_out(const std::string& service, const InstanceView& inst
     const auto node = services_of_node_.find(instance.record.node());
     assert(node != services_of_node_.end());
     auto& on_node = node->second;
-    const auto found = std::lower_bound(on_node.begin(), on_node.end(), &service, is_before);
-    assert(found != on_node.end() && found->service == &service);
-    if (--found->instances == 0) on_node.erase(found);
+    const auto same = std::equal_range(on_node.begin(), on_node.end(), &service, std::less<>());
+    assert(same.first != same.second);
+    on_node.erase(std::prev(same.second));
     if (on_node.empty()) services_of_node_.erase(node);
 }
 

@@ -107,12 +107,6 @@ private:
         std::vector<const InstanceView*> goes;
         std::vector<InstanceView> comes;
     };
-    // How many instances of a service are on a node. When the node changes, so does the service's
-    // view.
-    struct ServiceOnNode {
-        const std::string* service;  // its key among the services
-        std::size_t instances;
-    };
 
     void put_instance(const std::string& service, const coord::CachedZnode& znode);
     void forget_service(const std::string& name, coord::Zxid zxid);
@@ -139,7 +133,6 @@ private:
     [[nodiscard]] InstanceView renewed(InstanceView instance);
     void attach_node(InstanceView& instance);
     void change_drains(const std::string& node, CatalogIndex at);
-    static bool is_before(const ServiceOnNode& on_node, const std::string* service);
     void count_in(const std::string& service, const InstanceView& instance);
     void count_out(const std::string& service, const InstanceView& instance);
 
@@ -155,7 +148,8 @@ private:
     bool exact_ = false;
 
     Names<Service> services_;
-    Names<std::vector<ServiceOnNode>> services_of_node_;  // sorted by the `service` pointer
+    // For each instance on a node, the key of its service; sorted by these pointers.
+    Names<std::vector<const std::string*>> services_of_node_;
 
     // Services changed since the last publication, with the view published then; null: none.
     Names<std::shared_ptr<const ServiceView>> changed_services_;

@@ -52,7 +52,7 @@ struct InstanceView {
     // The instance's own zone, or its node's; empty if neither has one.
     [[nodiscard]] std::string_view zone() const;
 };
-static_assert(sizeof(InstanceView) <= 64, "a million of them are held");
+static_assert(sizeof(InstanceView) <= 56, "a million of them are held");
 
 // Return the addresses that DNS answers with; some may be empty. As in Consul, the tagged addresses
 // lan_ipv4 and lan_ipv6 replace the address of their family. An instance without an address of its
