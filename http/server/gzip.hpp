@@ -5,6 +5,7 @@
 // Thread:  compress() on the http thread; a GzipWriter on one thread at a time.
 // Holds:   each piece is deflated once, and without reference to the others. So after a change, only
 //          the new pieces of a list are deflated. Snapshots and event streams are not compressed.
+//          The Router exempts replies that may have secrets.
 // Source:  RFC 1951, RFC 1952; RFC 9110 §12.5.3.
 
 #include "http/server/body.hpp"

@@ -95,6 +95,15 @@ coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Re
     co_return response;
 }
 
+// The size of a compressed reply tells whether one client's text in it matches another's secret.
+bool may_have_secrets(const Route& route, const Need& need) {
+    using agent::rights::Resource;
+    constexpr std::array secret{
+        Resource::acl, Resource::key, Resource::session, Resource::command, Resource::files};
+    return need.access > agent::rights::Access::read || route.pattern.starts_with("/v1/acl/") ||
+           std::ranges::find(secret, need.resource) != secret.end();
+}
+
 // The caller has just written something through another agent. Without the core, the last known
 // state must do.
 constexpr std::chrono::milliseconds catch_up_patience{400};
@@ -149,6 +158,7 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
     if (!request.find_header(agent::following::catch_up_header).empty())
         co_await catch_up(api_, catch_up_patience);
     auto response = co_await method.handler(api_, request);
+    if (may_have_secrets(route, method.need)) response.may_compress = false;
     if (method.need.changes_common() && response.status < 300 && !request.is_noted)
         co_await rules_.tell_journal(api_, request);
     co_return response;
