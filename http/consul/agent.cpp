@@ -53,33 +53,52 @@ json::array local_checks_of(const Api& api, const agent::registry::LocalService*
     return out;
 }
 
-// All checks of this agent, by id.
-json::object local_checks(const Api& api) {
+// A part of a list, copied on the agent thread. Other work has its turn between two parts.
+struct LocalPart {
+    static constexpr std::size_t items_max = 100;
+
+    // Each id with a function that encodes the item, on any thread.
+    std::vector<std::pair<std::string, std::function<json::object()>>> items;
+    std::string last;  // The next part begins after this id; empty: there is none.
+};
+
+// The drains come first.
+LocalPart copy_local_checks(const Api& api, const std::string& after) {
     const auto& registrar = api.stores.registrar;
-    json::object out;
-    const auto add = [&](json::object check) {
-        out[check.at("CheckID").as_string()] = std::move(check);
+    LocalPart part;
+    const auto add_drain = [&](const agent::Drain& drain, const agent::ServiceDefinition* service) {
+        auto check = encode_drain(drain, owner_of(api, service));
+        const std::string id(check.at("CheckID").as_string());
+        part.items.emplace_back(id, [check = std::move(check)] { return check; });
     };
-    const auto& drained = registrar.drained();
-    if (drained.host) add(encode_drain(*drained.host, owner_of(api, nullptr)));
-    for (const auto& [id, local] : registrar.services()) {
-        const auto drain = drained.find(id);
-        if (drain) add(encode_drain(*drain, owner_of(api, &local.definition)));
+    if (after.empty()) {
+        const auto& drained = registrar.drained();
+        if (drained.host) add_drain(*drained.host, nullptr);
+        for (const auto& [id, drain] : drained.services)
+            if (const auto local = registrar.services().get(id))
+                add_drain(drain, &local->definition);
     }
-    for (const auto& [id, check] : registrar.checks()) {
-        const auto service = registrar.services().find(check.definition.service_id);
-        const bool found = service != registrar.services().end();
-        add(encode_local(check, owner_of(api, found ? &service->second.definition : nullptr)));
+    const auto& checks = registrar.checks();
+    for (auto at = checks.upper_bound(after); at != checks.end() && part.last.empty(); ++at) {
+        auto local = registrar.services().get(at->second.definition.service_id);
+        part.items.emplace_back(
+            text(at->first), [&api, check = at->second, local = std::move(local)] {
+                return encode_local(check, owner_of(api, local ? &local->definition : nullptr));
+            });
+        if (part.items.size() >= LocalPart::items_max) part.last = at->first;
     }
-    return out;
+    return part;
 }
 
-json::object local_services(const Api& api) {
-    json::object out;
-    for (const auto& [id, local] : api.stores.registrar.services()) {
-        out[id] = encode_local(api, local);
+LocalPart copy_local_services(const Api& api, const std::string& after) {
+    const auto& services = api.stores.registrar.services();
+    LocalPart part;
+    for (auto at = services.upper_bound(after); at != services.end() && part.last.empty(); ++at) {
+        part.items.emplace_back(at->first,
+                                [&api, local = at->second] { return encode_local(api, local); });
+        if (part.items.size() >= LocalPart::items_max) part.last = at->first;
     }
-    return out;
+    return part;
 }
 
 // Waits until the core has all services of this host; on the agent thread.
@@ -146,38 +165,42 @@ bool is_hidden(const Principal& who, const json::object& object) {
                            : who.is_hidden(agent::rights::Resource::service, service);
 }
 
-// Lists on the agent thread, and filters on the workers: a filter may be slow.
-coord::Task<Response>
-list_local(Api& api, const Request& request, Filtered what, json::object (*list)(const Api&)) {
+using CopyPart = LocalPart (*)(const Api&, const std::string& after);
+
+// The workers encode and filter the items. Their steps use only the options of `api`.
+coord::Task<Response> list_local(Api& api, const Request& request, Filtered what, CopyPart copy) {
     const auto parsed = parse_filter(request.query("filter"), what);
     if (!parsed.error.empty()) co_return plain(400, parsed.error);
-    std::function<coord::Task<json::object>()> work = [&api, list]() -> coord::Task<json::object> {
-        co_return list(api);
-    };
-    auto all = co_await api.agent.run<json::object>(std::move(work), agent_patience);
-    if (!all) co_return refuse_late();
-    constexpr std::size_t quick_items_max = 50;
-    const bool is_long = all->size() > quick_items_max || parsed.filter.has_regex();
     json::object out;
     Response response;
-    auto* next = all->begin();
-    const Workers::Step step = [&] {
-        if (next != all->end()) {
-            auto& [id, object] = *next++;
-            if (!is_hidden(*request.principal, object.as_object()) &&
-                parsed.filter.matches(object.as_object()))
-                out.emplace(id, std::move(object));
-            return false;
-        }
-        response = parsed.filter.is_over() ? refuse_filter() : reply(request, std::move(out));
-        if (is_long) response.share();  // Compressing it would copy it on the http thread.
-        all.reset();
-        return true;
-    };
-    if (is_long)
-        co_await api.workers.run_apart(step);
-    else
-        co_await api.workers.run(step);
+    std::string after;
+    bool is_long = parsed.filter.has_regex();
+    do {
+        std::function<coord::Task<LocalPart>()> work =
+            [&api, copy, after]() -> coord::Task<LocalPart> { co_return copy(api, after); };
+        auto part = co_await api.agent.run<LocalPart>(std::move(work), agent_patience);
+        if (!part) co_return refuse_late();
+        after = part->last;
+        is_long = is_long || !after.empty();
+        std::size_t next = 0;
+        const Workers::Step step = [&] {
+            if (next < part->items.size()) {
+                const auto& [id, encode] = part->items[next++];
+                auto object = encode();
+                if (!is_hidden(*request.principal, object) && parsed.filter.matches(object))
+                    out[id] = std::move(object);
+                return false;
+            }
+            if (!after.empty()) return true;
+            response = parsed.filter.is_over() ? refuse_filter() : reply(request, std::move(out));
+            if (is_long) response.share();  // Compressing it would copy it on the http thread.
+            return true;
+        };
+        if (is_long)
+            co_await api.workers.run_apart(step);
+        else
+            co_await api.workers.run(step);
+    } while (!after.empty());
     co_return response;
 }
 
@@ -225,11 +248,11 @@ std::string service_name_in(const Response& response) {
 }  // namespace
 
 coord::Task<Response> get_local_services(Api& api, const Request& request) {
-    return list_local(api, request, Filtered::service, local_services);
+    return list_local(api, request, Filtered::service, copy_local_services);
 }
 
 coord::Task<Response> get_local_checks(Api& api, const Request& request) {
-    return list_local(api, request, Filtered::check, local_checks);
+    return list_local(api, request, Filtered::check, copy_local_checks);
 }
 
 // Blocks on ?hash. A change of the service also changes the catalog, which wakes the query.

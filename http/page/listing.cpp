@@ -18,7 +18,7 @@
 namespace http::page {
 namespace {
 
-constexpr std::size_t instances_at_once = 5'000;
+constexpr std::size_t instances_at_once = 200;
 constexpr std::chrono::milliseconds own_patience{500};
 
 // Returns 0 for a missing parameter, and nothing for a malformed one.

@@ -41,6 +41,21 @@ class Lists(following_test.Cluster):
                 self.assertEqual(result.stdout, self.server.get(path).body)
                 self.assertLess(5 * int(result.stderr), len(result.stdout))
 
+    def test_replies_with_secrets_are_not_compressed(self):
+        self.server.put("/v1/kv/app/password", b"secret" * 1000)
+        for path in "/v1/kv/app/password", "/v1/kv/app?recurse", "/v1/roster/page/keys?key=app/password":
+            with self.subTest(path):
+                status, encoding, body = get_compressed(self.server, path)
+                self.assertEqual((status, encoding), (200, None))
+                self.assertGreater(len(body), 6000)
+
+    def test_long_local_lists_have_every_item_once(self):
+        self.server.put("/v1/agent/service/maintenance/web-7?enable=true")
+        ids = sorted(f"web-{number}" for number in range(1, 121))
+        self.assertEqual(list(json.loads(self.server.get("/v1/agent/services").body)), ids)
+        self.assertEqual(list(json.loads(self.server.get("/v1/agent/checks").body)),
+                         ["_service_maintenance:web-7", *(f"service:{one}" for one in ids)])
+
     def test_a_change_writes_one_instance_for_all_who_wait(self):
         path = f"{WEB}?passing&index={self.server.get(f'{WEB}?passing').index}"
         with concurrent.futures.ThreadPoolExecutor(40) as pool:

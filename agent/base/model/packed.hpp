@@ -67,6 +67,9 @@ public:
     [[nodiscard]] Iterator find(const std::string& key) const {
         return Iterator(entries_.find(key));
     }
+    [[nodiscard]] Iterator upper_bound(const std::string& key) const {
+        return Iterator(entries_.upper_bound(key));
+    }
     [[nodiscard]] T at(const std::string& key) const { return entries_.at(key).unpack(); }
     [[nodiscard]] std::optional<T> get(const std::string& key) const {
         const auto found = entries_.find(key);
