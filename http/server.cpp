@@ -226,7 +226,7 @@ struct Server::Parts {
     EventFeed events;
     Workers workers{*io};
     TlsThreads tls_threads{*io, count_spare_processors()};
-    ListCache lists{catalog, workers};
+    ListCache lists{workers};
     AgentDoor door;
     Gate gate;
     std::unique_ptr<Proxy> proxy;

@@ -9,6 +9,7 @@
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"
+#include "http/server/list_cache.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/json.hpp>
@@ -51,42 +52,78 @@ Answer read_one(const KvView& kv, const Request& request) {
     return {index, reply(request, json::array{encode_kv(*entry)})};
 }
 
-Answer read_tree(const KvView& kv, const Request& request) {
-    constexpr std::size_t overhead = 200;  // of an entry, as JSON
-    const auto& prefix = request.parameter;
-    std::vector<const agent::keys::KvEntry*> found;
-    std::size_t bytes = 2;
-    for (auto at = kv.lower_bound(prefix); at != kv.end() && at->first.starts_with(prefix); ++at) {
-        if (request.principal->is_hidden(agent::rights::Resource::key, at->first)) continue;
-        found.push_back(at->second.get());
-        bytes += overhead + at->first.size() + at->second->value.size() * 4 / 3;
-    }
-    if (found.empty()) return {kv.index(), missing()};
-    ListReply list(request, bytes);
-    for (const auto* entry : found) list.add(encode_kv(*entry));
-    return {kv.index(), list.finish()};
-}
+// Writes the entries below a prefix, or their keys, one in each step.
+struct KeyWriter {
+    ListReply reply;
+    std::string prefix;
+    bool is_keys = false;
+    std::string separator = {};  // A key is cut off after the first one that follows the prefix.
+    Who who = {};                // null: sees everything
+    std::vector<std::shared_ptr<const agent::keys::KvEntry>> entries = {};
+    std::size_t next = 0;
+    std::string_view last = {};
 
-// The keys, each cut off after the first separator that follows the prefix.
-Answer read_keys(const KvView& kv, const Request& request) {
-    const auto& prefix = request.parameter;
-    const auto separator =
-        request.has("separator") ? request.query("separator") : request.query("seperator");
-    json::array out;
-    std::string last;
-    for (auto at = kv.lower_bound(prefix); at != kv.end() && at->first.starts_with(prefix); ++at) {
-        if (request.principal->is_hidden(agent::rights::Resource::key, at->first)) continue;
+    bool step() {
+        if (next == entries.size()) return true;
+        const auto& entry = *entries[next++];
+        if (who && who->is_hidden(agent::rights::Resource::key, entry.key)) return false;
+        if (!is_keys) {
+            reply.add(encode_kv(entry));
+            return false;
+        }
+        std::string_view name = entry.key;
         const auto fold =
-            separator.empty() ? std::string::npos : at->first.find(separator, prefix.size());
-        auto name =
-            fold == std::string::npos ? at->first : at->first.substr(0, fold + separator.size());
-        if (!out.empty() && name == last) continue;
-        out.emplace_back(text(name));
-        last = std::move(name);
+            separator.empty() ? std::string::npos : name.find(separator, prefix.size());
+        if (fold != std::string::npos) name = name.substr(0, fold + separator.size());
+        if (reply.empty() || name != last) reply.add(text(name));
+        last = name;
+        return false;
     }
-    if (out.empty() && !prefix.empty()) return {kv.index(), missing()};
-    return {kv.index(), reply(request, out)};
-}
+
+    void finish(List& list) {
+        if (who) list.extra = who->from;
+        if (reply.empty() && !(is_keys && prefix.empty())) list.status = 404;
+        list.body = std::make_shared<const Body>(list.status == 200 ? reply.finish().body : "");
+        list.own_bytes = list.body->size();
+    }
+};
+
+class KeyList : public ListQuery {
+public:
+    KeyList(const KvView& kv, const Request& request)
+        : kv_(kv),
+          blank_{ListReply(request, 0), request.parameter, request.has("keys")},
+          name_(name_of_query(request, {})) {
+        blank_.separator = request.query(request.has("separator") ? "separator" : "seperator");
+        if (request.principal->sees_all(agent::rights::Resource::key)) return;
+        blank_.who = request.principal;
+        name_.append(" for ").append(name_rights(*request.principal));
+    }
+
+    [[nodiscard]] Scope find_scope() const override { return {name_, kv_.version(), kv_.index()}; }
+
+    [[nodiscard]] Recipe make_recipe() const override {
+        constexpr std::size_t quick_bytes_max = std::size_t{64} << 10U;
+        const auto writer = std::make_shared<KeyWriter>(blank_);
+        const auto& prefix = blank_.prefix;
+        std::size_t bytes = 0;
+        for (auto at = kv_.lower_bound(prefix); at != kv_.end() && at->first.starts_with(prefix);
+             ++at) {
+            writer->entries.push_back(at->second);
+            bytes += at->first.size() + at->second->value.size();
+        }
+        Recipe recipe;
+        recipe.prepare = [writer] { return writer->step(); };
+        recipe.finish = [writer](List& list) { writer->finish(list); };
+        recipe.is_slow = bytes > quick_bytes_max;
+        return recipe;
+    }
+
+private:
+    const KvView& kv_;
+    KeyWriter blank_;
+    std::string name_;
+};
 
 // Parses ?cas, ?acquire, ?release and ?flags. Returns a Response if it refuses.
 struct WriteOptions {
@@ -218,12 +255,15 @@ Response refuse_key() {
 coord::Task<Response> get_kv(Api& api, const Request& request) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
-    const bool keys = request.has("keys");
-    const bool tree = keys || request.has("recurse");
+    const bool tree = request.has("keys") || request.has("recurse");
     if (request.parameter.empty() && !tree) co_return plain(400, "Missing key name");
-    const auto read_it = keys ? read_keys : (tree ? read_tree : read_one);
-    Query query{tree ? kv_prefix_key(request.parameter) : kv_key(request.parameter),
-                [&kv = api.kv, &request, read_it] { return read_it(kv, request); }};
+    Query query{tree ? kv_prefix_key(request.parameter) : kv_key(request.parameter)};
+    if (tree) {
+        const auto list = std::make_shared<const KeyList>(api.kv, request);
+        query.fetch = [&lists = api.lists, list] { return lists.fetch(list); };
+    } else {
+        query.evaluate = [&kv = api.kv, &request] { return read_one(kv, request); };
+    }
     co_return co_await read(api, request, std::get<ReadOptions>(options), std::move(query));
 }
 

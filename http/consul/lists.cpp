@@ -50,8 +50,10 @@ struct ListChoice {
     Selection wanted;
     std::string status;  // of the checks; empty: any
     bool is_pretty = false;
+    std::shared_ptr<const Execution> execution = {};
 
     [[nodiscard]] bool takes(const ListItem& item) const {
+        if (execution && !execution->asks_for(*item.instance)) return false;
         if (item.instance != nullptr)
             return wanted.asks_for(*item.instance) && !wanted.hides(*item.instance);
         return wanted.has_node_meta(item.node) &&
@@ -67,7 +69,7 @@ struct ListChoice {
     // Parsing an item's text takes a fraction of the time that encoding it does.
     void write(const ListItem& item, std::string_view whole, std::string& out) const {
         if (!takes(item) || wanted.filter.is_over()) return;
-        if (wanted.filter.empty() && status.empty() && !is_pretty) {
+        if (execution || (wanted.filter.empty() && status.empty() && !is_pretty)) {
             out += whole;
             return;
         }
@@ -92,9 +94,11 @@ struct ListChoice {
 
     void finish(List& list) const {
         if (!wanted.finish(list)) return;
-        if (wanted.read.near.empty()) return join_array(list, is_pretty);
-        const auto is_first = [this](const ListItem& item) { return is_near(item); };
-        join_array(list, is_pretty, {is_first, what == Listed::checks_in_state});
+        ListOrder order{{}, what == Listed::checks_in_state, execution ? execution->limit : 0};
+        if (!wanted.read.near.empty() || order.limit != 0)
+            order.is_first = [this](const ListItem& item) { return is_near(item); };
+        join_array(list, is_pretty && !execution, order);
+        if (execution) wrap_array(list, execution->opening, execution->closing, is_pretty);
     }
 };
 
@@ -102,9 +106,13 @@ struct ListChoice {
 class ServiceNames {
 public:
     void add(std::string_view service, const auto& tags) {
-        text_.append(text_.size() > 1 ? "," : "").append(json::serialize(text(service))) += ":[";
-        for (const std::string_view tag : tags)
-            text_.append(text_.back() == '[' ? "" : ",").append(json::serialize(text(tag)));
+        if (text_.size() > 1) text_ += ',';
+        add_string(service);
+        text_ += ":[";
+        for (const std::string_view tag : tags) {
+            if (text_.back() != '[') text_ += ',';
+            add_string(tag);
+        }
         text_ += ']';
     }
     // Adds the services of which the list has instances, each with the tags of those.
@@ -131,6 +139,15 @@ public:
     }
 
 private:
+    // The http thread does this for every service, and few names need an escape.
+    void add_string(std::string_view name) {
+        const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+        if (std::ranges::all_of(name, is_plain))
+            text_.append(1, '"').append(name) += '"';
+        else
+            text_ += json::serialize(text(name));
+    }
+
     std::string text_ = "{";
 };
 
@@ -144,6 +161,13 @@ public:
         if (what == Listed::checks_in_state && request.parameter != "any")
             choice_.status = request.parameter;
     }
+    CatalogList(const Api& api, const Request& request, Selection wanted, Execution execution)
+        : api_(api),
+          choice_{Listed::service_entries, std::move(wanted), {}, request.has("pretty")},
+          name_(name_of_query(request, execution.definition)),
+          service_(execution.service) {
+        choice_.execution = std::make_shared<const Execution>(std::move(execution));
+    }
 
     [[nodiscard]] const ReadOptions& options() const { return choice_.wanted.read; }
     [[nodiscard]] std::string key() const {
@@ -153,11 +177,12 @@ public:
     [[nodiscard]] Scope find_scope() const override {
         const auto& catalog = api_.catalog;
         Scope scope{name_, 0, catalog.index()};
-        if (service_.empty()) {
+        if (!is_of_one_service(choice_.what)) {
             scope.version = catalog.changed_at(catalog_key());
         } else {
             const auto service = catalog.find_state(service_);
-            if (service.spellings.empty())  // It would be one list for each mistyped name.
+            // Otherwise it would be one list for each mistyped name.
+            if (service.spellings.empty() && !choice_.execution)
                 return {choice_.is_pretty ? "empty, pretty" : "empty", 0, scope.index};
             scope = {name_ + service.spellings, service.changed_at, service.index};
         }
@@ -190,7 +215,8 @@ public:
         };
         if (choice->what == Listed::explained_entries) recipe = make_explaining_recipe(choice);
         recipe.finish = [choice](List& list) { choice->finish(list); };
-        recipe.is_slow = choice->wanted.filter.has_regex();
+        recipe.is_slow =
+            choice->wanted.filter.has_regex() || (choice->execution && choice->is_pretty);
         return recipe;
     }
 
@@ -222,7 +248,7 @@ private:
     [[nodiscard]] Recipe find_items() const {
         const auto& catalog = api_.catalog;
         Recipe recipe;
-        if (!service_.empty()) {
+        if (is_of_one_service(choice_.what)) {
             if (auto view = catalog.find_service(service_)) recipe.services = {std::move(view)};
             return recipe;
         }
@@ -295,6 +321,26 @@ private:
 };
 
 }  // namespace
+
+void wrap_array(List& list, std::string opening, std::string closing, bool is_pretty) {
+    SeriesHash hash{list.body->hash()};
+    hash.add(opening);
+    hash.add(closing);
+    list.own_bytes += opening.size() + closing.size();
+    auto pieces = list.body->pieces();
+    pieces.front() = make_piece(std::move(opening));
+    pieces.back() = make_piece(std::move(closing));
+    list.body = std::make_shared<const Body>(std::move(pieces), hash.value);
+    if (!is_pretty) return;
+    list.body = std::make_shared<const Body>(pretty(json::parse(list.body->join())));
+    list.own_bytes = list.body->size();
+}
+
+coord::Task<Answer>
+fetch_execution(Api& api, const Request& request, Selection wanted, Execution execution) {
+    return api.lists.fetch(
+        std::make_shared<const CatalogList>(api, request, std::move(wanted), std::move(execution)));
+}
 
 json::object encode_explained(json::object entry, const agent::catalog::Choice& choice) {
     entry["Selection"] = json::object{{"Answered", agent::catalog::is_in(choice.rule)},

@@ -10,7 +10,10 @@
 
 #include <boost/json/fwd.hpp>
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <string>
 
 namespace http {
 
@@ -26,6 +29,21 @@ enum class Listed : std::uint8_t {
 
 // Answers the read. The request's parameter is the service or the state.
 coord::Task<Response> read_list(Api& api, const Request& request, Listed what);
+
+// The entries of health/service that a prepared query selects, inside an object.
+struct Execution {
+    std::string definition;  // equal only for queries with the same result
+    std::string service;
+    std::function<bool(const agent::catalog::InstanceView&)> asks_for;
+    std::size_t limit = 0;  // 0: none
+    std::string opening = {};
+    std::string closing = {};
+};
+coord::Task<Answer>
+fetch_execution(Api& api, const Request& request, Selection wanted, Execution execution);
+
+// Replaces the brackets of the list's body, which is not pretty so far.
+void wrap_array(List& list, std::string opening, std::string closing, bool is_pretty);
 
 // The entry of health/service, with whether DNS answers with the instance, and why.
 boost::json::object encode_explained(boost::json::object entry,

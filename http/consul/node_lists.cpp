@@ -1,7 +1,7 @@
 #include "http/consul/node_lists.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
-#include "http/consul/selection.hpp"
+#include "http/consul/lists.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/list_cache.hpp"
@@ -60,28 +60,19 @@ struct NodeChoice {
         const auto encoded = node ? encode_node(*node)
                                   : encode_node_of(*list.sections.front()->rows[0].item.instance);
         const bool is_map = what == OfNode::services_by_id;
-        auto pieces = list.body->pieces();
-        pieces.front() = make_piece("{\"Node\":" + json::serialize(encoded) +
-                                    ",\"Services\":" + (is_map ? "{" : "["));
-        pieces.back() = make_piece(is_map ? "}}" : "]}");
-        SeriesHash hash{list.body->hash()};
-        hash.add(pieces.front()->text);
-        list.own_bytes += pieces.front()->text.size();
-        list.body = std::make_shared<const Body>(std::move(pieces), hash.value);
+        join_array(list, false);
+        wrap_array(list,
+                   "{\"Node\":" + json::serialize(encoded) +
+                       ",\"Services\":" + (is_map ? "{" : "["),
+                   is_map ? "}}" : "]}",
+                   is_pretty);
     }
 
     void finish(List& list) const {
         if (!wanted.finish(list)) return;
         if (what == OfNode::checks) return join_array(list, is_pretty);
-        if (!node && list.sections.empty()) {
-            list.body = std::make_shared<const Body>("null");
-        } else {
-            join_array(list, false);
-            wrap(list);
-        }
-        if (!is_pretty) return;
-        list.body = std::make_shared<const Body>(pretty(json::parse(list.body->join())));
-        list.own_bytes = list.body->size();
+        if (node || !list.sections.empty()) return wrap(list);
+        list.body = std::make_shared<const Body>(is_pretty ? "null\n" : "null");
     }
 };
 

@@ -2,7 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/consul/consul_store.hpp"
-#include "http/consul/selection.hpp"
+#include "http/consul/lists.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/consul_view.hpp"
@@ -60,39 +60,35 @@ bool hides_query(const Principal& who, const agent::consul::PreparedQuery& query
     return who.is_hidden(agent::rights::Resource::query, query.name);
 }
 
-json::array execute(const Api& api,
-                    const Request& request,
-                    const agent::consul::ServiceQuery& query,
-                    std::size_t limit) {
-    const auto service = api.catalog.find_service(query.service);
-    if (!service) return {};
-    Selection wanted;
-    wanted.principal = request.principal;
-    wanted.read.near = request.has("near") ? std::string(request.query("near")) : query.near;
-    if (wanted.read.near == "_agent") wanted.read.near = api.options.node;
-    json::array out;
-    for (const auto* instance : wanted.of(*service)) {
-        if (!asks_for(query, *instance)) continue;
-        out.emplace_back(encode_service_entry(*instance));
-        if (out.size() == limit) break;
-    }
-    return out;
-}
+Response not_found() { return plain(404, "Query not found"); }
 
-Response encode_execution(const Api& api,
-                          const Request& request,
-                          const agent::consul::PreparedQuery& query) {
-    std::size_t limit = 0;
+// It only needs the right to read the service.
+coord::Task<Answer> execute(Api& api, const Request& request, std::string name) {
+    const auto index = api.consul.index();
+    const auto query = agent::consul::resolve(api.consul.queries(), name);
+    if (!query) co_return Answer{index, not_found()};
+    Execution execution;
     const auto number = request.query("limit");
     const auto* end = number.data() + number.size();
-    if (!number.empty() && std::from_chars(number.data(), end, limit).ptr != end)
-        return plain(500, "Bad limit: \"" + std::string(number) + "\" is not a number");
-    return reply(request,
-                 json::object{{"Service", text(query.service.service)},
-                              {"Nodes", execute(api, request, query.service, limit)},
-                              {"DNS", {{"TTL", text(query.ttl)}}},
-                              {"Datacenter", text(api.options.datacenter)},
-                              {"Failovers", 0}});
+    if (!number.empty() && std::from_chars(number.data(), end, execution.limit).ptr != end)
+        co_return Answer{index,
+                         plain(500, "Bad limit: \"" + std::string(number) + "\" is not a number")};
+    execution.definition = json::serialize(encode_query(*query));
+    execution.service = query->service.service;
+    execution.asks_for = [asked = query->service](const auto& one) { return asks_for(asked, one); };
+    execution.opening =
+        R"({"Service":)" + json::serialize(text(execution.service)) + R"(,"Nodes":[)";
+    execution.closing = R"(],"DNS":{"TTL":)" + json::serialize(text(query->ttl)) +
+                        R"(},"Datacenter":)" + json::serialize(text(api.options.datacenter)) +
+                        R"(,"Failovers":0})";
+    Selection wanted;
+    wanted.principal = request.principal;
+    wanted.read.near =
+        request.has("near") ? std::string(request.query("near")) : query->service.near;
+    if (wanted.read.near == "_agent") wanted.read.near = api.options.node;
+    auto answer = co_await fetch_execution(api, request, std::move(wanted), std::move(execution));
+    answer.index = api.consul.index();
+    co_return answer;
 }
 
 // Queries without a name need the right to all queries.
@@ -117,8 +113,6 @@ std::string service_of_query(const Api& api, const std::string& name) {
     return resolved ? resolved->service.service : std::string();
 }
 
-Response not_found() { return plain(404, "Query not found"); }
-
 enum class QueryVerb { show, execute, explain };
 
 // Removes it from the end of the path.
@@ -141,8 +135,6 @@ Response answer_query(Api& api, const Request& request, QueryVerb verb, const st
     else if (const auto found = queries.find(name); found != queries.end())
         query = *found->second;
     if (!query) return not_found();
-    // Executing a query only needs the right to read the service.
-    if (verb == QueryVerb::execute) return encode_execution(api, request, *query);
     // Every caller who knows its id can use a query without a name.
     if (!query->name.empty() || !query->pattern.type.empty()) {
         const auto refused = refuse_query(api, request, query->name, agent::rights::Access::read);
@@ -230,6 +222,7 @@ coord::Task<Response> get_query(Api& api, const Request& request) {
     Query query{std::string(queries_key), [&]() -> Answer {
                     return {api.consul.index(), answer_query(api, request, verb, name)};
                 }};
+    if (verb == QueryVerb::execute) query.fetch = [&] { return execute(api, request, name); };
     auto wanted = std::get<ReadOptions>(options);
     if (verb != QueryVerb::show) wanted.index = 0;  // As in Consul, these do not block.
     co_return co_await read(api, request, std::move(wanted), std::move(query));

@@ -1,6 +1,5 @@
 #include "http/consul/selection.hpp"
 
-#include "agent/discovery/catalog/any_case.hpp"
 #include "http/server/list_writer.hpp"
 
 namespace http {
@@ -14,22 +13,8 @@ bool Selection::has_node_meta(const agent::catalog::NodeView* node) const {
 }
 
 bool Selection::asks_for(const agent::catalog::InstanceView& instance) const {
-    std::vector<agent::catalog::Choice> alone{{&instance}};  // The question ignores the others.
-    agent::catalog::select(alone, question);
-    return agent::catalog::is_in(alone.front().rule) && has_node_meta(instance.node.get());
-}
-
-std::vector<const agent::catalog::InstanceView*>
-Selection::of(const agent::catalog::ServiceView& view) const {
-    std::vector<const agent::catalog::InstanceView*> selected;
-    for (const auto& instance : view.instances)
-        if (asks_for(instance) && !hides(instance)) selected.push_back(&instance);
-    if (!read.near.empty()) {
-        std::stable_partition(selected.begin(), selected.end(), [&](const auto* instance) {
-            return agent::catalog::is_same_name(instance->record.node(), read.near);
-        });
-    }
-    return selected;
+    return agent::catalog::is_in(agent::catalog::judge(instance, question)) &&
+           has_node_meta(instance.node.get());
 }
 
 Response refuse_filter() {

@@ -39,9 +39,6 @@ struct Selection {
     // Whether it has the tags, the health and the node's meta. The filter is not applied.
     [[nodiscard]] bool asks_for(const agent::catalog::InstanceView& instance) const;
     [[nodiscard]] bool has_node_meta(const agent::catalog::NodeView* node) const;
-    // Returns the selected instances, except those whose host or service is hidden from the caller.
-    [[nodiscard]] std::vector<const agent::catalog::InstanceView*>
-    of(const agent::catalog::ServiceView& view) const;
     // Lets the list keep the caller's rights: see name_rights(). Returns false, and makes the list a
     // refusal, if the filter has taken too long.
     bool finish(List& list) const;

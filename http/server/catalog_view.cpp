@@ -108,7 +108,6 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     touched.restored = index < index_;
     index_ = index;
     ++version_;
-    if (touched.restored) restored_at_ = version_;
     const bool is_news = synced_ != publication.synced || connected_ != publication.connected;
     const bool is_first = connected_at_ == TimePoint{};
     if (is_first || (connected_ && synced_)) lost_at_ = now;

@@ -93,7 +93,6 @@ public:
     [[nodiscard]] std::uint64_t version() const { return version_; }
     // The version that last touched services_key, nodes_key or all_key.
     [[nodiscard]] std::uint64_t changed_at(std::string_view key) const;
-    [[nodiscard]] std::uint64_t restored_at() const { return restored_at_; }
     [[nodiscard]] ServiceState find_state(std::string_view service) const;
     // Of all services, in their order.
     [[nodiscard]] std::vector<std::shared_ptr<const agent::catalog::ServiceView>> views() const;
@@ -114,7 +113,6 @@ private:
     std::shared_ptr<AddressIndex> addresses_;
     std::uint64_t index_ = 1;
     std::uint64_t version_ = 0;
-    std::uint64_t restored_at_ = 0;
     std::map<std::string_view, std::uint64_t> changed_at_{
         {services_key, 0}, {nodes_key, 0}, {all_key, 0}};
     bool synced_ = false;

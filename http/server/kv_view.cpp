@@ -8,6 +8,7 @@ KvView::Change KvView::apply(const agent::keys::KvPublication& publication) {
     change.restored = index < index_;
     index_ = index;
     synced_ = true;
+    version_ += publication.changes.size();
     for (const auto& each : publication.changes) {
         const auto& key = each.either().key;
         if (each.after)

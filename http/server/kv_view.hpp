@@ -33,11 +33,14 @@ public:
     [[nodiscard]] Entries::const_iterator lower_bound(std::string_view prefix) const;
     [[nodiscard]] Entries::const_iterator end() const { return entries_.end(); }
     [[nodiscard]] std::uint64_t index() const { return index_; }
+    // Grows with every change, also after a restore.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
     [[nodiscard]] bool synced() const { return synced_; }
 
 private:
     Entries entries_;
     std::uint64_t index_ = 1;
+    std::uint64_t version_ = 0;
     bool synced_ = false;
 };
 

@@ -7,6 +7,7 @@
 // Holds:   a list is written once for each change, however many wait for it. It is at least as new
 //          as the request, and never older than one that was returned before. Nothing is made that
 //          nobody asks for. Beyond `bytes_max`, the list that was not asked for longest is forgotten.
+//          A list with much text of its own is kept only from its second request on.
 
 #include "coord/base/metrics.hpp"
 #include "http/server/blocking_query.hpp"
@@ -25,17 +26,16 @@
 
 namespace http {
 
-class CatalogView;
 class Workers;
 struct Principal;
 
 // A question for a list. It owns all that it needs: it may outlive its request.
 class ListQuery {
 public:
-    // The question's meaning in the current catalog.
+    // The question's meaning now.
     struct Scope {
         std::string name;           // equal only for those who get the same list
-        std::uint64_t version = 0;  // of the CatalogView when the list's items last changed
+        std::uint64_t version = 0;  // grows whenever the list's items change
         std::uint64_t index = 1;
     };
 
@@ -60,9 +60,7 @@ public:
 
     static constexpr std::chrono::minutes kept_for{12};  // longer than a blocking query waits
 
-    ListCache(const CatalogView& catalog,
-              Workers& workers,
-              std::size_t bytes_max = std::size_t{64} << 20U);
+    explicit ListCache(Workers& workers, std::size_t bytes_max = std::size_t{64} << 20U);
 
     coord::Task<Answer> fetch(std::shared_ptr<const ListQuery> query);
     // Call it now and then. Forgets the lists that nobody has asked for during `kept_for`.
@@ -90,13 +88,13 @@ private:
 
     Use use(const std::string& name);
     void release(Use entry);
-    coord::Task<void> renew(Entry& entry, const ListQuery& query, Use base, std::uint64_t index);
-    coord::Task<void> write(Entry& entry, Recipe recipe, std::uint64_t index);
+    coord::Task<void> renew(Entry& entry, const ListQuery& query, Use base, std::uint64_t version);
+    coord::Task<void> write(Entry& entry, Recipe recipe, std::uint64_t version);
+    void set_list(Entry& entry, std::shared_ptr<const List> list);
     Entries::iterator forget(Entries::iterator entry);
     template <class Condition>
     void forget_oldest_while(Condition condition);
 
-    const CatalogView& catalog_;
     Workers& workers_;
     const std::size_t bytes_max_;
     Entries entries_;  // the last asked comes last

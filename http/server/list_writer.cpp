@@ -133,7 +133,7 @@ std::vector<Stretch> put_first(const ListSections& sections, const ListOrder& or
     for (const auto& section : sections) {
         const auto& rows = section->rows;
         // A service with several sections shares none with another service.
-        if (std::ranges::none_of(rows, moves)) {
+        if (order.limit == 0 && std::ranges::none_of(rows, moves)) {
             all.push_back({service_of(rows.front()), false, section.get()});
             continue;
         }
@@ -148,6 +148,7 @@ std::vector<Stretch> put_first(const ListSections& sections, const ListOrder& or
         std::stable_partition(from, to, [](const auto& one) { return one.is_first; });
         from = to;
     }
+    if (order.limit != 0 && all.size() > order.limit) all.resize(order.limit);
     return all;
 }
 
@@ -206,7 +207,7 @@ bool ListWriter::step() {
         if (next_row_ == 0) begin_section();
         write_row();
         if (next_row_ == section_.rows.size()) end_section();
-    } else {
+    } else if (!recipe_.prepare || recipe_.prepare()) {
         for (const auto& section : list_.sections) list_.items += section->rows.size();
         if (recipe_.finish) recipe_.finish(list_);
         // This thread frees what was needed only for the work.

@@ -65,8 +65,7 @@ struct ListSection {
 using ListSections = std::vector<std::shared_ptr<const ListSection>>;
 
 struct List {
-    std::uint64_t version = 0;  // of the CatalogView that it shows
-    std::uint64_t index = 1;    // of its scope at that time
+    std::uint64_t version = 0;  // see ListQuery::Scope
     ListSections sections = {};
     std::size_t items = 0;
     std::shared_ptr<const Body> body = {};   // null for a base
@@ -88,6 +87,8 @@ struct Recipe {
         {};
     // False if an item's text also depends on the other items: all are then written, in order.
     bool is_by_item = true;
+    // For other items: is called until it returns true, before `finish`. May be empty.
+    std::function<bool()> prepare = {};
     // Makes the body from the sections; may be empty.
     std::function<void(List& list)> finish = {};
     bool is_slow = false;  // one call of `write` or `finish` may take a millisecond
@@ -99,6 +100,7 @@ struct Recipe {
 struct ListOrder {
     std::function<bool(const ListItem&)> is_first = {};  // empty: the items keep their order
     bool is_by_service = false;  // An item comes first only among those of its service.
+    std::size_t limit = 0;       // of the items, if there is `is_first`; 0: none
 };
 // Makes a JSON array the list's body.
 void join_array(List& list, bool is_pretty, const ListOrder& order = {});

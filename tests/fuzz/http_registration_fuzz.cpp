@@ -119,7 +119,9 @@ public:
             const auto* chosen = std::get_if<http::Selection>(&selection);
             if (chosen == nullptr) continue;
             for (const auto& [name, service] : catalog_view_.services()) {
-                expect(chosen->of(*service.view).size() <= service.view->instances.size());
+                for (const auto& instance : service.view->instances)
+                    expect(!chosen->asks_for(instance) ||
+                           chosen->has_node_meta(instance.node.get()));
             }
         }
     }
@@ -162,7 +164,7 @@ private:
     http::BlockingQueries queries_{*http_io_, 10};
     http::EventFeed events_;
     http::Workers workers_{*http_io_};
-    http::ListCache lists_{catalog_view_, workers_};
+    http::ListCache lists_{workers_};
     http::AgentDoor door_{*http_io_, io_};
     http::Gate gate_{
         std::make_shared<agent::rights::Permissions>(

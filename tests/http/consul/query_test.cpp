@@ -52,6 +52,20 @@ TEST(QueryApi, executes_a_query_on_the_catalog) {
     EXPECT_EQ(face.get("/v1/query/meta/execute?limit=x").status, 500);
 }
 
+TEST(QueryApi, executes_on_the_newest_definition_and_instances) {
+    const AgentFace face;
+    const auto id = create_query(face, R"({"Name":"w","Service":{"Service":"web"}})");
+    EXPECT_EQ(ports(face.json("/v1/query/w/execute")), std::vector<int>{});
+
+    register_web(face);
+    EXPECT_EQ(ports(face.json("/v1/query/w/execute")), (std::vector<int>{1, 2}));
+    face.put("/v1/agent/check/pass/alive");
+    EXPECT_EQ(ports(face.json("/v1/query/w/execute")), (std::vector<int>{1, 2, 3}));
+    face.put("/v1/query/" + id, R"({"Name":"w","Service":{"Service":"web","Tags":["old"]}})");
+    EXPECT_EQ(ports(face.json("/v1/query/w/execute")), std::vector<int>{2});
+    EXPECT_EQ(face.json("/v1/query/w/execute?pretty"), face.json("/v1/query/w/execute"));
+}
+
 // Go's clients compare what they wrote with what they read.
 TEST(QueryApi, shows_null_where_consul_does) {
     const AgentFace face;

@@ -9,7 +9,8 @@ namespace {
 
 std::vector<std::string> ids(const Selection& selection, const agent::catalog::ServiceView& view) {
     std::vector<std::string> out;
-    for (const auto* instance : selection.of(view)) out.emplace_back(instance->record.id());
+    for (const auto& instance : view.instances)
+        if (selection.asks_for(instance)) out.emplace_back(instance.record.id());
     return out;
 }
 
@@ -46,13 +47,6 @@ TEST(Selection, wants_the_meta_of_the_node) {
     selection.read.node_meta = {{"rack", "a"}};
 
     EXPECT_EQ(ids(selection, *web_publication(1).services.front().after), (Ids{"web-1"}));
-}
-
-TEST(Selection, puts_the_instances_near_a_node_first) {
-    Selection selection;
-    selection.read.near = "host2";
-
-    EXPECT_EQ(ids(selection, *web_publication(1).services.front().after), (Ids{"web-2", "web-1"}));
 }
 
 }  // namespace

@@ -22,9 +22,10 @@ struct PaddedQuery : ListQuery {
     [[nodiscard]] Recipe make_recipe() const override {
         ++made;
         return {.finish =
-                    [text = name + std::to_string(catalog.index()), code = status](List& list) {
+                    [text = name + std::to_string(catalog.index()), code = status, size = bytes](
+                        List& list) {
                         list.body = std::make_shared<const Body>(text);
-                        list.own_bytes = 10'000;
+                        list.own_bytes = size;
                         list.status = code;
                     },
                 .is_slow = true};
@@ -33,6 +34,7 @@ struct PaddedQuery : ListQuery {
     const CatalogView& catalog;
     std::string name;
     int status = 200;
+    std::size_t bytes = 10'000;
     mutable int made = 0;
 };
 
@@ -62,7 +64,7 @@ struct ListCacheTest : testing::Test {
 };
 
 TEST_F(ListCacheTest, writes_a_list_once_for_all_who_ask_and_again_after_a_change) {
-    ListCache cache(catalog, workers);
+    ListCache cache(workers);
     const auto web = query("web");
     for (int client = 0; client < 100; ++client) coord::spawn(io, "test", fetch(cache, web));
     ask(cache, web);
@@ -76,7 +78,7 @@ TEST_F(ListCacheTest, writes_a_list_once_for_all_who_ask_and_again_after_a_chang
 }
 
 TEST_F(ListCacheTest, gives_no_request_a_list_that_was_begun_before_a_change_that_it_follows) {
-    ListCache cache(catalog, workers);
+    ListCache cache(workers);
     const auto web = query("web");
     coord::spawn(io, "test", fetch(cache, web));
     while (web->made == 0) io.run_one();
@@ -90,7 +92,7 @@ TEST_F(ListCacheTest, gives_no_request_a_list_that_was_begun_before_a_change_tha
 }
 
 TEST_F(ListCacheTest, returns_no_list_from_before_a_restore) {
-    ListCache cache(catalog, workers);
+    ListCache cache(workers);
     const auto web = query("web");
     publish(9);
     coord::spawn(io, "test", fetch(cache, web));
@@ -102,7 +104,7 @@ TEST_F(ListCacheTest, returns_no_list_from_before_a_restore) {
 }
 
 TEST_F(ListCacheTest, makes_room_with_the_list_that_was_not_asked_for_longest) {
-    ListCache cache(catalog, workers, 25'000);
+    ListCache cache(workers, 25'000);
     const auto a = query("a");
     const auto b = query("b");
     for (const auto& one : {a, b, a, query("c"), a, b}) ask(cache, one);
@@ -112,12 +114,12 @@ TEST_F(ListCacheTest, makes_room_with_the_list_that_was_not_asked_for_longest) {
 }
 
 TEST_F(ListCacheTest, keeps_neither_a_list_beyond_its_limit_nor_a_refusal) {
-    ListCache small(catalog, workers, 100);
+    ListCache small(workers, 100);
     ask(small, query("web"));
     EXPECT_EQ(answers.back().response.shared->join(), "web1");
     EXPECT_EQ(small.bytes(), 0U);
 
-    ListCache cache(catalog, workers);
+    ListCache cache(workers);
     const auto refused = query("web");
     refused->status = 400;
     ask(cache, refused);
@@ -125,8 +127,42 @@ TEST_F(ListCacheTest, keeps_neither_a_list_beyond_its_limit_nor_a_refusal) {
     EXPECT_EQ(cache.bytes(), 0U);
 }
 
+TEST_F(ListCacheTest, keeps_a_large_list_only_from_its_second_request_on) {
+    ListCache cache(workers);
+    const auto web = query("web");
+    web->bytes = 1'000'000;
+    ask(cache, web);
+    EXPECT_LT(cache.bytes(), 1'000U);
+
+    for (int count = 0; count < 3; ++count) ask(cache, web);
+    EXPECT_EQ(web->made, 2);
+}
+
+TEST_F(ListCacheTest, gives_a_list_that_is_behind_no_index_from_before_its_request) {
+    struct OnBase : PaddedQuery {
+        using PaddedQuery::PaddedQuery;
+        [[nodiscard]] Scope find_scope() const override {
+            return {name, changed_at, catalog.index()};
+        }
+        [[nodiscard]] std::string name_base() const override { return "base"; }
+        std::uint64_t changed_at = 1;
+    };
+    ListCache cache(workers);
+    ask(cache, std::make_shared<OnBase>(catalog, "first"));
+    publish(5);  // of other items
+    const auto second = std::make_shared<OnBase>(catalog, "second");
+    coord::spawn(io, "test", fetch(cache, second));
+    io.restart();
+    while (second->made == 0) io.run_one();
+    publish(6);
+    second->changed_at = catalog.version();
+    io.run();
+
+    EXPECT_EQ(std::tuple(answers.at(1).index, answers.at(1).is_behind), std::tuple(5U, true));
+}
+
 TEST_F(ListCacheTest, forgets_a_list_that_nobody_asks_for) {
-    ListCache cache(catalog, workers);
+    ListCache cache(workers);
     const ListCache::TimePoint start;
     ask(cache, query("web"));
 
