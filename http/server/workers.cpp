@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::chrono::milliseconds job_turn{1};
 constexpr std::chrono::milliseconds begun_job_wait_max{4};  // while new jobs keep coming
+// Further jobs wait after their first turn: hundreds of half-written lists would take gigabytes.
+constexpr std::size_t taking_turns_max = 4;
 
 // Returns true when the work is done. Does at least one step.
 bool step_until(const Workers::Step& step, Workers::Clock::time_point end) {
@@ -36,6 +38,7 @@ struct Workers::Job {
     const Step& step;
     boost::asio::steady_timer done;
     std::exception_ptr thrown = {};
+    bool is_begun = false;
 };
 
 void Workers::start(std::size_t threads) {
@@ -103,7 +106,12 @@ coord::Task<void> Workers::run_once(const void* result,
 // Returns null when the thread must end.
 Workers::Job* Workers::take_job(Job* unfinished) {
     std::unique_lock lock(mutex_);
-    if (unfinished != nullptr) begun_jobs_.push_back(unfinished);
+    if (unfinished != nullptr) {
+        const auto before = unfinished->is_begun ? taking_turns_max - 1 : begun_jobs_.size();
+        const auto place = static_cast<std::ptrdiff_t>(std::min(before, begun_jobs_.size()));
+        begun_jobs_.insert(begun_jobs_.begin() + place, unfinished);
+        unfinished->is_begun = true;
+    }
     has_jobs_.wait(lock,
                    [this] { return is_stopping_ || !new_jobs_.empty() || !begun_jobs_.empty(); });
     if (is_stopping_) return nullptr;

@@ -5,7 +5,7 @@
 // Thread:  http, and threads of its own, which run only the steps. A mutex guards their queues.
 // Holds:   work is a series of short steps. The http thread does them itself, for `budget` in each
 //          round of its event loop: most work is over by then. The threads take the rest, a
-//          millisecond of each job in turn. A new job waits only for the current turns.
+//          millisecond of a few jobs in turn. A new job waits only for the current turns.
 // Fails:   run() throws what a step has thrown.
 
 #include "coord/base/async.hpp"
