@@ -108,6 +108,15 @@ bool may_have_secrets(const Route& route, const Need& need) {
 // state must do.
 constexpr std::chrono::milliseconds catch_up_patience{400};
 
+bool makes_wait(std::string_view parameter) { return parameter == "index" || parameter == "hash"; }
+
+// A blocking query may wait for minutes. Its reply must show only what the caller may see then.
+bool has_outlived_rights(const Gate& gate, const Request& request) {
+    return request.method == "GET" && gate.is_enforcing() && !gate.is_current(*request.principal) &&
+           std::ranges::any_of(request.target.query,
+                               [](const auto& one) { return makes_wait(one.first); });
+}
+
 }  // namespace
 
 Router::Router(Api& api, std::span<const Route> routes, PathRules rules)
@@ -158,6 +167,12 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
     if (!request.find_header(agent::following::catch_up_header).empty())
         co_await catch_up(api_, catch_up_patience);
     auto response = co_await method.handler(api_, request);
+    if (has_outlived_rights(api_.gate, request)) {
+        std::erase_if(request.target.query, [](const auto& one) { return makes_wait(one.first); });
+        if (auto refusal = co_await api_.gate.check(request, method.need))
+            co_return std::move(*refusal);
+        response = co_await method.handler(api_, request);
+    }
     if (may_have_secrets(route, method.need)) response.may_compress = false;
     if (method.need.changes_common() && response.status < 300 && !request.is_noted)
         co_await rules_.tell_journal(api_, request);
