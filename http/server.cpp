@@ -298,7 +298,7 @@ void Server::Parts::begin(Connection::Socket socket, Who who, TlsThreads::Finish
         std::move(socket), std::move(who), relay ? tls_connection : connection, memory, counters);
     connections.insert(client);
     ++per_account[account];
-    coord::spawn(*io, "http connection", [this, client, account, relay] {
+    coord::spawn(*io, "http connection", [this, client, account, relay = std::move(relay)] {
         return serve(client, account, relay);
     });
 }

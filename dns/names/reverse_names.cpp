@@ -8,7 +8,7 @@
 namespace dns {
 namespace {
 
-std::string address_key(const IpAddress& ip) {
+std::string reverse_key(const IpAddress& ip) {
     return std::string(1, static_cast<char>(ip.size)).append(text(ip.octets()));
 }
 
@@ -27,7 +27,7 @@ void ReverseNames::count(Side side,
 void ReverseNames::count(Side side, const Labels& key, std::string_view address, int by) {
     const auto ip = parse_host_ip(address);
     if (!ip || !compilation_.grammar.is_ours(*ip)) return;
-    const auto at = address_key(*ip);
+    const auto at = reverse_key(*ip);
     const auto use = at + static_cast<char>(side) + key;
     const auto before = uses_.find(use).value_or(0);
     const auto after = before + by;
@@ -49,12 +49,12 @@ bool ReverseNames::has_owners(const std::string& address) const {
 }
 
 void ReverseNames::put(const IpAddress& ip, AnswerSet answers) {
-    updated_.insert(address_key(ip));
+    updated_.insert(reverse_key(ip));
     compilation_.table.put(Space::reverse, reverse_labels(ip), std::move(answers));
 }
 
 void ReverseNames::remove(const IpAddress& ip) {
-    const auto at = address_key(ip);
+    const auto at = reverse_key(ip);
     if (updated_.erase(at) > 0) changed_.put(at, true);
 }
 

@@ -102,6 +102,22 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::ServiceView
     if (!change.after) services_.erase(name);
 }
 
+void CatalogView::apply(const agent::catalog::Change<agent::catalog::NodeView>& change,
+                        Touched& touched) {
+    if (addresses_) addresses_->apply(change);
+    const auto& [before, after] = change;
+    const auto& name = (after ? after : before)->record.name;
+    touched.keys.push_back(node_key(name));
+    if (after)
+        nodes_.insert_or_assign(name, after);
+    else
+        nodes_.erase(name);
+    const auto& server = after ? after->record.raft_id : std::string();
+    if (server.empty()) return;
+    if (server_nodes_.size() >= server_nodes_max) server_nodes_.clear();
+    server_nodes_.insert_or_assign(server, name);
+}
+
 Touched CatalogView::apply(const agent::catalog::Publication& publication, TimePoint now) {
     Touched touched;
     const auto index = std::max<std::uint64_t>(1, static_cast<std::uint64_t>(publication.index));
@@ -115,20 +131,7 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     if (connected_ || publication.connected || is_first) connected_at_ = now - publication.age;
     connected_ = publication.connected;
     directory_ = publication.directory;
-    for (const auto& change : publication.nodes) {
-        if (addresses_) addresses_->apply(change);
-        const auto& [before, after] = change;
-        const auto& name = (after ? after : before)->record.name;
-        touched.keys.push_back(node_key(name));
-        if (after)
-            nodes_.insert_or_assign(name, after);
-        else
-            nodes_.erase(name);
-        const auto& server = after ? after->record.raft_id : std::string();
-        if (server.empty()) continue;
-        if (server_nodes_.size() >= server_nodes_max) server_nodes_.clear();
-        server_nodes_.insert_or_assign(server, name);
-    }
+    for (const auto& change : publication.nodes) apply(change, touched);
     if (!touched.keys.empty()) touched.keys.emplace_back(nodes_key);
     for (const auto& change : publication.services) apply(change, touched);
     if (!touched.keys.empty()) touched.keys.emplace_back(all_key);

@@ -104,6 +104,7 @@ public:
     [[nodiscard]] bool is_connecting(TimePoint now) const;
 
 private:
+    void apply(const agent::catalog::Change<agent::catalog::NodeView>& change, Touched& touched);
     void apply(const agent::catalog::Change<agent::catalog::ServiceView>& change, Touched& touched);
 
     Services services_;

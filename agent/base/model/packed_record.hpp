@@ -66,7 +66,7 @@ public:
     [[nodiscard]] bool is_same(const PackedRecord& other) const { return shared_ == other.shared_; }
 
 private:
-    explicit PackedRecord(std::string_view octets);
+    explicit PackedRecord(std::string_view packed);
     template <auto member, class T>
     [[nodiscard]] T get() const;
 

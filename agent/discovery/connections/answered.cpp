@@ -44,10 +44,10 @@ AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::S
     const bool was_open = service.is_open();
     auto changes = catalog::changed_instances(before.get(), service.view.get());
     for (const auto& [was, is] : changes) {
-        if (is_in(was, false)) --service.healthy;
-        if (is_in(is, false)) ++service.healthy;
-        if (fails_open(was)) --service.failing_open;
-        if (fails_open(is)) ++service.failing_open;
+        service.healthy += static_cast<std::size_t>(is_in(is, false));
+        service.healthy -= static_cast<std::size_t>(is_in(was, false));
+        service.failing_open += static_cast<std::size_t>(fails_open(is));
+        service.failing_open -= static_cast<std::size_t>(fails_open(was));
     }
     if (service.is_open() != was_open) {
         changes = catalog::changed_instances(before.get(), nullptr);

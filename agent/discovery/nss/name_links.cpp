@@ -182,7 +182,7 @@ void NameLinks::take_changes() {
         if (!changes_.are_awaited) return;
     }
     const auto begun = std::chrono::steady_clock::now();
-    if (table_) write(std::move(changes));
+    if (table_) write(changes);
     const auto rest = rest_share * (std::chrono::steady_clock::now() - begun);
     pause_.expires_after(
         std::clamp<std::chrono::steady_clock::duration>(rest, pause_min, pause_max));
@@ -191,10 +191,10 @@ void NameLinks::take_changes() {
     });
 }
 
-void NameLinks::write(Changes changes) {
+void NameLinks::write(const Changes& changes) {
     const auto now = seconds_since_boot();
-    for (auto& [name, view] : changes.services) {
-        if (const auto link = table_->put(name, std::move(view), now)) write(*link);
+    for (const auto& [name, view] : changes.services) {
+        if (const auto link = table_->put(name, view, now)) write(*link);
     }
     for (const auto& [service, address] : changes.virtuals) {
         if (const auto link = table_->put_virtual(service, address, now)) write(*link);

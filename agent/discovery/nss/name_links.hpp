@@ -86,7 +86,7 @@ private:
     void switch_off();
     void remove_all();
     void take_changes();
-    void write(Changes changes);
+    void write(const Changes& changes);
     void remove_leftovers();
     void renew();
     void write(const NameLink& link);

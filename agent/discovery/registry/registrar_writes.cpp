@@ -140,8 +140,9 @@ void Registrar::State::write_lines() {
     changes.keys.merge(std::exchange(unwritten, {}));
     std::vector<std::pair<std::string_view, std::optional<std::string>>> lines;
     for (const auto& key : changes.keys) lines.emplace_back(key, registrations.line(key));
-    for (auto last = lines.rbegin(); last != lines.rend(); ++last)
-        if (!last->second) file.erase(last->first);
+    std::for_each(lines.rbegin(), lines.rend(), [this](const auto& line) {
+        if (!line.second) file.erase(line.first);
+    });
     for (const auto& [key, line] : lines)
         if (line) file.put(key, *line);
     file.flush();
@@ -212,7 +213,7 @@ coord::Task<Verdict> Registrar::State::keep() {
     const auto kept = co_await file.durable();
     if (kept) co_return Verdict{};
     co_return Rejection{Rejection::Kind::unavailable,
-                        "registered, but not stored for a restart: " + file_path().string() + ": " +
+                        "done, but not stored for a restart: " + file_path().string() + ": " +
                             kept.error().message()};
 }
 

@@ -121,7 +121,8 @@ void Follower::take(const catalog::Publication& publication) {
 
 // Returns whether the service's desired instances may have changed. `view` is null if the service
 // was removed.
-bool Follower::note(const std::string& name, std::shared_ptr<const catalog::ServiceView> view) {
+bool Follower::note(const std::string& name,
+                    const std::shared_ptr<const catalog::ServiceView>& view) {
     // The first spelling names the service.
     if (is_known_ && !views_.contains(name) && views_.contains(catalog::AnyCase{name})) refresh();
     const auto before = std::exchange(views_[name], view);

@@ -85,7 +85,7 @@ private:
     static coord::Task<void> run(std::shared_ptr<Follower> self);
     coord::Task<void> attempt();
     void settle(Outcome outcome, CatalogIndex index);
-    bool note(const std::string& name, std::shared_ptr<const catalog::ServiceView> view);
+    bool note(const std::string& name, const std::shared_ptr<const catalog::ServiceView>& view);
     void refresh();
     bool update(std::string_view name);
     void want(CatalogIndex index, SinkPace::TimePoint since);

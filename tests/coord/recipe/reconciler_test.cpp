@@ -39,10 +39,10 @@ protected:
     }
     std::string address() { return "127.0.0.1:" + std::to_string(core_.port()); }
 
-    RunningCore core_;
+    RunningCore core_;  // NOLINT(*-identifier-naming)
     boost::asio::io_context io_;
-    Client client_{io_, {.connect = address(), .resume = {}}};
-    Client other_{io_, {.connect = address(), .resume = {}}};
+    Client client_{io_, {.connect = address(), .resume = {}}};  // NOLINT(*-identifier-naming)
+    Client other_{io_, {.connect = address(), .resume = {}}};   // NOLINT(*-identifier-naming)
     std::map<std::string, std::optional<std::string>> wanted_;
     std::vector<std::string> gone_;
     std::size_t asked_ = 0;

@@ -91,7 +91,7 @@ protected:
     asio::io_context io_;
     std::map<std::string, std::vector<CheckStatus>> reported_;
     std::vector<std::string> deregistered_;
-    std::set<std::string> ids_;
+    std::set<std::string> ids_;  // NOLINT(*-identifier-naming)
     std::optional<agent::checks::CheckRunner> runner_;
 };
 

@@ -62,7 +62,7 @@ protected:
     asio::io_context io_;
     asio::thread_pool disk_{1};
     std::optional<stream_protocol::acceptor> acceptor_;
-    std::string reply_;
+    std::string reply_;  // NOLINT(*-identifier-naming)
     std::vector<std::string> lines_;
     agent::sinks::HaproxySink::Clock::time_point now_ = agent::sinks::HaproxySink::Clock::now();
     std::optional<agent::sinks::HaproxySink> sink_;
