@@ -10,7 +10,7 @@ import unittest
 
 import following_test
 from following_test import metric
-from roster import wait_until
+from roster import free_port, wait_until
 
 WEB = "/v1/health/service/web"
 
@@ -75,6 +75,25 @@ class Lists(following_test.Cluster):
                 status, encoding, body = get_compressed(sparing, path)
                 self.assertEqual((status, encoding), (200, "gzip"))
                 self.assertIn("web-1", json.dumps(json.loads(gzip.decompress(body))))
+
+
+class Rights(following_test.Cluster):
+    def test_a_waiting_query_gets_the_rights_that_its_token_has_at_the_end(self):
+        agent = self.agent("server", f'listen = ["127.0.0.1:{free_port()}"]', 'access_control = "on"')
+        agent.wait_for_node()
+        self.register(agent, "web", 1)
+        rules = 'service_prefix "" { policy = "read" }\nnode_prefix "" { policy = "read" }\n'
+        policy = agent.put("/v1/acl/policy", {"Name": "reader", "Rules": rules}).json()
+        tokens = [agent.put("/v1/acl/token", {"Policies": [{"Name": "reader"}]}).json() for _ in range(2)]
+        index = agent.get(WEB).index
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            replies = [pool.submit(agent.get, f"{WEB}?index={index}&token={token['SecretID']}") for token in tokens]
+            wait_until("both wait", lambda: metric(agent, "roster_http_waiting_queries") == 2)
+            agent.request("DELETE", f"/v1/acl/token/{tokens[0]['AccessorID']}")
+            agent.put(f"/v1/acl/policy/{policy['ID']}", {"Name": "reader", "Rules": rules + 'service "web" { policy = "deny" }'})
+            self.register(agent, "web", 2)
+
+        self.assertEqual([reply.result().status for reply in replies], [403, 403])
 
 
 if __name__ == "__main__":
