@@ -225,7 +225,8 @@ TEST(Connection, gets_no_further_large_reply_while_its_client_reads_none) {
     face.publish(big_keys(5));
     auto lazy = clients_of(face, 2);
 
-    for (auto& client : lazy) client.ask("GET", "/v1/kv/big?recurse");
+    lazy.front().ask("GET", "/v1/kv/b?recurse");  // Equal questions would share one reply.
+    lazy.back().ask("GET", "/v1/kv/bi?recurse");
     ASSERT_TRUE(face.reaches("roster_http_clients_bytes", 2.0 * big_reply_bytes));
 
     EXPECT_EQ(face.get("/v1/kv/big?recurse").status, 429);

@@ -194,7 +194,7 @@ TEST(PackedRecord, shares_its_octets_with_its_copies) {
     EXPECT_TRUE(copy.is_same(packed));
     EXPECT_EQ(copy.id().data(), packed.id().data());
     EXPECT_FALSE(packed.is_same(PackedRecord(full_record())));
-    EXPECT_EQ(sizeof(PackedRecord), 2 * sizeof(void*)) << "all else is shared";
+    EXPECT_EQ(sizeof(PackedRecord), sizeof(void*)) << "all else is shared";
 }
 
 }  // namespace
