@@ -81,7 +81,7 @@ void show(agent::NodeRecord node_record, const agent::InstanceRecord& record) {
     listeners.hear(step);
     step.nodes = {{.after = node}};
     const auto service = std::make_shared<const agent::catalog::ServiceView>(
-        agent::catalog::ServiceView{name, agent::CatalogIndex{7}, {instance}});
+        agent::catalog::ServiceView{name, agent::CatalogIndex{7}, std::vector{instance}});
     step.services = {{.after = service}};
     listeners.hear(step);
     for (const auto& entry : listeners.changes)
@@ -146,7 +146,7 @@ void show_overview(std::string_view lines) {
 
     const auto node = support::make_node("host3", "10.0.0.3");
     auto web = *support::make_service("web", {{.node = node, .health = agent::Health::critical}});
-    support::change_record(web.instances.front(), [](auto& record) {
+    support::change_record(support::edit(web)->front(), [](auto& record) {
         auto& status = record.checks.emplace_back().status;
         status.health = agent::Health::critical;
         status.output = "connection refused";

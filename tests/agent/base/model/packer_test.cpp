@@ -1,6 +1,5 @@
-#include "agent/base/model/packed.hpp"
-
 #include "agent/base/model/check.hpp"
+#include "agent/base/model/packed.hpp"
 
 #include <gtest/gtest.h>
 
