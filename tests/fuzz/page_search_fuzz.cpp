@@ -1,7 +1,7 @@
 // The text of the web page's search, and the codings that a browser accepts.
 
-#include "http/page/gzip.hpp"
 #include "http/page/search.hpp"
+#include "http/server/gzip.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>
@@ -15,6 +15,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     fuzz::expect(search.finds_endpoint(text, 80));
     http::Request request;
     request.header.emplace_back("Accept-Encoding", text);
-    fuzz::expect(size >= 4 || !http::page::accepts_gzip(request));
+    fuzz::expect(size >= 4 || !http::accepts_gzip(request));
     return 0;
 }
