@@ -22,7 +22,7 @@ namespace fs = std::filesystem;
 constexpr std::size_t first_segment_bytes = std::size_t{256} << 10U;
 constexpr std::size_t buffer_bytes = std::size_t{1} << 20U;
 constexpr std::size_t mark_bytes = std::size_t{64} << 10U;
-// Zeros go to the disk in pieces of this size: a sync of the log waits for all that are under way.
+// Zeros go to the disk in pieces of this size: a sync of the log waits for all in progress.
 constexpr std::size_t zeroed_bytes = std::size_t{512} << 10U;
 constexpr auto spare_name = "spare";
 constexpr auto unfinished_spare_name = "spare.new";

@@ -95,7 +95,7 @@ protected:
     using Place = std::atomic<const Answer*>;
     static constexpr std::size_t places_at = 24;  // from the start of the object
 
-    // What follows at `places_at` if the name has a source.
+    // Stands at `places_at` if the name has a source.
     struct Sourced {
         std::array<Place, slot_count> places{};
         std::shared_ptr<const AnswerSource> source;
@@ -120,8 +120,8 @@ private:
 
     void ask(Slot slot) const;
 
-    // The place of each slot, in four bits. With a source, also a bit for each slot that nobody has
-    // asked for, and one for each that has not been compiled.
+    // The place of each slot, in four bits. With a source, also a bit for each slot that no client
+    // has asked for, and one for each that has not been compiled.
     mutable std::atomic<std::uint64_t> state_{0};
 };
 
@@ -159,7 +159,7 @@ public:
     // Sets the answers of a name. The name exists even if all are null.
     void put(Space space, std::string_view key, AnswerSet answers);
     // If the former source of the name was asked for addresses or SRV, they are compiled now. So
-    // the clients of a busy name never wait for that, and a name that nobody asks costs nothing.
+    // the clients of a busy name never wait for that, and a name without clients costs nothing.
     void put_source(Space space, std::string_view key, std::shared_ptr<const AnswerSource> source);
     void remove(Space space, std::string_view key);
     // Keeps the name in existence, even without answers, until release() was called as often.

@@ -35,7 +35,7 @@ using Tags = std::vector<std::string>;  // lower-case, sorted, unique
 
 Tags tags_of(const std::vector<std::string_view>& tags);
 
-// An instance with its settings. What its records need is derived at the first use, and kept.
+// An instance with its settings. The data of its records is derived at the first use, and kept.
 class Candidate {
 public:
     explicit Candidate(const agent::catalog::InstanceView& of);

@@ -3,7 +3,7 @@
 //
 // Fed by:  ServiceVersion, for a question; ServiceNames, for the draft of the zone.
 // Thread:  any, but one at a time for each object.
-// Holds:   a name exists even if no instance is healthy. What several names need is derived at the
+// Holds:   a name exists even if no instance is healthy. Data that names share is derived at the
 //          first use, and kept.
 // Fails:   names that DNS cannot represent or that exceed a limit are left out and counted.
 
@@ -27,7 +27,7 @@
 
 namespace dns {
 
-// All that the names of a service depend on.
+// The inputs of a service's names.
 struct ServiceContent {
     // By name. Services whose names differ only in case share one DNS name, which answers for all.
     std::vector<std::shared_ptr<const agent::catalog::ServiceView>> views;

@@ -40,7 +40,7 @@ public:
     [[nodiscard]] std::uint64_t hash() const { return hash_; }
     [[nodiscard]] std::string join() const;
 
-    mutable std::shared_ptr<const Body> gzip;  // null: nobody has asked for it yet
+    mutable std::shared_ptr<const Body> gzip;  // null: no client has asked for it yet
 
 private:
     std::vector<SharedPiece> pieces_;

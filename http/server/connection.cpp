@@ -249,7 +249,7 @@ coord::Task<bool> Connection::read_request(Exchange& exchange) {
     }
     allow(options_.limits.request);
     error_code bad_header;
-    buffer.consume(parser.put(buffer.data(), bad_header));  // Most requests are whole by now.
+    buffer.consume(parser.put(buffer.data(), bad_header));  // It usually has the whole header.
     if (bad_header == beast_http::error::need_more)
         std::tie(bad_header, std::ignore) =
             co_await beast_http::async_read_header(socket_, buffer, parser, coord::use_tuple);

@@ -5,8 +5,8 @@
 // Read by: read(), and the same handlers.
 // Thread:  http. The Workers write what takes long. The metrics may be read from any thread.
 // Holds:   a list is written once for each change, however many wait for it. It is at least as new
-//          as the request, and never older than one that was returned before. Nothing is made that
-//          nobody asks for. Beyond `bytes_max`, the list that was not asked for longest is forgotten.
+//          as the request, and never older than one that was returned before. Only a request makes
+//          a list. Beyond `bytes_max`, the least recently used list is forgotten.
 //          A list with much text of its own is kept only from its second request on.
 
 #include "coord/base/metrics.hpp"
@@ -50,7 +50,7 @@ public:
     virtual void on_result(const List&) const {}
 };
 
-// For the name of a list that omits what the caller may not see. It is equal for callers who see the
+// For the name of a list that omits what the caller cannot read. It is equal for callers who see the
 // same, under the same rights of the agent. The list must keep `who.from` alive, as its `extra`.
 std::string name_rights(const Principal& who);
 
@@ -63,7 +63,7 @@ public:
     explicit ListCache(Workers& workers, std::size_t bytes_max = std::size_t{64} << 20U);
 
     coord::Task<Answer> fetch(std::shared_ptr<const ListQuery> query);
-    // Call it now and then. Forgets the lists that nobody has asked for during `kept_for`.
+    // Call it now and then. Forgets the lists that no client has asked for during `kept_for`.
     void forget_idle(TimePoint now);
 
     [[nodiscard]] std::size_t bytes() const;

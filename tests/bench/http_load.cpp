@@ -9,7 +9,7 @@
 // and all others have a whole reply with that index. An empty line ends the changes. It prints a
 // line when the watchers wait, and begins when standard input ends.
 //
-// Prints a line of JSON; times are in seconds. The kernel drops the bodies that nobody counts, so
+// Prints a line of JSON; times are in seconds. The kernel drops the bodies that are not counted, so
 // that the server is the bottleneck.
 
 #include "tests/bench/arguments.hpp"

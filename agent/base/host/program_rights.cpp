@@ -50,7 +50,7 @@ std::string find_program(const std::string& name) {
     if (path == nullptr || name.find('/') != std::string::npos) return name;
     std::istringstream folders(path);
     for (std::string folder; std::getline(folders, folder, ':');) {
-        const auto file = (folder.empty() ? "." : folder) + "/" + name;
+        auto file = (folder.empty() ? "." : folder) + "/" + name;
         if (is_executable_file(file)) return file;
     }
     return name;

@@ -98,7 +98,7 @@ public:
     [[nodiscard]] const InstanceView& front() const { return *begin(); }
     [[nodiscard]] const InstanceView& back() const { return *std::prev(end()); }
     [[nodiscard]] std::vector<InstanceView> to_vector() const { return {begin(), end()}; }
-    // What is derived from a block holds for every list that has this block.
+    // A value derived from a block is valid for every list that has this block.
     [[nodiscard]] std::span<const Block> blocks() const { return blocks_; }
 
     // These take logarithmic time.

@@ -231,7 +231,7 @@ void ReachWatch::examine(const registry::LocalService& local) {
     if (network_.lost.empty() && !network_.listeners.contains(at.port) && !must_listen) return;
     auto reach = judge_reach(service, node, network_);
     if (reach.listening == Listening::there) seen_open_.insert(at.port);
-    // A unit that starts may not listen yet. If it listens elsewhere, waiting does not help.
+    // A starting unit needs time to listen. If it listens elsewhere, waiting does not help.
     const bool is_closed = reach.listening == Listening::nowhere && must_listen &&
                            !starts_.contains(id) && !local.seen_port.was_open;
     if (is_closed || reach.listening == Listening::not_there) suspects_[id] = std::move(reach);

@@ -1,5 +1,6 @@
 // Tested by: tests/system/main_job_test.py
 // Writes the changes of the registrations to their file and to the ensemble.
+#include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/registrar_state.hpp"
 #include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"

@@ -80,7 +80,7 @@ HaproxyDifference compare_haproxy(const DesiredSet& wanted,
                                   const HaproxyBackends& found,
                                   const std::string& keywords);
 
-// What HAProxy has of a service that did not differ.
+// A backend in which HAProxy had the desired servers at the last comparison.
 struct SettledBackend {
     std::shared_ptr<const DesiredService> service;
     HaproxyServers retired = {};  // in maintenance
