@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <stdexcept>
 
@@ -50,6 +52,31 @@ TEST_F(WorkersTest, let_a_new_job_pass_a_long_one) {
 
     EXPECT_TRUE(is_short_done);
     EXPECT_NE(where, std::this_thread::get_id());
+}
+
+// A half-done job holds memory. Each step here takes a whole turn.
+TEST_F(WorkersTest, finish_a_few_long_jobs_before_they_go_on_with_the_others) {
+    constexpr int steps_of_a_job = 6;
+    std::array<int, 20> steps_done{};
+    std::ptrdiff_t most_half_done = 0;
+    workers.start(1);
+    for (int& done : steps_done) {
+        spawn([&]() -> coord::Task<void> {
+            const Workers::Step step = [&] {
+                const auto end = Workers::Clock::now() + std::chrono::milliseconds(1);
+                while (Workers::Clock::now() < end) std::this_thread::yield();
+                const auto half_done = std::ranges::count_if(
+                    steps_done, [](int steps) { return steps > 1 && steps < steps_of_a_job; });
+                most_half_done = std::max(most_half_done, half_done);
+                return ++done == steps_of_a_job;
+            };
+            co_await workers.run(step);
+        });
+    }
+    io.run();
+
+    EXPECT_EQ(std::ranges::count(steps_done, steps_of_a_job), std::ssize(steps_done));
+    EXPECT_LE(most_half_done, 4);
 }
 
 TEST_F(WorkersTest, make_a_result_once_for_all_who_wait_and_tell_its_maker_of_a_failure) {
