@@ -4,7 +4,7 @@
 usage: tests/bench/lists_bench.py [PART...] [--short] [--build build/release] [--roster BINARY] [--consul PATH]
 
 lists          CPU time of GET health/service with 3 and 1,000 instances; nginx sends the same bytes
-changes        CPU time of one change of a check, among 3 and 1,000 instances
+changes        CPU time of one change of a check, among 3 and 1,000 instances; also while DNS is asked for them
 registrations  CPU time of one registration, and registrations a second over 64 connections
 growth         CPU time of 3,000 registrations of one service, compared with 300
 restart        a rolling restart of 3,000 instances, while 1,000 blocking queries wait
@@ -15,7 +15,7 @@ million        resident memory with a million instances, with nodes and checks
 pause          the core's longest pause with a million znodes
 
 Roster and Consul are single servers that sync their data directories. Consul is left out if it is not on PATH, and with
-`--consul none`. Needs nginx, and http_load and coord_load of the build. --short measures for less time, with a tenth of the
+`--consul none`. Needs nginx, dnsperf, and http_load and coord_load of the build. --short measures for less time, with a tenth of the
 million, and without Consul's restart. The exit code is 1 if a request failed. beside.py compares DNS and the core with another build.
 """
 
@@ -117,8 +117,8 @@ def start_load(name: str, *arguments: object) -> subprocess.Popen[str]:
 
 
 class Server:
-    def __init__(self, name: str, process: subprocess.Popen[Any], port: int) -> None:
-        self.name, self.process, self.port = name, process, port
+    def __init__(self, name: str, process: subprocess.Popen[Any], port: int, dns_port: int = 0) -> None:
+        self.name, self.process, self.port, self.dns_port = name, process, port, dns_port
 
     def cpu(self) -> float:
         return cpu_of(self.process)
@@ -173,7 +173,7 @@ def running(name: str, command: list[str], port: int) -> Iterator[Server]:
 def start_roster() -> Iterator[Server]:
     with Agent(session_timeout="30s") as agent:
         agent.wait_for_node()
-        yield Server("Roster", agent.process, agent.http_port)
+        yield Server("Roster", agent.process, agent.http_port, agent.dns_port)
 
 
 @contextlib.contextmanager
@@ -246,6 +246,17 @@ def lists() -> None:
                 f"{beside(costs)}; {ratio:.2f} x nginx", f"{goal} x nginx", ratio <= goal)
 
 
+@contextlib.contextmanager
+def asking_dns(server: Server, service: str) -> Iterator[None]:
+    """Asks for the service's addresses 500 times a second."""
+    command = ["dnsperf", "-s", "127.0.0.1", "-p", str(server.dns_port), "-Q", "500", "-l", "120", "-e"]
+    with tempfile.NamedTemporaryFile("w") as queries:
+        print(f"{service}.service.roster.internal A", file=queries, flush=True)
+        with running("dnsperf", [*command, "-d", queries.name], 0) as asking:
+            yield
+            assert asking.process.poll() is None, "dnsperf has ended"
+
+
 def changes() -> None:
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(start()) for start in starts()]
@@ -264,6 +275,13 @@ def changes() -> None:
         say("one check changes, among 3 instances", beside(small), "0.4 ms", small["Roster"] <= 0.0004)
         ratio = large["Roster"] / small["Roster"]
         say("  among 1,000", f"{beside(large)}; {ratio:.1f} x that among 3", "2 x", ratio <= 2)
+
+        def change_while_asked(server: Server, name: str) -> Json:
+            with asking_dns(server, name):
+                return change(server, name)
+
+        small, large = (in_turns(servers[:1], lambda server: change_while_asked(server, name))["Roster"] for name in ("small", "large"))
+        say("  the same, while DNS is asked for the service", f"{duration(small)} and {duration(large)}; {large / small:.1f} x", "2 x", large <= 2 * small)
 
 
 def registrations() -> None:
