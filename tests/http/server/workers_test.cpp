@@ -59,17 +59,18 @@ TEST_F(WorkersTest, finish_a_few_long_jobs_before_they_go_on_with_the_others) {
     constexpr int steps_of_a_job = 6;
     std::array<int, 20> steps_done{};
     std::ptrdiff_t most_half_done = 0;
+    const auto do_step = [&](int& done) {
+        const auto end = Workers::Clock::now() + std::chrono::milliseconds(1);
+        while (Workers::Clock::now() < end) std::this_thread::yield();
+        const auto half_done = std::ranges::count_if(
+            steps_done, [](int steps) { return steps > 1 && steps < steps_of_a_job; });
+        most_half_done = std::max(most_half_done, half_done);
+        return ++done == steps_of_a_job;
+    };
     workers.start(1);
     for (int& done : steps_done) {
         spawn([&]() -> coord::Task<void> {
-            const Workers::Step step = [&] {
-                const auto end = Workers::Clock::now() + std::chrono::milliseconds(1);
-                while (Workers::Clock::now() < end) std::this_thread::yield();
-                const auto half_done = std::ranges::count_if(
-                    steps_done, [](int steps) { return steps > 1 && steps < steps_of_a_job; });
-                most_half_done = std::max(most_half_done, half_done);
-                return ++done == steps_of_a_job;
-            };
+            const Workers::Step step = [&] { return do_step(done); };
             co_await workers.run(step);
         });
     }
