@@ -194,7 +194,9 @@ class Service(InstalledAgent):
 
     def test_the_agent_leaves_unless_systemd_reports_a_restart(self):
         other = self.start_beside_another()
-        self.host.run("systemctl", "kill", "--signal=STOP", "dbus")
+        # New clients find a bus that never answers. The real one goes on, because systemd itself would hang without it.
+        self.host.run("rm", "/run/dbus/system_bus_socket")
+        self.host.run("systemd-run", "--socket-property=ListenStream=/run/dbus/system_bus_socket", "sleep", "infinity")
 
         self.host.run("systemctl", "restart", "roster")
 
