@@ -44,6 +44,7 @@ block()
   need(cares libcares libc-ares-dev)
   need(re2 re2 libre2-dev)
   need(ldns ldns libldns-dev)
+  need(yaml yaml-0.1 libyaml-dev)
   find_library(RAFT_LIBRARY raft)
 endblock()
 # liburcu names its archives in the wrong order.

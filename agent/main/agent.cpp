@@ -9,9 +9,12 @@
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/connections/silence_watch.hpp"
+#include "agent/discovery/containers/container_services.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
+#include "agent/discovery/kubernetes/pod_services.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
+#include "agent/discovery/sources/abandoned_imports.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/child_launcher.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
@@ -202,7 +205,7 @@ void Agent::list_parts() {
     parts_.add(reach_);
     parts_.make<registry::ShutdownDrain>(
         io_, registrar_, [this](const auto& service) { return longest_ttl(service); });
-    parts_.add(declared_);
+    list_sources();
     parts_.add(sink_reports_);
     parts_.add(polling_sinks_);
     parts_.add(sinks_);
@@ -229,6 +232,23 @@ void Agent::list_parts() {
     });
     dynamic_names_.subscribe([this](const auto&) { keeper_.changed(); });
     acl_.subscribe([this](const auto&) { keeper_.changed(); });
+}
+
+void Agent::list_sources() {
+    parts_.add(declared_);
+    parts_.make<containers::ContainerServices>(
+        io_,
+        registrar_,
+        runner_,
+        containers::ContainerServicesOptions{
+            config_.containers, wall_clock_ms, sockets_ && !config_files_.is_dev()});
+    if (config_.kubernetes.is_on())
+        parts_.make<kubernetes::PodServices>(
+            client_, disk_, registrar_, catalog_, config_.kubernetes);
+    parts_.make<sources::AbandonedImports>(
+        client_, catalog_, config_.kubernetes.is_on() ? config_.kubernetes.name : "", [this] {
+            return master_.is_elected();
+        });
 }
 
 coord::ClientOptions Agent::client_options() {
@@ -363,11 +383,18 @@ bool Agent::stands_for_master() const {
     return core_.is_embedded() || (membership_.cluster().empty() && follows_all());
 }
 
-// Secondaries copy the whole zone, and an update may depend on any name in it.
-bool Agent::follows_all() const {
+// Returns why this agent must know all services; empty if it need not.
+std::string_view Agent::find_need_for_all() const {
+    if (core_.is_embedded()) return "this host runs a server of the core";
+    // Secondaries copy the whole zone, and an update may depend on any name in it.
     const auto& dns = config_.dns;
-    const bool needs_zone = dns.enabled && !(dns.transfers.empty() && dns.updates.empty());
-    return config_.catalog.follow == config::Follow::all || core_.is_embedded() || needs_zone;
+    if (dns.enabled && !(dns.transfers.empty() && dns.updates.empty()))
+        return "dns.transfer or dns.update is set";
+    return config_.kubernetes.is_on() ? "[kubernetes] is set" : "";
+}
+
+bool Agent::follows_all() const {
+    return config_.catalog.follow == config::Follow::all || !find_need_for_all().empty();
 }
 
 net::Servers Agent::servers() const {
@@ -382,9 +409,7 @@ net::Servers Agent::servers() const {
 std::unique_ptr<following::Following> Agent::make_following() {
     if (follows_all()) {
         if (config_.catalog.follow == config::Follow::asked)
-            coord::logger("agent").info("following all services why=\"{}\"",
-                                        core_.is_embedded() ? "this host runs a server of the core"
-                                                            : "dns.transfer or dns.update is set");
+            coord::logger("agent").info("following all services why=\"{}\"", find_need_for_all());
         return nullptr;
     }
     const auto own_services = [this] {

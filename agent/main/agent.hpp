@@ -86,6 +86,7 @@ public:
 
 private:
     void list_parts();
+    void list_sources();
     void note_open_access();
 
     [[nodiscard]] coord::ClientOptions client_options();
@@ -98,6 +99,7 @@ private:
     alerts::MajorityWatchOptions majority_options();
     [[nodiscard]] bool stands_for_master() const;
     [[nodiscard]] bool is_alone() const;
+    [[nodiscard]] std::string_view find_need_for_all() const;
     [[nodiscard]] bool follows_all() const;
     [[nodiscard]] net::Servers servers() const;
     [[nodiscard]] std::unique_ptr<following::Following> make_following();

@@ -265,6 +265,9 @@ coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
             *declaration =
                 "the service returns when " + shown(service->second.definition.unit) +
                 " next starts: use 'roster deregister --unit', or remove its declaration";
+        if (service != services.end() && service->second.source == agent::Source::container)
+            *declaration =
+                "the service returns while its container runs: drain it, or stop the container";
         if (!failure.empty()) api.stores.registrar.report_failure(id, failure);
         return api.stores.registrar.deregister_service(id);
     };

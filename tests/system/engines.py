@@ -72,7 +72,7 @@ class Docker(Engine):
         self.host.run("mkdir", "-p", "/root/.docker/cli-plugins")
         self.host.run("ln", "-s", f"{compose}/usr/libexec/docker/cli-plugins/docker-compose", "/root/.docker/cli-plugins")
         libraries = os.pathsep.join(str(path.parent) for path in docker.rglob("libdevmapper.so*"))
-        self.host.run("systemd-run", "--unit=docker", "--service-type=notify", "--property=Delegate=yes",
+        self.host.run("systemd-run", "--unit=docker", "--service-type=notify", "--property=Delegate=yes", "--property=KillMode=process",
                       f"--setenv=PATH={self.path}", f"--setenv=LD_LIBRARY_PATH={libraries}", f"{docker}/usr/sbin/dockerd")
 
 

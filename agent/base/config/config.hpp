@@ -22,6 +22,7 @@
 #include "agent/base/config/settings/repair.hpp"
 #include "agent/base/config/settings/services.hpp"
 #include "agent/base/config/settings/sinks.hpp"
+#include "agent/base/config/settings/sources.hpp"
 #include "agent/base/model/service.hpp"
 
 #include <filesystem>
@@ -65,6 +66,8 @@ struct Config {
     GuardConfig guard;
     CatalogConfig catalog;
     ConnectionsConfig connections;
+    ContainersConfig containers;
+    KubernetesConfig kubernetes;
     AlertsConfig alerts;
     RepairConfig repair;
     std::vector<Grant> grants;                 // [[grant]]

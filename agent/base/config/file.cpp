@@ -11,6 +11,7 @@
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/config/services.hpp"
 #include "agent/base/config/sinks.hpp"
+#include "agent/base/config/sources.hpp"
 #include "agent/base/config/table_reader.hpp"
 #include "agent/base/config/written_table.hpp"
 #include "agent/base/model/plain_name.hpp"
@@ -303,6 +304,8 @@ Config read_config(TableReader& in) {
     read_section(in, "guard", config.guard, read_guard);
     read_section(in, "catalog", config, read_catalog);
     read_section(in, "connections", config.connections, read_connections);
+    read_section(in, "containers", config.containers, read_containers);
+    read_section(in, "kubernetes", config.kubernetes, read_kubernetes);
     read_section(in, "alerts", config.alerts, read_alerts);
     read_grants(in, config.grants);
     ServicesFile declared;

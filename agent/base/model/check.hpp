@@ -32,22 +32,27 @@ enum class Health { passing, warning, critical };  // in order of severity
 std::string_view format(Health health);  // "passing", "warning", "critical"
 std::optional<Health> parse_health(std::string_view text);
 
-enum class CheckKind { ttl, http, tcp, script, systemd };
-inline constexpr std::array<std::string_view, 5> check_kind_names{
-    "ttl", "http", "tcp", "script", "systemd"};
+enum class CheckKind { ttl, http, tcp, script, systemd, container };
+inline constexpr std::array<std::string_view, 6> check_kind_names{
+    "ttl", "http", "tcp", "script", "systemd", "container"};
 
 // Whether the agent runs the check at intervals. The status of other checks is reported to it.
 constexpr bool is_polled(CheckKind kind) {
-    return kind != CheckKind::ttl && kind != CheckKind::systemd;
+    return kind != CheckKind::ttl && kind != CheckKind::systemd && kind != CheckKind::container;
 }
 
 std::string_view format(CheckKind kind);  // "ttl", "http", … as Consul's check Type
 std::optional<CheckKind> parse_check_kind(std::string_view text);
 
-// Where a service or check was declared: through the API, in a file of this host, or by a systemd
-// unit. Files take precedence each time they are read: they replace registrations of the API with
-// the same id, and restore services that it deregistered.
-enum class Source { api, config, unit };
+// Where a service or check was declared: through the API, in a file of this host, by a systemd unit
+// or by a container. Files take precedence each time they are read: they replace registrations of
+// the API with the same id, and restore services that it deregistered.
+enum class Source { api, config, unit, container };
+
+// Whether the host's administrator has written it. A container's labels may come from its image.
+constexpr bool is_from_file(Source source) {
+    return source == Source::config || source == Source::unit;
+}
 
 using HeaderFields = std::vector<std::pair<std::string, std::string>>;
 

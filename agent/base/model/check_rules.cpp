@@ -119,7 +119,7 @@ bool has_control(std::string_view text) {
 
 std::string find_fault_of_http(const CheckDefinition& check) {
     const auto url = net::parse_url(check.http);
-    if (url && url->scheme == net::Url::Scheme::unix_socket && check.source == Source::api)
+    if (url && url->scheme == net::Url::Scheme::unix_socket && !is_from_file(check.source))
         return "HTTP must be an http or https URL: unix sockets are only for checks in this host's "
                "files";
     if (!is_token(check.method)) return "Method is not a word such as \"GET\"";

@@ -53,4 +53,18 @@ const json::array& JsonReader::list(std::string_view key) const {
     return no_elements;
 }
 
+JsonReader JsonReader::inner(std::string_view key) const {
+    static const json::value no_fields = json::object();
+    const auto* found = find(key);
+    if (found != nullptr && !found->is_object()) wrong(key, "an object");
+    return {found == nullptr ? no_fields : *found, *error_};
+}
+
+std::vector<std::string> JsonReader::keys() const {
+    std::vector<std::string> keys;
+    if (object_ == nullptr) return keys;
+    for (const auto& field : *object_) keys.emplace_back(field.key());
+    return keys;
+}
+
 }  // namespace agent

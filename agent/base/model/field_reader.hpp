@@ -17,6 +17,7 @@
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace agent {
 
@@ -39,6 +40,12 @@ public:
     [[nodiscard]] const boost::json::value* find(std::string_view key) const;
     // Empty if the field is missing or null.
     [[nodiscard]] const boost::json::array& list(std::string_view key) const;
+    // Reads an object within this one. It is empty if the field is missing or null.
+    [[nodiscard]] JsonReader inner(std::string_view key) const;
+    [[nodiscard]] std::vector<std::string> keys() const;
+    // For any type that read_value() knows.
+    template <class T>
+    [[nodiscard]] T get(std::string_view key) const;
 
     void wrong(std::string_view key, std::string_view wanted) const;
     [[nodiscard]] std::string& error() const { return *error_; }
@@ -110,6 +117,13 @@ void read_value(const JsonReader& in,
         if (!value.is_array()) return in.wrong(key, "a list");
         for (const auto& each : value.get_array()) read_value(in, key, each, out.emplace_back());
     }
+}
+
+template <class T>
+T JsonReader::get(std::string_view key) const {
+    T out{};
+    if (const auto* value = find(key)) read_value(*this, key, *value, out);
+    return out;
 }
 
 // Missing fields keep their defaults.

@@ -85,7 +85,7 @@ constexpr std::uint64_t number_max<Health> = static_cast<std::uint64_t>(Health::
 template <>
 constexpr std::uint64_t number_max<CheckKind> = check_kind_names.size() - 1;
 template <>
-constexpr std::uint64_t number_max<Source> = static_cast<std::uint64_t>(Source::unit);
+constexpr std::uint64_t number_max<Source> = static_cast<std::uint64_t>(Source::container);
 
 // Checks octets that may not come from a Packer, in the order in which an Unpacker reads them. Each
 // check() skips a value of its type, and returns whether it is valid.

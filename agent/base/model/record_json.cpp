@@ -35,7 +35,7 @@ void put_checks(JsonWriter& out, const auto& record) {
         out.open('{');
         put_check_fields(out, check, record.external ? Secrets::kept : Secrets::left_out);
         // The first release skips an instance with a type that it does not know.
-        out.put("type", format(check.kind == CheckKind::systemd ? CheckKind::ttl : check.kind));
+        out.put("type", format(is_polled(check.kind) ? check.kind : CheckKind::ttl));
         put_status(out, status, output_share(record.checks.size()));
         out.close('}');
     }

@@ -264,6 +264,10 @@ std::string fold_case(std::string_view name);
 // `operate` may add others.
 inline constexpr std::string_view servers_service = "consul";
 
+// In the metadata of an instance of another system, as in Consul: "kubernetes". A drain that the
+// system has ordered has the same word for its author.
+inline constexpr const char* external_source_key = "external-source";
+
 // With the service's id, the check of an instance that clients cannot reach: see checks/reach_watch.
 inline constexpr std::string_view reach_check_prefix = "_service_reachable:";
 // Whether this check keeps an instance out until its unit, which has just started, listens.

@@ -1,16 +1,29 @@
 #pragma once
-// Tells a unit that was told to stop or to start from one that has failed, by its check's output.
+// Tells a unit or a container that was told to stop or to start from one that has failed, by its
+// check's output.
 //
-// Fed by:  FollowedUnits, which adds the result of a failure to systemd's state.
+// Fed by:  FollowedUnits, which adds the result of a failure to systemd's state; FollowedContainers.
 // Read by: CatalogTree and the overview's excuses; Registrations, which publish the end of a
 //          transition at once.
 // Thread:  any; pure functions.
 
 #include "agent/base/model/service.hpp"
 
+#include <string_view>
+
 namespace agent {
 
+// With the service's id, the check that has the state of its container. Znodes call it a TTL check.
+inline constexpr std::string_view container_check_prefix = "container:";
+
+inline bool is_of_container(const CheckDefinition& check) {
+    return check.id.starts_with(container_check_prefix) && !is_polled(check.kind) &&
+           check.ttl.count() == 0;
+}
+
 inline bool is_unit_in_transition(const CheckDefinition& check, const CheckStatus& status) {
+    if (is_of_container(check))
+        return status.output == "stopping" || status.output.starts_with("starting");
     return check.kind == CheckKind::systemd &&
            (status.output == "deactivating" || status.output == "activating" ||
             status.output == "waiting to start");
@@ -18,6 +31,8 @@ inline bool is_unit_in_transition(const CheckDefinition& check, const CheckStatu
 
 // "activating: exit-code 3"
 inline bool has_unit_failed(const CheckDefinition& check, const CheckStatus& status) {
+    if (is_of_container(check))
+        return !status.output.empty() && !is_unit_in_transition(check, status);
     return check.kind == CheckKind::systemd && status.output.find(": ") != std::string::npos;
 }
 

@@ -156,6 +156,7 @@ private:
     }
 
     coord::Task<Answer> once(const Url& url) {
+        if (is_abandoned_) co_return HttpFailure{"cancelled"};
         limit_silence();
         tcp_ = idle_ ? idle_->take(url.authority(), request_.tls.get()) : nullptr;
         if (tcp_) {
@@ -317,7 +318,12 @@ coord::Task<Answer> run(std::shared_ptr<Exchange> exchange) {
 coord::Task<std::variant<HttpReply, HttpFailure>>
 fetch(asio::io_context& io, HttpRequest request, std::shared_ptr<IdleConnections> idle) {
     const auto timeout = request.timeout;
+    const auto take_cancel = request.take_cancel;
     const auto exchange = std::make_shared<Exchange>(io, std::move(request), std::move(idle));
+    if (take_cancel)
+        take_cancel([weak = std::weak_ptr(exchange)] {
+            if (const auto running = weak.lock()) running->abandon();
+        });
     auto answer = co_await within(io, timeout, "http exchange", run(exchange));
     if (answer) co_return std::move(*answer);
     exchange->abandon();

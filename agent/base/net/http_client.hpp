@@ -47,6 +47,8 @@ struct HttpRequest {
     std::shared_ptr<boost::asio::ssl::context> tls = {};
     Reach reach = Reach::all;    // outsiders cannot use unix sockets either
     bool is_repeatable = false;  // although it is no GET, sending it twice does no harm
+    // Gets a function that makes the request fail now. It may be called at any time.
+    std::function<void(std::function<void()> cancel)> take_cancel = {};
 };
 
 struct HttpReply {

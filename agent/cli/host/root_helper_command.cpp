@@ -1,6 +1,7 @@
 #include "agent/base/host/root_helper.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/discovery/connections/root_duty.hpp"
+#include "agent/discovery/containers/root_duty.hpp"
 #include "agent/discovery/sinks/root_duty.hpp"
 #include "agent/fleet/files/root_install.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
@@ -46,6 +47,8 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
         return repair::restart_as_root(io, arguments.config, std::move(request));
     });
     options.duties[files::root_duty_name] = files::make_root_duty(io, arguments.config);
+    options.duties[containers::root_duty_name] =
+        containers::make_root_duty(io, arguments.config, console.clock_ms);
     host::RootHelper helper(io, std::move(acceptor), std::move(options));
     helper.start();
     io.run();

@@ -4,6 +4,7 @@
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/discovery/kubernetes/kubeconfig.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
 
 #include <CLI/CLI.hpp>
@@ -67,6 +68,10 @@ void print_warnings(const Console& console,
     if (const auto fault = host::find_command_fault("[alerts]", config->alerts.command);
         !fault.empty())
         console.err << printable(file) << ": warning: " << printable(fault) << "\n";
+    if (!config->kubernetes.kubeconfig.empty()) {
+        if (const auto access = kubernetes::read_api_access(config->kubernetes); !access.value)
+            console.err << printable(file) << ": warning: " << printable(access.error) << "\n";
+    }
     const auto& coord = config->coord;
     const auto* const peers = coord.peer_tls ? &*coord.peer_tls : nullptr;
     for (const auto* files : {&coord.tls.files, &coord.connect_tls.files, peers}) {

@@ -34,6 +34,9 @@ void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
     }
     if ((!drain && !is_changed) || drain == instance.record.drain()) return;
     auto record = instance.record.unpack();
+    const auto source = record.service.meta.find(external_source_key);
+    if (record.drain && source != record.service.meta.end() && record.drain->by == source->second)
+        return;
     record.drain = std::move(drain);
     instance.record = PackedRecord(record, instance.record.znode());
     if (host != hosts_.end()) instance.since_ms = host->second.modified_ms;

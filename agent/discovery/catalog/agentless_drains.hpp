@@ -26,7 +26,8 @@ public:
 
     void put(const std::string& node, const coord::CachedZnode& znode);
     void forget(const std::string& node);
-    // Sets or clears the instance's drain. `is_changed`: the drains on its host may have changed.
+    // Sets or clears the instance's drain, unless the system that it comes from drains it.
+    // `is_changed`: the drains on its host may have changed.
     void apply(InstanceView& instance, bool is_changed);
     // Whether a removed instance was drained. Its host may have had an agent.
     [[nodiscard]] bool has(const PackedRecord& instance);

@@ -240,7 +240,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             return "Not run: the agent crashed " + std::to_string(Quarantine::crashes_max) +
                    " times while it ran this check; it is in quarantine on its host";
         }
-        const bool is_local = check.source != Source::api;
+        const bool is_local = is_from_file(check.source);
         if (check.kind == CheckKind::script &&
             !(is_local ? options.run_scripts_of_config : options.run_scripts_of_api)) {
             return std::string("Not run: script checks are switched off on this agent (checks.") +

@@ -24,7 +24,7 @@ struct ProbeResult {
 
 // A check that was registered over HTTP must not reach every address that this host can.
 inline net::Reach reach_of(const CheckDefinition& check) {
-    return check.source != Source::api ? net::Reach::files : net::Reach::outsiders;
+    return is_from_file(check.source) ? net::Reach::files : net::Reach::outsiders;
 }
 
 class Probe {

@@ -279,6 +279,22 @@ coord::Task<Verdict> put_external(coord::Client& client,
     co_return Verdict{};
 }
 
+coord::Task<Verdict>
+replace_external(coord::Client& client, std::string path, std::optional<InstanceRecord> instance) {
+    if (!instance) {
+        const auto any = [](const auto&) { return true; };
+        auto refused = co_await remove<InstanceRecord>(client, path, any);
+        co_await coord::remove_if_unused(client, std::string(coord::parent_path(path)));
+        co_return refused;
+    }
+    const Change<InstanceRecord> change = [&](const InstanceRecord* before) {
+        instance->external = true;
+        if (before != nullptr) instance->registered_ms = before->registered_ms;
+        return before != nullptr && *before == *instance ? std::nullopt : instance;
+    };
+    co_return co_await update(client, std::move(path), change);
+}
+
 coord::Task<Verdict> remove_external(coord::Client& client,
                                      std::string node,
                                      std::string service_id,

@@ -30,6 +30,10 @@ coord::Task<Verdict> put_external(coord::Client& client,
                                   std::optional<InstanceRecord> instance,
                                   std::vector<Check> checks);
 
+// Makes the znode at `path` this instance, or removes it. Writes nothing if it is so already.
+coord::Task<Verdict>
+replace_external(coord::Client& client, std::string path, std::optional<InstanceRecord> instance);
+
 // Removes the instance. Without a service id, removes the check from the node or from any instance
 // on it. Without either id, removes the node with all its instances. Succeeds if there is nothing to
 // remove.

@@ -20,7 +20,7 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::array<std::string_view, 3> source_names{"api", "config", "unit"};
+constexpr std::array<std::string_view, 4> source_names{"api", "config", "unit", "container"};
 
 std::string_view format(Source source) { return source_names[static_cast<std::size_t>(source)]; }
 
@@ -34,7 +34,7 @@ json::value parse_line(std::string_view text) {
 Source read_source(const JsonReader& in) {
     const auto found = std::find(source_names.begin(), source_names.end(), in.text("source"));
     if (found != source_names.end()) return static_cast<Source>(found - source_names.begin());
-    in.wrong("source", "api, config or unit");
+    in.wrong("source", "api, config, unit or container");
     return Source::api;
 }
 
@@ -97,7 +97,7 @@ Parsed<SavedCheck> decode_check(std::string_view json) {
     const auto value = parse_line(json);
     const JsonReader in(value, error);
     auto check = read_check(in);
-    if (!parse_check_kind(in.text("type"))) in.wrong("type", "ttl, http, tcp, script or systemd");
+    if (!parse_check_kind(in.text("type"))) in.wrong("type", "a kind of check");
     check.definition.source = read_source(in);  // CheckRunner applies the current rules.
     const auto ttl_since_ms = in.number("ttlSinceMs");
     if (!error.empty()) return {{}, error};

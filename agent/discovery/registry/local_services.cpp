@@ -134,9 +134,11 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     if (is_renamed) leave(path_of(local));
     if (is_new) count(local.owner, 1, 0);
     local.definition = std::move(service);
-    local.source = source;
+    const bool was_of_container = std::exchange(local.source, source) == Source::container;
     services_.put(id, local);
     auto path = path_of(local);
+    if (was_of_container || source == Source::container)
+        changes_.keys.insert(to_key(leaving_key, path));  // see line()
     if (is_new || is_renamed) path_bytes_ += path.size();
     confirm_gone(path);  // It should exist after all.
     changes_.keys.insert(to_key(service_key, id));

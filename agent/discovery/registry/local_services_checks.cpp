@@ -162,7 +162,7 @@ Registrations::StatusChange Registrations::set_status(const std::string& id, Che
         published_.emplace(id, std::move(status));
     }
     const auto& owner = check.definition.service_id;
-    if (flipped || is_first) {
+    if (flipped || is_first || check.definition.kind == CheckKind::container) {
         touch_owner(owner);
         return flipped ? StatusChange::health : StatusChange::first_output;
     }

@@ -17,7 +17,10 @@ void Registrations::each_line(
     const auto write_key = [&](const std::string& key) { write(key, line(key).value()); };
     if (!drained_.empty()) write_key(std::string(drained_key));
     if (drained_.host) write_key(std::string(node_key));
-    for (const auto& [id, service] : services_) write_key(to_key(service_key, id));
+    for (const auto& [id, service] : services_) {
+        write_key(to_key(service_key, id));
+        if (service.source == Source::container) write_key(to_key(leaving_key, path_of(service)));
+    }
     for (const auto& [id, check] : checks_) write_key(to_key(check_key, id));
     for (const auto& path : leaving_) write_key(to_key(leaving_key, path));
 }
@@ -40,7 +43,11 @@ std::optional<std::string> Registrations::line(const std::string& key) const {
                                  .ttl_since_ms = since == ttl_since_.end() ? 0 : since->second});
     }
     if (key.starts_with(leaving_key)) {
-        const auto is_leaving = leaving_.contains(key.substr(leaving_key.size()));
+        // Release 0.3.0 skips the service of a container. With this line it removes the znode, too.
+        const auto path = key.substr(leaving_key.size());
+        const auto service = find_service_at(path);
+        const auto is_leaving =
+            leaving_.contains(path) || (service && service->source == Source::container);
         return is_leaving ? std::optional<std::string>("true") : std::nullopt;
     }
     if (key == node_key) {

@@ -251,6 +251,16 @@ Registrar::deregister_external(std::string node, std::string service_id, std::st
     co_return verdict;
 }
 
+coord::Task<Verdict> Registrar::set_external(std::string path,
+                                             std::optional<InstanceRecord> instance) {
+    assert(state_->owner.here());
+    if (instance) {
+        instance->datacenter = node().datacenter;
+        instance->registered_ms = state_->options.clock_ms();
+    }
+    return replace_external(state_->client, std::move(path), std::move(instance));
+}
+
 void Registrar::set_check_status(const std::string& check_id, CheckStatus status) {
     auto& state = *state_;
     assert(state.owner.here());

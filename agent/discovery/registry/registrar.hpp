@@ -113,6 +113,8 @@ public:
                                            std::vector<Check> checks);
     coord::Task<Verdict>
     deregister_external(std::string node, std::string service_id, std::string check_id);
+    // For a source that owns such instances: see replace_external().
+    coord::Task<Verdict> set_external(std::string path, std::optional<InstanceRecord> instance);
 
     // Sets a status that has passed the thresholds. Publishes it at once if the health changed.
     void set_check_status(const std::string& check_id, CheckStatus status);

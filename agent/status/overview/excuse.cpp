@@ -37,13 +37,15 @@ std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
     const bool is_drained = instance.draining || instance.maintenance;
     if (is_drained) return std::nullopt;
     const auto checks = record.checks();
-    const bool is_in_transition = std::any_of(checks.begin(), checks.end(), [](const Check& check) {
+    const auto changing = std::ranges::find_if(checks, [](const Check& check) {
         return is_unit_in_transition(check.definition, check.status);
     });
     const auto transition_ends_ms =
         instance.since_ms + std::chrono::milliseconds(transition_lasts_max).count();
-    if (is_in_transition && now_ms < transition_ends_ms)
-        return Excuse{"systemd stops or starts its unit", transition_ends_ms};
+    if (changing != checks.end() && now_ms < transition_ends_ms)
+        return Excuse{is_of_container(changing->definition) ? "its container stops or starts"
+                                                            : "systemd stops or starts its unit",
+                      transition_ends_ms};
     const auto until_ms = instance.is_starting ? end_of_start(instance) : 0;
     if (now_ms >= until_ms) return std::nullopt;
     return Excuse{"it starts: its checks have not passed yet", until_ms};

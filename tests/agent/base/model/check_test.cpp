@@ -19,6 +19,7 @@ TEST(CheckKinds, each_has_a_name_and_a_field) {
         EXPECT_EQ(field.keys.toml == "args" ? "script" : field.keys.toml, format(*field.rule.kind));
     });
 
+    kinds.insert(CheckKind::container);  // Only the agent makes these.
     ASSERT_EQ(kinds.size(), check_kind_names.size());
     for (const auto kind : kinds) EXPECT_EQ(parse_check_kind(format(kind)), kind);
 }

@@ -41,6 +41,14 @@ TEST_F(AgentlessDrainsTest, take_out_a_service_or_all_of_a_host) {
     EXPECT_EQ(applied().record.drain().value().reason, "z");
 }
 
+TEST_F(AgentlessDrainsTest, leave_a_drain_alone_that_the_source_has_ordered) {
+    record.service.meta[external_source_key] = "kubernetes";
+    record.drain = Drain{.reason = "its pod is terminating", .by = "kubernetes"};
+
+    put(R"({"services":{"2":{"reason":"y"}}})");
+    EXPECT_EQ(applied(true).record.drain(), record.drain);
+}
+
 TEST_F(AgentlessDrainsTest, end_with_the_list) {
     record.drain = Drain{.reason = "x"};
     EXPECT_NE(applied().record.drain(), std::nullopt);

@@ -198,6 +198,21 @@ TEST_F(RegistrationsTest, a_removed_service_takes_its_checks_and_its_znode_with_
     EXPECT_EQ(lines(), Lines{});
 }
 
+TEST_F(RegistrationsTest, a_release_that_knows_no_containers_is_told_to_remove_their_znodes) {
+    const auto key = "leaving/" + web_path;
+    ASSERT_FALSE(state_.put_service(web(), Source::container, true, now_));
+    EXPECT_TRUE(state_.take_changes().keys.contains(key));
+    EXPECT_TRUE(lines().contains(key));
+
+    Registrations restored(test_node("host1"), 10, 100);
+    EXPECT_TRUE(restored.restore(lines()).empty());
+    EXPECT_TRUE(restored.znode(web_path));
+
+    ASSERT_FALSE(put(web()));
+    EXPECT_TRUE(state_.take_changes().keys.contains(key));
+    EXPECT_EQ(state_.line(key), std::nullopt);
+}
+
 TEST_F(RegistrationsTest, a_service_that_comes_back_before_it_is_gone_stays) {
     ASSERT_FALSE(put(web()));
     ASSERT_FALSE(state_.remove_service("web-1"));

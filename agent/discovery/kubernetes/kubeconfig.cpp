@@ -1,0 +1,254 @@
+#include "agent/discovery/kubernetes/kubeconfig.hpp"
+
+#include "agent/base/config/config_error.hpp"
+#include "agent/base/config/file.hpp"
+#include "agent/base/config/settings/sources.hpp"
+#include "agent/base/config/texts.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/net/http_client.hpp"
+#include "agent/base/net/tls_client.hpp"
+#include "agent/base/net/url.hpp"
+#include "coord/base/encoding.hpp"
+#include "coord/base/parsed.hpp"
+
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/ssl/context.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <openssl/ssl.h>
+#include <openssl/x509_vfy.h>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+#include <yaml.h>
+
+namespace agent::kubernetes {
+namespace {
+
+constexpr std::size_t kubeconfig_bytes_max = std::size_t{4} << 20U;
+// libyaml needs quadratic time for nested brackets.
+constexpr std::ptrdiff_t kubeconfig_brackets_max = 10'000;
+
+// NOLINTBEGIN(*-union-access,*-reinterpret-cast): libyaml's nodes are unions of unsigned text.
+
+// Keeps the first fault, and goes on. A missing node is null, and reads as empty.
+class KubeconfigReader {
+public:
+    using Node = const yaml_node_t*;
+
+    KubeconfigReader(std::string_view text, std::filesystem::path file) : file_(std::move(file)) {
+        yaml_parser_t parser{};
+        if (::yaml_parser_initialize(&parser) == 0) std::abort();  // out of memory
+        ::yaml_parser_set_input_string(
+            &parser, reinterpret_cast<const unsigned char*>(text.data()), text.size());
+        if (::yaml_parser_load(&parser, &document_) == 0)
+            fault_ = fmt::format("{}:{}: {}",
+                                 file_.string(),
+                                 parser.problem_mark.line + 1,
+                                 parser.problem == nullptr ? "not YAML" : parser.problem);
+        ::yaml_parser_delete(&parser);
+    }
+    ~KubeconfigReader() { ::yaml_document_delete(&document_); }
+    KubeconfigReader(const KubeconfigReader&) = delete;
+    KubeconfigReader& operator=(const KubeconfigReader&) = delete;
+
+    coord::Parsed<Kubeconfig> read() {
+        if (!fault_.empty()) return {{}, fault_};
+        const Node root = ::yaml_document_get_root_node(&document_);
+        const auto* current = find(root, "current-context");
+        if (text_of(current).empty()) fail(current, "it has no current-context");
+        const auto* context = find_named(root, "context", current);
+        if (text_of(find(context, "cluster")).empty()) fail(context, "the context has no cluster");
+        const auto* cluster = find_named(root, "cluster", find(context, "cluster"));
+        const auto* user = find_named(root, "user", find(context, "user"));
+        Kubeconfig out{.server = server_of(cluster),
+                       .tls_server_name = text_of(find(cluster, "tls-server-name")),
+                       .skips_verify =
+                           fold_case(text_of(find(cluster, "insecure-skip-tls-verify"))) == "true",
+                       .authority = pem_of(cluster, "certificate-authority"),
+                       .certificate = pem_of(user, "client-certificate"),
+                       .key = pem_of(user, "client-key"),
+                       .token = {text_of(find(user, "token")), path_of(find(user, "tokenFile"))}};
+        for (const auto* key : {"exec", "auth-provider", "username", "as"})
+            refuse(user, key, "use a token or a client certificate");
+        refuse(cluster, "proxy-url", "the agent must reach the server itself");
+        if (!fault_.empty()) return {{}, fault_};
+        return {std::move(out), {}};
+    }
+
+private:
+    void fail(Node at, std::string_view why) {
+        if (!fault_.empty()) return;
+        const auto line = at == nullptr ? "" : fmt::format(":{}", at->start_mark.line + 1);
+        fault_ = fmt::format("{}{}: {}", file_.string(), line, why);
+    }
+
+    void refuse(Node map, std::string_view key, std::string_view advice) {
+        const auto* node = find(map, key);
+        if (node != nullptr && (node->type != YAML_SCALAR_NODE || !text_of(node).empty()))
+            fail(node, fmt::format("\"{}\" is not supported: {}", key, advice));
+    }
+
+    static std::string text_of(Node node) {
+        if (node == nullptr || node->type != YAML_SCALAR_NODE) return {};
+        const auto& scalar = node->data.scalar;
+        std::string text(reinterpret_cast<const char*>(scalar.value), scalar.length);
+        const bool is_plain = scalar.style == YAML_PLAIN_SCALAR_STYLE;
+        return is_plain && (text == "null" || text == "~") ? "" : text;
+    }
+
+    Node find(Node map, std::string_view key) {
+        if (map == nullptr || map->type != YAML_MAPPING_NODE) return nullptr;
+        const auto& pairs = map->data.mapping.pairs;
+        for (const auto& pair : std::span(pairs.start, pairs.top))
+            if (text_of(::yaml_document_get_node(&document_, pair.key)) == key)
+                return ::yaml_document_get_node(&document_, pair.value);
+        return nullptr;
+    }
+
+    // "clusters" is a list of {name, cluster}, and so on.
+    Node find_named(Node root, const std::string& kind, Node name) {
+        const auto wanted = text_of(name);
+        if (wanted.empty()) return nullptr;
+        const auto* list = find(root, kind + "s");
+        const bool is_list = list != nullptr && list->type == YAML_SEQUENCE_NODE;
+        const auto items =
+            is_list ? list->data.sequence.items : decltype(list->data.sequence.items){};
+        for (const auto item : std::span(items.start, items.top)) {
+            const auto* entry = ::yaml_document_get_node(&document_, item);
+            if (text_of(find(entry, "name")) == wanted) return find(entry, kind);
+        }
+        fail(name, fmt::format("there is no {} \"{}\"", kind, wanted));
+        return nullptr;
+    }
+
+    std::string server_of(Node cluster) {
+        const auto* node = find(cluster, "server");
+        auto server = text_of(node);
+        if (server.ends_with('/')) server.pop_back();
+        if (server.find("://") == std::string::npos) server.insert(0, "https://");
+        if (!net::parse_url(server))
+            fail(node == nullptr ? cluster : node,
+                 "\"server\" must be a URL such as https://10.0.0.1:6443");
+        return server;
+    }
+
+    [[nodiscard]] std::filesystem::path path_of(Node node) const {
+        const auto path = text_of(node);
+        return path.empty() ? "" : file_.parent_path() / path;
+    }
+
+    TextOrFile pem_of(Node map, const std::string& key) {
+        const auto* node = find(map, key + "-data");
+        auto data = text_of(node);
+        if (data.empty()) return {.file = path_of(find(map, key))};
+        std::erase_if(data, [](char c) { return c == ' ' || c == '\n' || c == '\r'; });
+        const auto text = coord::from_base64(data);
+        if (!text) fail(node, "\"" + key + "-data\" must be base64");
+        return {.text = text.value_or("")};
+    }
+
+    std::filesystem::path file_;
+    yaml_document_t document_{};
+    std::string fault_;
+};
+
+// NOLINTEND(*-union-access,*-reinterpret-cast)
+
+coord::Parsed<std::string> read_whole(const std::filesystem::path& file) {
+    auto read = config::read_text(file);
+    if (auto* found = std::get_if<config::ConfigText>(&read)) return {std::move(found->text), {}};
+    return {{}, config::format(std::get<std::vector<config::ConfigError>>(read).front())};
+}
+
+coord::Parsed<Kubeconfig> find_kubeconfig(const config::KubernetesConfig& config) {
+    if (!config.uses_service_account) {
+        const auto text = read_whole(config.kubeconfig);
+        if (!text.value) return {{}, text.error};
+        return parse_kubeconfig(*text.value, config.kubeconfig);
+    }
+    // NOLINTBEGIN(concurrency-mt-unsafe): nothing sets a variable while the agent runs.
+    const auto* const host = std::getenv("KUBERNETES_SERVICE_HOST");
+    const auto* const port = std::getenv("KUBERNETES_SERVICE_PORT");
+    // NOLINTEND(concurrency-mt-unsafe)
+    if (host == nullptr || port == nullptr)
+        return {{}, "service_account is for an agent in a pod: KUBERNETES_SERVICE_HOST is not set"};
+    const bool is_v6 = std::string_view(host).find(':') != std::string_view::npos;
+    const std::filesystem::path account = "/var/run/secrets/kubernetes.io/serviceaccount";
+    return {Kubeconfig{.server = is_v6 ? fmt::format("https://[{}]:{}", host, port)
+                                       : fmt::format("https://{}:{}", host, port),
+                       .authority = {.file = account / "ca.crt"},
+                       .token = {.file = account / "token"}},
+            {}};
+}
+
+// Returns an error message, or nothing.
+std::string set_tls(const Kubeconfig& config, net::HttpRequest& request) {
+    namespace ssl = boost::asio::ssl;
+    using boost::asio::buffer;
+    const bool has_authority = !config.authority.text.empty();
+    auto tls = has_authority ? ssl::context(ssl::context::tls_client) : net::client_tls();
+    ::SSL_CTX_set_min_proto_version(tls.native_handle(), TLS1_2_VERSION);
+    // As for kubectl, the authority need not be a root.
+    ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(tls.native_handle()),
+                                  X509_V_FLAG_PARTIAL_CHAIN);
+    // Otherwise OpenSSL asks the terminal for the password of a key.
+    tls.set_password_callback([](std::size_t, auto) { return std::string(); });
+    boost::system::error_code error;
+    if (has_authority) tls.add_certificate_authority(buffer(config.authority.text), error);
+    if (error) return "the certificate-authority is no certificate in PEM";
+    if (!config.certificate.text.empty() || !config.key.text.empty()) {
+        tls.use_certificate_chain(buffer(config.certificate.text), error);
+        if (error) return "the client-certificate is no certificate in PEM";
+        tls.use_private_key(buffer(config.key.text), ssl::context::pem, error);
+        if (error) return "the client-key is not that of the certificate, or has a password";
+    }
+    request.tls = std::make_shared<ssl::context>(std::move(tls));
+    request.tls_server_name = config.tls_server_name;
+    request.tls_skip_verify = config.skips_verify;
+    return {};
+}
+
+}  // namespace
+
+coord::Parsed<Kubeconfig> parse_kubeconfig(std::string_view text,
+                                           const std::filesystem::path& file) {
+    const auto is_bracket = [](char c) { return c == '[' || c == '{'; };
+    if (text.size() > kubeconfig_bytes_max ||
+        std::ranges::count_if(text, is_bracket) > kubeconfig_brackets_max)
+        return {{}, file.string() + ": it is too large for a kubeconfig"};
+    return KubeconfigReader(text.empty() ? "" : text, file).read();
+}
+
+coord::Parsed<net::HttpRequest> read_api_access(const config::KubernetesConfig& config) {
+    auto found = find_kubeconfig(config);
+    if (!found.value) return {{}, found.error};
+    auto& access = *found.value;
+    for (auto* each : {&access.authority, &access.certificate, &access.key, &access.token}) {
+        if (each->file.empty()) continue;
+        auto text = read_whole(each->file);
+        if (!text.value) return {{}, text.error};
+        each->text = std::move(*text.value);
+    }
+    const auto place = config.uses_service_account ? "the pod's account" : config.kubeconfig;
+    net::HttpRequest request;
+    request.url = access.server;
+    auto& token = access.token.text;
+    token.erase(token.find_last_not_of(" \t\r\n") + 1);
+    if (coord::printable(token) != token) return {{}, place + ": the token must be one line"};
+    // Like kubectl, it sends no token in plain text.
+    if (!token.empty() && fold_case(access.server).starts_with("https:"))
+        request.header.emplace_back("Authorization", "Bearer " + token);
+    if (auto fault = set_tls(access, request); !fault.empty()) return {{}, place + ": " + fault};
+    return {std::move(request), {}};
+}
+
+}  // namespace agent::kubernetes

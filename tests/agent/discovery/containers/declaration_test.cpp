@@ -1,0 +1,129 @@
+#include "agent/discovery/containers/declaration.hpp"
+
+#include "agent/base/model/service.hpp"
+#include "agent/discovery/containers/container.hpp"
+#include "agent/discovery/sources/labels.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace {
+
+using agent::sources::Labels;
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+struct ContainerDeclaration : testing::Test {
+    std::vector<agent::ServiceDefinition> services(Labels labels) {
+        container.labels = std::move(labels);
+        auto read = read_declaration(container, rules);
+        fault = read.error;
+        return std::move(read.value).value_or(std::vector<agent::ServiceDefinition>());
+    }
+    // "id name address:port" of each
+    std::vector<std::string> lines(Labels labels) {
+        std::vector<std::string> all;
+        for (const auto& one : services(std::move(labels)))
+            all.push_back(one.id + " " + one.name + " " + one.address + ":" +
+                          std::to_string(one.port));
+        return all;
+    }
+    void publish_443() { container.ports[1] = {443, false, true, "", 32001}; }
+
+    agent::containers::Container container{
+        .name = "web1",
+        .image = "example.org:5000/shop/nginx:1.2",
+        .status = "running",
+        .network_mode = "front",
+        .addresses = {{"back", "10.1.0.2"}, {"front", "10.2.0.2"}},
+        .ports = {{80, false, true, "", 32000}, {443}}};
+    agent::containers::DeclarationRules rules{{}, "host1", "10.0.0.1"};
+    std::string fault;
+};
+
+TEST_F(ContainerDeclaration, has_the_address_and_port_at_which_clients_reach_it) {
+    EXPECT_THAT(lines({{"roster.name", "web"}}), ElementsAre("web1 web :32000"));
+    rules.config.uses_own_address = true;
+    Labels labels{{"roster.name", "web"}, {"roster.port", "443"}};
+    EXPECT_THAT(lines(labels), ElementsAre("web1 web 10.2.0.2:443"));
+    labels["roster.network"] = "back";
+    EXPECT_THAT(lines(labels), ElementsAre("web1 web 10.1.0.2:443"));
+    container.network_mode = "host";
+    EXPECT_THAT(lines(labels), ElementsAre("web1 web :443"));
+}
+
+TEST_F(ContainerDeclaration, names_what_is_wrong) {
+    publish_443();
+    container.ports.push_back({9000, false, true, "127.0.0.1", 9000});
+    const std::vector<std::pair<Labels, std::string>> cases{
+        {{{"roster.name", "web"}}, "80, 443"},
+        {{{"roster.name", "web"}, {"roster.port", "70000"}}, "70000"},
+        {{{"roster.name", "web"}, {"roster.port", "81"}}, "not published"},
+        {{{"roster.name", "web"}, {"roster.port", "32000"}}, "inside the container, 80"},
+        {{{"roster.name", "web"}, {"roster.port", "9000"}}, "127.0.0.1"},
+        {{{"roster.name", "web"}, {"roster.port", "80"}, {"roster.check", "health"}}, "health"},
+        {{{"roster.name", "web"}, {"roster.port", "80"}, {"roster.check", "unix:/s://"}}, "unix"},
+        {{{"roster.name", "consul"}, {"roster.port", "80"}}, "consul"},
+        {{{"roster.port", "80"}}, "roster.name"},
+        {{{"SERVICE_ID", "same"}}, "same"},
+        {{{"SERVICE_CHECK_TTL", "soon"}}, "soon"},
+        {{{"SERVICE_CHECK_CMD", "true"}}, "SERVICE_CHECK_CMD"}};
+    for (const auto& [labels, words] : cases) {
+        EXPECT_TRUE(services(labels).empty());
+        EXPECT_THAT(fault, HasSubstr(words));
+    }
+}
+
+TEST_F(ContainerDeclaration, checks_and_traefik_use_the_published_port) {
+    publish_443();
+    const auto service = services({{"roster.name", "web"},
+                                   {"roster.check", "/health, tcp"},
+                                   {"traefik.http.services.a.loadbalancer.server.port", "443"}})
+                             .at(0);
+
+    EXPECT_EQ(service.port, 32001);
+    EXPECT_THAT(service.tags,
+                ElementsAre("traefik.http.services.a.loadbalancer.server.port=32001"));
+    EXPECT_EQ(service.checks.at(0).http, "http://10.0.0.1:32001/health");
+    EXPECT_EQ(service.checks.at(1).tcp, "10.0.0.1:32001");
+}
+
+TEST_F(ContainerDeclaration, follows_the_rules_of_registrator) {
+    EXPECT_THAT(lines({{"SERVICE_TAGS", "a"}}), ElementsAre("host1:web1:80 nginx :32000"));
+    publish_443();
+    container.ports.push_back({53, true, true, "", 53});
+    const Labels labels{{"SERVICE_NAME", "shop"},
+                        {"SERVICE_80_NAME", "web"},
+                        {"SERVICE_80_CHECK_HTTP", "/up"},
+                        {"SERVICE_CHECK_INTERVAL", "3s"},
+                        {"SERVICE_REGION", "west"},
+                        {"SERVICE_443_IGNORE", "1"}};
+
+    EXPECT_THAT(lines(labels),
+                ElementsAre("host1:web1:80 web :32000", "host1:web1:53:udp shop-53 :53"));
+    const auto both = services(labels);
+    EXPECT_EQ(both[0].checks.at(0).http, "http://10.0.0.1:32000/up");
+    EXPECT_EQ(both[0].checks.at(0).interval, std::chrono::seconds(3));
+    EXPECT_EQ(both[0].meta.at("region"), "west");
+    EXPECT_THAT(both[1].tags, ElementsAre("udp"));
+    EXPECT_TRUE(both[1].checks.empty());
+}
+
+TEST_F(ContainerDeclaration, a_service_of_compose_counts_on_request_if_it_has_a_port) {
+    const Labels labels{{"com.docker.compose.service", "shop"}};
+    publish_443();
+    EXPECT_THAT(lines(labels), ElementsAre());
+    rules.config.registers_compose = true;
+    EXPECT_THAT(lines(labels), ElementsAre("web1 shop :32000"));
+    EXPECT_THAT(lines({*labels.begin(), {"roster.ignore", "true"}}), ElementsAre());
+    container.ports.clear();
+    EXPECT_THAT(lines(labels), ElementsAre());
+    EXPECT_EQ(fault, "");
+}
+
+}  // namespace

@@ -1,0 +1,62 @@
+#include "agent/discovery/sources/labels.hpp"
+
+#include "agent/base/model/problem.hpp"
+#include "agent/base/model/service.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace {
+
+using agent::sources::read_labels;
+
+TEST(Labels, set_the_fields_of_a_service_and_leave_those_of_others_alone) {
+    agent::ServiceDefinition service;
+    const auto fault = read_labels({{"roster.name", "web"},
+                                    {"roster.tags", " a, b\\,c ,,"},
+                                    {"roster.meta.team", "shop"},
+                                    {"roster.expect", "3"},
+                                    {"roster.port", "anything"},
+                                    {"router.rule", "x"}},
+                                   {"roster.port"},
+                                   ',',
+                                   service);
+
+    EXPECT_EQ(fault, "");
+    EXPECT_EQ(service.name, "web");
+    EXPECT_THAT(service.tags, testing::ElementsAre("a", "b,c"));
+    EXPECT_EQ(service.meta.at("team"), "shop");
+    EXPECT_EQ(service.expect, 3);
+}
+
+TEST(Labels, of_many_problems_the_gravest_are_named_and_the_others_counted) {
+    agent::Problems many(20, {.about = "a"});
+    for (auto& one : many) one.severity = agent::Severity::notice;
+    many.back() = {.about = "z"};
+    agent::Problems shown;
+    agent::sources::add_first_problems(shown, many, "containers");
+
+    ASSERT_EQ(shown.size(), 9U);
+    EXPECT_EQ(shown.front().about, "z");
+    EXPECT_THAT(shown.back().text, testing::HasSubstr("12"));
+}
+
+TEST(Labels, a_wrong_one_is_named) {
+    const std::vector<std::pair<std::string, std::string>> wrong{{"roster.tag", "a"},
+                                                                 {"rooster.name", "web"},
+                                                                 {"roster_name", "web"},
+                                                                 {"Roster.Name", "web"},
+                                                                 {"roster.name", "my web"},
+                                                                 {"roster.expect", "-1"},
+                                                                 {"roster.expect", "three"}};
+    for (const auto& [key, value] : wrong) {
+        agent::ServiceDefinition service;
+        EXPECT_THAT(read_labels({{key, value}}, {}, ',', service), testing::HasSubstr(key));
+    }
+}
+
+}  // namespace

@@ -1,0 +1,59 @@
+// What a container engine and Kubernetes send, and a kubeconfig: labels come from anybody's images.
+
+#include "agent/base/model/check_rules.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/discovery/containers/container.hpp"
+#include "agent/discovery/containers/followed_containers.hpp"
+#include "agent/discovery/kubernetes/followed_slices.hpp"
+#include "agent/discovery/kubernetes/kubeconfig.hpp"
+#include "agent/discovery/kubernetes/objects.hpp"
+#include "tests/fuzz/fuzz_input.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+namespace {
+
+namespace containers = agent::containers;
+namespace kubernetes = agent::kubernetes;
+
+void follow_container(const containers::Container& container, bool is_other_way) {
+    containers::FollowedContainers followed({{"", is_other_way, is_other_way}, "n", "10.0.0.1"});
+    followed.take({.changed = {container}}, 1);
+    for (const auto& probe : followed.take_orders().probes)
+        followed.take(probe, containers::PortState::open);
+    for (const auto& order : followed.take_orders().services)
+        fuzz::expect(order.definition && validate(*order.definition).empty());
+    followed.take({.is_whole = true}, 2);
+    fuzz::expect(followed.problems().empty());
+}
+
+void follow_slices(const kubernetes::ObjectPage& page, bool uses_node_ports) {
+    using kubernetes::Resource;
+    kubernetes::FollowedSlices followed({.uses_node_ports = uses_node_ports});
+    for (const auto resource : {Resource::slices, Resource::services, Resource::nodes})
+        followed.replace(resource, page.objects);
+    const auto added = followed.take_changes();
+    followed.replace(Resource::slices, {});
+    fuzz::expect(followed.take_changes().size() == added.size() && followed.problems().size() == 1);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
+    const std::string_view text(reinterpret_cast<const char*>(bytes), size);
+    const auto container = containers::parse_container(text);
+    const auto page = kubernetes::parse_page(text);
+    for (const bool is_other_way : {false, true}) {
+        if (container.value) follow_container(*container.value, is_other_way);
+        if (page.value) follow_slices(*page.value, is_other_way);
+    }
+    const auto has_result = [](const auto& read) { return read.value || !read.error.empty(); };
+    fuzz::expect(has_result(containers::parse_container_list(text)));
+    fuzz::expect(has_result(containers::parse_event(text)));
+    fuzz::expect(has_result(agent::decode_fields<containers::ContainerNews>(text)));
+    fuzz::expect(has_result(kubernetes::parse_watch_event(text)));
+    fuzz::expect(has_result(kubernetes::parse_kubeconfig(text, "kubeconfig")));
+    return 0;
+}

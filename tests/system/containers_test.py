@@ -1,0 +1,316 @@
+#!/usr/bin/python3
+"""Containers of the real Docker and Podman are services. The agent runs under its packaged units, and the root helper holds the socket."""
+
+import json
+import subprocess
+import unittest
+import urllib.parse
+
+import cases
+import engines
+import needs
+import private_host
+from container_hosts import ADDRESS, ContainerHost, await_equal
+from roster import PATIENCE, wait_until
+
+WEB = ("--publish=80", "--label=roster.name=web")
+IDLE = "exec sleep 1d"
+# Sends a line to a socket, and prints the reply.
+ASK = """
+import socket, sys
+client = socket.socket(socket.AF_UNIX)
+client.connect(sys.argv[1])
+client.sendall(sys.argv[2].encode() + b"\\n")
+print(client.makefile().read())
+"""
+COMPOSE = """
+name: shop
+x-app: &app {image: app, command: [sh, -c, "httpd -p 9000; exec httpd -f -p 80"], network_mode: bridge}
+services:
+  cart: {<<: *app, ports: ["9000", "80"], deploy: {replicas: 2}}
+  worker: {<<: *app}
+  hidden: {<<: *app, ports: ["80"], labels: {roster.ignore: "true"}}
+"""
+
+
+def labels(*pairs):
+    return [f"--label={pair}" for pair in pairs]
+
+
+class OnBothEngines:
+    """The cases of a class share one host."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.host = cls.enterClassContext(ContainerHost(cls.kind()))
+        cls.engine = cls.host.engine
+
+    def setUp(self):
+        self.host.configure()
+        await_equal("the services of the last case", self.host.services, set())
+        self.addCleanup(self.host.remove_all)
+
+    def start_web(self, name="web1", *options):
+        container = self.host.start(name, *WEB, *options)
+        wait_until(f"{name} passes", lambda: self.host.states("web").get(name) == "passing", 10)
+        return container
+
+    def await_critical(self, cause):
+        def is_critical():
+            check = self.host.check("web", "web1")
+            return check.get("Status") == "critical" and cause in check["Output"]
+        wait_until(f"web1 is critical, with {cause!r}", is_critical, 10)
+        self.assertEqual(self.host.dns_ports("web"), set())
+
+    def await_reading(self):
+        """Returns when the agent has read the containers anew."""
+        self.host.start("later", "--publish=80", "--label=roster.name=later")
+        self.host.await_states("later", {"later": "passing"})
+
+    def test_labels_make_a_service_with_the_published_port_until_the_container_is_removed(self):
+        self.host.start("plain", "--publish=80")
+        self.host.start("web1", *WEB, "--publish=81", *labels("roster.port=80", "roster.id=first", "roster.tags=blue,edge",
+                                                              "roster.meta.version=1.2", "roster.check=/index.html", "roster.expect=2"))
+        port = self.host.published("web1")
+        self.host.await_endpoints("web", (ADDRESS, port))
+        self.assertEqual((self.host.services(), self.host.dns_ports("web")), ({"web"}, {port}))
+        self.assertEqual(self.host.fetch(f"{ADDRESS}:{port}"), "web1")
+        entry = self.host.instances("web")["first"]
+        self.assertEqual((entry["Service"]["Tags"], entry["Service"]["Meta"]["version"]), (["blue", "edge"], "1.2"))
+        self.assertIn("http", [check["Type"] for check in entry["Checks"]])
+        self.assertEqual(self.host.check("web", "first")["Status"], "passing")
+        wait_until("two are expected", lambda: [line for line in self.host.status() if (line["Name"], line.get("Expected")) == ("web", 2)], 10)
+
+        self.host.remove("web1")
+        self.host.await_states("web", {})
+
+    def test_on_request_clients_get_the_containers_own_address(self):
+        self.host.configure('address = "container"')
+        self.host.start("web1", *labels("roster.name=web", "roster.port=80"))
+        network, = self.host.inspect("web1")["NetworkSettings"]["Networks"].values()
+        self.host.await_endpoints("web", (network["IPAddress"], 80))
+
+    def test_a_container_on_the_hosts_network_has_the_hosts_address_and_its_own_port(self):
+        self.host.start("web1", "--network=host", *labels("roster.name=web", "roster.port=80"))
+        self.host.await_endpoints("web", (ADDRESS, 80))
+
+    def test_registrators_labels_and_variables_work(self):
+        self.host.start("old", "--publish=80", "--publish=81", "--publish=82", "--publish=53/udp",
+                        "--env=SERVICE_NAME=loses", "--label=SERVICE_NAME=shop", "--env=SERVICE_81_NAME=admin", "--env=SERVICE_82_IGNORE=1",
+                        r"--env=SERVICE_TAGS=a\,b,c", "--env=SERVICE_REGION=north", "--env=SERVICE_DB_PASSWORD=hidden",
+                        script="httpd -p 81; exec httpd -f -p 80")
+        for service, port in (("shop-80", "80/tcp"), ("admin", "81/tcp"), ("shop-53", "53/udp")):
+            self.host.await_endpoints(service, (ADDRESS, self.host.published("old", port)))
+        self.assertEqual(self.host.services(), {"shop-80", "admin", "shop-53"})
+        service = self.host.instances("shop-80")["host1:old:80"]["Service"]
+        self.assertEqual((sorted(service["Tags"]), service["Meta"]["region"]), (["a,b", "c"], "north"))
+        self.assertNotIn("hidden", json.dumps(service))
+        self.assertIn("udp", self.host.get("catalog/services")["shop-53"])
+
+    def test_a_container_leaves_the_answers_when_it_is_told_to_stop(self):
+        self.start_web()
+        port, pid = self.host.published("web1"), self.host.inspect("web1")["State"]["Pid"]
+        stop = self.engine.host.popen("env", f"PATH={self.engine.path}", self.engine.name, "stop", "--time=600", "web1", stdout=subprocess.DEVNULL)
+        self.addCleanup(stop.wait, 30 * PATIENCE)
+        try:
+            self.await_critical("stopping")
+            self.assertEqual(self.host.fetch(f"{ADDRESS}:{port}"), "web1")
+        finally:
+            self.host.run("kill", "-KILL", str(pid))
+        self.host.await_states("web", {})
+
+    def test_another_signal_is_no_stop(self):
+        self.start_web()
+        index = self.host.index("web")
+        self.engine.run("kill", "--signal=HUP", "web1")
+        self.await_reading()
+        self.assertEqual((self.host.states("web"), self.host.index("web")), ({"web1": "passing"}, index))
+
+    def test_the_engines_health_check_is_a_check(self):
+        self.host.start("web1", *WEB, "--health-cmd=cat /sign-of-health", "--health-interval=1s", "--health-retries=1")
+        self.host.await_states("web", {"web1": "critical"})
+        self.engine.run("exec", "web1", "touch", "/sign-of-health")
+        self.host.await_states("web", {"web1": "passing"})
+        self.engine.run("exec", "web1", "rm", "/sign-of-health")
+        self.await_critical("sign-of-health")
+
+    def test_a_container_is_critical_until_it_listens(self):
+        self.host.start("web1", *WEB, script=IDLE)
+        self.await_critical("starting")
+        self.engine.run("exec", "--detach", "web1", "httpd", "-f", "-p", "80")
+        self.host.await_states("web", {"web1": "passing"})
+
+    def test_a_container_that_restarts_in_a_loop_is_critical_with_its_exit_code(self):
+        self.host.start("web1", *WEB, "--restart=always", script="httpd -p 80; sleep 0.5; exit 47")
+        wait_until("it is a loop", lambda: self.host.inspect("web1")["RestartCount"] >= 2)
+        self.await_critical("47")
+        wait_until("status has the cause", lambda: [line for line in self.host.status() if line["Name"] == "web" and "47" in line["Why"]], 10)
+        restarts = self.host.inspect("web1")["RestartCount"]
+
+        def has_run_again():
+            self.assertEqual(self.host.states("web"), {"web1": "critical"})
+            return self.host.inspect("web1")["RestartCount"] > restarts + 1
+        wait_until("it has run once more", has_run_again)
+
+    def test_status_names_the_containers_that_are_refused(self):
+        refused = {"typo": ("roster.tgas", [*WEB, "--label=roster.tgas=blue"]),
+                   "invalid": ("roster.port", [*WEB, "--label=roster.port=eighty"]),
+                   "ten-ports": ("roster.port", ["--label=roster.name=web", "--publish=8000-8009"]),
+                   "portless": ("port", ["--label=roster.name=web"])}
+        for name, (_, options) in refused.items():
+            self.host.start(name, *options)
+        self.start_web()
+
+        def named():
+            said = [f"{line['About']} {line['Why']}" for line in self.host.problems("container_refused")]
+            return {name for name, (cause, _) in refused.items() if any(name in text and cause in text.replace(name, "") for text in said)}
+        await_equal("the refused containers", named, set(refused))
+        self.assertEqual(self.host.states("web"), {"web1": "passing"})
+
+        self.host.remove(*refused)
+        await_equal("the problems", lambda: self.host.problems("container_refused"), [])
+
+    def test_restarts_of_the_agent_and_of_the_root_helper_change_nothing(self):
+        self.start_web()
+        index = self.host.index("web")
+        for unit in ("roster", "roster-host"):
+            self.host.run("systemctl", "restart", unit)
+            self.await_reading()
+            self.assertEqual((self.host.states("web"), self.host.index("web")), ({"web1": "passing"}, index), unit)
+            self.host.remove("later")
+            self.host.await_states("later", {})
+
+    def test_the_agent_catches_up_with_what_happened_while_it_was_down(self):
+        self.start_web("removed")
+        self.host.run("systemctl", "kill", "--signal=STOP", "roster")
+        self.host.remove("removed")
+        self.host.start("new", *WEB)
+        self.host.run("systemctl", "kill", "--signal=KILL", "roster")  # It cannot deregister anything, and systemd starts it again.
+        self.host.await_states("web", {"new": "passing"})
+
+    def test_the_agents_user_gets_neither_the_socket_nor_other_variables(self):
+        def ask(path, line):
+            done = self.host.run("setpriv", "--reuid=roster", "--regid=roster", "--init-groups", "python3", "-c", ASK, path, line, check=False)
+            return done.stdout + done.stderr
+
+        def ask_helper(path):
+            return ask("/run/roster-host.sock", f"containers {urllib.parse.quote(path, safe='')} 0 0")
+
+        self.start_web("web1", "--env=DB_PASSWORD=hush-1", "--env=SERVICE_API_TOKEN=hush-2", "--label=other=hush-3")
+        self.assertIn("Permission denied", ask(self.host.socket, "GET /_ping HTTP/1.0\r\n\r"))
+        reply = ask_helper(self.host.socket)
+        self.assertIn("web1", reply)
+        self.assertNotIn("hush", reply)
+
+        self.host.run("ln", "-s", self.host.socket, "/run/not-configured.sock")
+        self.assertNotIn("web1", ask_helper("/run/not-configured.sock"))
+
+
+@needs.root
+class Docker(OnBothEngines, unittest.TestCase):
+    kind = engines.Docker
+
+    def test_a_paused_container_is_critical(self):
+        """Podman runs without control groups here, so it cannot pause."""
+        self.start_web()
+        self.engine.run("pause", "web1")
+        try:
+            self.await_critical("paused")
+        finally:
+            self.engine.run("unpause", "web1")
+        self.host.await_states("web", {"web1": "passing"})
+
+    def test_on_request_each_compose_service_with_a_port_is_registered(self):
+        self.engine.host.write("/shop/compose.yaml", COMPOSE)
+        self.engine.run("compose", "--project-directory", "/shop", "up", "--detach")
+        self.await_reading()
+        self.assertEqual(self.host.services(), {"later"})
+
+        self.host.configure("compose = true")
+        self.host.await_endpoints("cart", *((ADDRESS, self.host.published(f"shop-cart-{number}")) for number in (1, 2)))
+        await_equal("the services", self.host.services, {"later", "cart"})
+        self.assertEqual(self.host.problems("container_refused"), [])
+
+    def test_a_container_that_was_killed_for_memory_is_critical_until_it_is_removed(self):
+        if "memory" not in self.host.run("cat", "/sys/fs/cgroup/cgroup.controllers").stdout.split():
+            self.skipTest("needs the memory controller of control groups version 2")
+        self.host.start("web1", *WEB, "--memory=16m", "--memory-swap=16m", script="httpd -p 80; until [ -e /grow ]; do sleep 0.1; done; exec tail /dev/zero")
+        self.host.await_states("web", {"web1": "passing"})
+        self.engine.run("exec", "web1", "touch", "/grow", check=False)
+        self.await_critical("memory")
+        self.host.remove("web1")
+        self.host.await_states("web", {})
+
+    def test_nothing_is_stale_after_a_restart_of_the_engine(self):
+        self.start_web("returns", "--stop-timeout=0", "--restart=always")
+        self.start_web("ends", "--stop-timeout=0")
+        self.host.run("systemctl", "restart", "docker")
+        self.host.await_states("web", {"returns": "passing"})
+        self.host.await_endpoints("web", (ADDRESS, self.host.published("returns")))
+        await_equal("the problems", lambda: self.host.problems("container_engine_away"), [])
+
+    def test_while_the_engine_hangs_instances_stay_as_long_as_they_accept_connections(self):
+        self.start_web("stays")
+        self.start_web("dies")
+        port, pid = self.host.published("stays"), self.host.inspect("dies")["State"]["Pid"]
+        dockerd = self.host.run("systemctl", "show", "-P", "MainPID", "docker").stdout.strip()
+        self.host.run("kill", "-STOP", dockerd)
+        try:
+            wait_until("status says so", lambda: self.host.problems("container_engine_away"), 20, every=0.2)
+            self.assertEqual(self.host.states("web"), {"stays": "passing", "dies": "passing"})
+            self.host.run("kill", "-KILL", str(pid))
+            self.host.await_endpoints("web", (ADDRESS, port))
+        finally:
+            self.host.run("kill", "-CONT", dockerd)
+        self.host.await_states("web", {"stays": "passing"})
+        await_equal("the problems", lambda: self.host.problems("container_engine_away"), [])
+
+    def test_an_agent_in_a_container_uses_the_socket_itself(self):
+        self.host.run("systemctl", "stop", "roster")
+        socket = self.host.socket
+        self.engine.run("run", "--detach", "--network=host", f"--volume={socket}:{socket}",
+                        "--group-add", self.host.run("stat", "-c", "%g", socket).stdout.strip(),
+                        f"--env=ROSTER_CONTAINERS_SOCKET={socket}", f"--env=ROSTER_ADDRESS={ADDRESS}", "roster")
+        self.host.start("web1", *WEB)
+        self.host.await_endpoints("web", (ADDRESS, self.host.published("web1")))
+        self.host.remove("web1")
+        self.host.await_states("web", {})
+
+    def test_traefik_routes_by_the_labels(self):
+        self.host.run("systemd-run", "--unit=traefik", f"{needs.unpacked('traefik')}/bin/traefik", "--global.checkNewVersion=false",
+                      "--entrypoints.web.address=127.0.0.1:8080", "--providers.consulcatalog.endpoint.address=127.0.0.1:8500",
+                      "--providers.consulcatalog.exposedByDefault=false", "--providers.consulcatalog.watch=true",
+                      "--providers.providersThrottleDuration=100ms")
+        self.addCleanup(self.host.run, "systemctl", "kill", "--signal=KILL", "traefik")
+
+        def routed(name):
+            return labels("traefik.enable=true", f"traefik.http.routers.{name}.rule=Host(`{name}.example.com`)")
+
+        def answers(name):
+            return {self.host.fetch("--header", f"Host: {name}.example.com", "127.0.0.1:8080") for _ in range(4)}
+
+        for name in ("web1", "web2"):
+            self.host.start(name, *WEB, *routed("web"))
+        self.host.start("api1", "--publish=79", "--publish=80", *routed("api"),
+                        *labels("roster.name=api", "traefik.http.services.api.loadbalancer.server.port=80"))
+        await_equal("the answers for web", lambda: answers("web"), {"web1", "web2"})
+        await_equal("the answers for api", lambda: answers("api"), {"api1"})
+        self.host.remove("web1")
+        await_equal("the answers for web", lambda: answers("web"), {"web2"})
+
+
+@needs.root
+class Podman(OnBothEngines, unittest.TestCase):
+    kind = engines.Podman
+
+    def test_a_restart_of_the_engine_changes_nothing(self):
+        self.start_web()
+        check = self.host.check("web", "web1")
+        self.host.run("systemctl", "restart", "podman.service")
+        self.await_reading()
+        self.assertEqual(self.host.check("web", "web1"), check)  # It has the index of its last change.
+
+
+if __name__ == "__main__":
+    private_host.enter(*engines.PACKAGES)
+    cases.main()
