@@ -286,6 +286,8 @@ class MockEngine(unittest.TestCase):
         self.engine.start("broken")
         self.engine.start("second")
         self.await_passing("first", "second")
+        await_equal("the problems", lambda: {line["Problem"] for line in self.status() if line.get("Problem", "").startswith("container")},
+                    {"container_unreadable"}, 15)
 
 
 if __name__ == "__main__":

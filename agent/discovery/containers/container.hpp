@@ -1,5 +1,5 @@
 #pragma once
-// What Roster knows of a container, and how it reads that from Docker's and Podman's API.
+// A container's state, ports and labels, and their parser for Docker's and Podman's API.
 //
 // Fed by:  EngineWatch, with the engine's replies.
 // Read by: FollowedContainers; the root helper sends it to the agent as JSON.
@@ -59,7 +59,7 @@ struct Container {
     bool operator==(const Container&) const = default;
 };
 
-// What has changed since the news with the reader's token.
+// The changes since the news with the reader's token.
 struct ContainerNews {
     std::int64_t token = 0;
     bool is_whole = false;  // `changed` has all containers

@@ -69,8 +69,8 @@ coord::Task<PortState> try_port(asio::io_context& io, net::HostPort at) {
     std::array<char, 1> greeting{};
     const auto [unread, size] =
         co_await socket->async_read_some(asio::buffer(greeting), coord::use_tuple);
-    co_return unread&& unread != asio::error::operation_aborted ? PortState::closed
-                                                                : PortState::open;
+    const bool was_closed = unread.failed() && unread != asio::error::operation_aborted;
+    co_return was_closed ? PortState::closed : PortState::open;
 }
 
 }  // namespace
@@ -155,7 +155,7 @@ bool ContainerServices::owns(const std::string& id) const {
 coord::Task<void> ContainerServices::define(ServiceOrder order) {
     const auto& id = order.id;
     auto service = std::move(*order.definition);
-    // What registrator has registered for this container is taken over.
+    // It takes over registrator's registration of this container.
     if (const auto other = registrar_.services().get(id);
         other && !owns(id) &&
         (is_from_file(other->source) || other->definition.name != service.name ||

@@ -18,6 +18,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -333,8 +334,11 @@ private:
         }
         if (is_polled(check.kind)) check.interval = duration("interval", label_check_interval);
         check.timeout = duration("timeout", {});
-
-        check.initial_status = parse_health(get("initial_status"));
+        const auto initial = get("initial_status");
+        check.initial_status = parse_health(initial);
+        if (!initial.empty() && !check.initial_status)
+            fail(name_wrong_label(
+                "SERVICE_CHECK_INITIAL_STATUS", "passing, warning or critical", initial));
         service.checks.push_back(std::move(check));
     }
 
@@ -343,8 +347,7 @@ private:
         fail(validate(service));
         if (fold_case(service.name) == servers_service)
             fail("the name " + service.name + " is that of Roster's servers");
-        if (std::ranges::find(services_, service.id, &ServiceDefinition::id) != services_.end())
-            fail("several of its ports have the id " + service.id);
+        if (!ids_.insert(service.id).second) fail("several of its ports have the id " + service.id);
         services_.push_back(std::move(service));
     }
 
@@ -352,6 +355,7 @@ private:
     const Labels& labels_;
     const DeclarationRules& rules_;
     std::vector<ServiceDefinition> services_;
+    std::set<std::string> ids_;  // of these
     std::string fault_;
 };
 

@@ -110,7 +110,7 @@ coord::Task<void> EngineWatch::run(std::shared_ptr<EngineWatch> /*self*/) {
     while (is_wanted()) {
         const auto events = std::make_shared<Events>();
         const auto fault = co_await follow(events);
-        // A stream that ends after a while is no fault, if the next one begins.
+        // A stream that ends after a while is not a fault, if the next one begins.
         if (events->has_lasted)
             backoff.reset();
         else

@@ -43,7 +43,7 @@ struct ServiceOrder {
     std::string id;
     std::optional<ServiceDefinition> definition = {};  // to register, if it is new or different
     std::optional<CheckStatus> status = {};            // none: deregister it
-    std::string failure = {};                          // why, if nobody wanted that
+    std::string failure = {};                          // why, if the container has crashed
 };
 
 struct ContainerOrders {

@@ -204,10 +204,10 @@ std::string set_tls(const Kubeconfig& config, net::HttpRequest& request) {
     tls.set_password_callback([](std::size_t, auto) { return std::string(); });
     boost::system::error_code error;
     if (has_authority) tls.add_certificate_authority(buffer(config.authority.text), error);
-    if (error) return "the certificate-authority is no certificate in PEM";
+    if (error) return "the certificate-authority is not a certificate in PEM";
     if (!config.certificate.text.empty() || !config.key.text.empty()) {
         tls.use_certificate_chain(buffer(config.certificate.text), error);
-        if (error) return "the client-certificate is no certificate in PEM";
+        if (error) return "the client-certificate is not a certificate in PEM";
         tls.use_private_key(buffer(config.key.text), ssl::context::pem, error);
         if (error) return "the client-key is not that of the certificate, or has a password";
     }

@@ -1,5 +1,5 @@
 #pragma once
-// What Roster needs of Kubernetes' objects, and how it reads that from lists and watches.
+// Kubernetes' objects with the fields that Roster needs, and their parsers for lists and watches.
 //
 // Fed by:  PodServices, with the API server's replies.
 // Read by: FollowedSlices.
@@ -29,7 +29,7 @@ struct NamedNumber {
 };
 
 struct Endpoint {
-    std::string pod = {};  // empty for an address that is no pod
+    std::string pod = {};  // empty for an address that is not a pod
     std::string address = {};
     std::string node = {};
     std::string zone = {};

@@ -123,7 +123,6 @@ coord::Task<coord::Parsed<net::HttpRequest>> PodServices::request_for(Resource r
     request.value->url += path_of(resource, config_.only_namespace) + query;
     request.value->header.emplace_back("Accept", "application/json");
     request.value->header.emplace_back("User-Agent", "roster");
-
     request.value->body_bytes_max = page_bytes_max;
     co_return request;
 }
@@ -131,7 +130,7 @@ coord::Task<coord::Parsed<net::HttpRequest>> PodServices::request_for(Resource r
 coord::Task<std::string> PodServices::list(Resource resource) {
     std::vector<Object> objects;
     std::string next;
-    for (std::size_t pages = 0; pages < pages_max && objects.size() <= objects_max; ++pages) {
+    for (std::size_t pages = 0; pages < pages_max; ++pages) {
         const auto query = next.empty() ? "" : "&continue=" + coord::percent_encode(next);
         auto request = co_await request_for(resource, "limit=100" + query);
         if (!request.value) co_return request.error;
@@ -142,6 +141,7 @@ coord::Task<std::string> PodServices::list(Resource resource) {
         if (!reply.fault.empty()) co_return server_ + ": " + reply.fault;
         auto page = parse_page(reply.http.body);
         if (!page.value) co_return server_ + " sent no valid list: " + page.error;
+        if (objects.size() + page.value->objects.size() > objects_max) break;
         std::ranges::move(page.value->objects, std::back_inserter(objects));
         next = std::move(page.value->next);
         if (!next.empty()) continue;
@@ -190,8 +190,9 @@ std::string PodServices::take_event(Resource resource, std::string_view line) {
     if (kind == Kind::error && code == expired) progress_.at(resource).is_current = false;
     if (kind == Kind::error) return fmt::format("{} {}", code, message);
     if (kind == Kind::removed) followed_.remove(resource, object.key());
+    if (kind == Kind::put && followed_.count(resource) >= objects_max)
+        return "it has too many objects";
     if (kind == Kind::put) followed_.put(resource, std::move(object));
-    if (followed_.count(resource) > objects_max) return "it has too many objects";
     progress_.at(resource).version = std::move(version);
     pass_on();
     return {};
