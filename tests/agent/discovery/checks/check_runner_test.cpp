@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace {
@@ -205,13 +206,12 @@ TEST_F(CheckRunner, a_ttl_check_expires_unless_it_is_reported) {
     ttl.status = {Health::passing, "fine"};
     set_checks({ttl});
 
-    for (int i = 0; i < 5; ++i) {
-        wait([] { return false; }, milliseconds(50));
-        runner_->reported("ttl", {Health::passing, "still fine"});
-    }
-    EXPECT_FALSE(health("ttl"));
+    std::this_thread::sleep_for(milliseconds(50));
+    const auto reported_at = std::chrono::steady_clock::now();
+    runner_->reported("ttl", {Health::passing, "still fine"});
 
     ASSERT_TRUE(wait([&] { return health("ttl") == Health::critical; }));
+    EXPECT_GE(std::chrono::steady_clock::now() - reported_at, ttl.definition.ttl);
     EXPECT_EQ(reported_["ttl"].back().output,
               "TTL expired (last output before timeout follows): still fine");
     EXPECT_EQ(metric("roster_checks_failures_total", "ttl"), 1);
