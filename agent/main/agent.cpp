@@ -5,15 +5,18 @@
 #include "agent/base/host/process.hpp"
 #include "agent/base/host/root_helper.hpp"
 #include "agent/base/model/process_label.hpp"
+#include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/server_link.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/checks/alias_check.hpp"
 #include "agent/discovery/connections/silence_watch.hpp"
 #include "agent/discovery/containers/container_services.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 #include "agent/discovery/kubernetes/pod_services.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
+#include "agent/discovery/registry/tag_override.hpp"
 #include "agent/discovery/sources/abandoned_imports.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/child_launcher.hpp"
@@ -126,12 +129,13 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
             check ? runner_.put(*check) : runner_.remove(id);
         }
         declared_.update_checks(ids);
+        roles_.update_checks(ids);
     });
     registrar_.set_is_new_service([this](auto name) {
         return follows_all() && catalog_.synced() && !catalog_.find_service(name);
     });
     registrar_.on_ttl_reported(
-        [this](const auto& id) { runner_.reported(id, registrar_.checks().at(id).status); });
+        [this](const auto& id) { runner_.reported(id, found_status(registrar_.checks().at(id))); });
     if (sockets_) sockets_->settle();
 }
 
@@ -198,7 +202,9 @@ void Agent::list_parts() {
     parts_.add(addresses_);
     parts_.add(journal_, of_faces);
     parts_.add(registrar_);
+    parts_.make<registry::TagOverrides>(client_, registrar_);
     parts_.add(runner_);
+    parts_.add(roles_);
     parts_.add(core_);
     parts_.add(membership_);
     parts_.add(address_);
@@ -438,6 +444,10 @@ checks::CheckRunnerOptions Agent::runner_options() {
     auto options = check_runner_options(config_);
     options.quarantine = &quarantine_;
     options.ttl_left = [this](const auto& id) { return registrar_.ttl_left(id); };
+    options.make_other_probe = [this](const auto& check) -> std::unique_ptr<checks::Probe> {
+        if (check.kind == CheckKind::docker) return command_checks_.make_probe(check);
+        return std::make_unique<checks::AliasCheck>(catalog_, following_.get(), node_.name, check);
+    };
     return options;
 }
 

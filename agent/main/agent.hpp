@@ -25,9 +25,11 @@
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/checks/reach_watch.hpp"
+#include "agent/discovery/checks/role_watch.hpp"
 #include "agent/discovery/connections/address_keeper.hpp"
 #include "agent/discovery/connections/name_waits.hpp"
 #include "agent/discovery/connections/redirector.hpp"
+#include "agent/discovery/containers/command_check.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
@@ -189,7 +191,10 @@ private:
     registry::Registrar registrar_{
         io_, client_, registrar_options(config_, know_core(), address_.moved_from())};
     checks::Quarantine quarantine_{config_.data_dir / "crashes"};
+    containers::CommandChecks command_checks_{
+        io_, config_.containers.socket, sockets_ && !config_files_.is_dev()};
     checks::CheckRunner runner_{io_, runner_options(), check_reports()};
+    checks::RoleWatch roles_{registrar_, catalog_};
     checks::ReachWatch reach_{
         io_,
         registrar_,

@@ -81,6 +81,7 @@ LocalPart copy_local_checks(const Api& api, const std::string& after) {
     const auto& checks = registrar.checks();
     for (auto at = checks.upper_bound(after); at != checks.end() && part.last.empty(); ++at) {
         auto local = registrar.services().get(at->second.definition.service_id);
+        if (local) local = registrar.with_current_tags(std::move(*local));
         part.items.emplace_back(
             text(at->first), [&api, check = at->second, local = std::move(local)] {
                 return encode_local(check, owner_of(api, local ? &local->definition : nullptr));
@@ -94,8 +95,9 @@ LocalPart copy_local_services(const Api& api, const std::string& after) {
     const auto& services = api.stores.registrar.services();
     LocalPart part;
     for (auto at = services.upper_bound(after); at != services.end() && part.last.empty(); ++at) {
-        part.items.emplace_back(at->first,
-                                [&api, local = at->second] { return encode_local(api, local); });
+        auto current = api.stores.registrar.with_current_tags(at->second);
+        part.items.emplace_back(
+            at->first, [&api, local = std::move(current)] { return encode_local(api, local); });
         if (part.items.size() >= LocalPart::items_max) part.last = at->first;
     }
     return part;
@@ -131,9 +133,10 @@ LocalHealth health_of(const Api& api, const agent::registry::LocalService& local
     out.word = aggregate_word(health, maintenance);
     out.severity = maintenance ? 3 : static_cast<int>(health);
     auto checks = local_checks_of(api, nullptr);
-    for (auto& check : local_checks_of(api, &local)) checks.emplace_back(std::move(check));
+    const auto current = registrar.with_current_tags(local);
+    for (auto& check : local_checks_of(api, &current)) checks.emplace_back(std::move(check));
     out.encoded = {{"AggregatedStatus", json::string(out.word.data(), out.word.size())},
-                   {"Service", encode_local(api, local)},
+                   {"Service", encode_local(api, current)},
                    {"Checks", std::move(checks)}};
     return out;
 }
@@ -227,7 +230,7 @@ Response local_service(Api& api, const Request& request) {
         return plain(404, "unknown service ID: " + request.parameter);
     }
     if (const auto refused = refuse_reading(api, request, found->second)) return reject(*refused);
-    auto object = encode_local(api, found->second);
+    auto object = encode_local(api, api.stores.registrar.with_current_tags(found->second));
     const auto hash = std::hash<std::string>{}(json::serialize(object));
     char digits[17] = {};
     std::snprintf(digits, sizeof digits, "%016zx", hash);

@@ -1,5 +1,6 @@
 #include "http/consul/agent_writes.hpp"
 
+#include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/checks/check_state.hpp"
 #include "agent/discovery/checks/sandboxed_script.hpp"
 #include "agent/discovery/following/following.hpp"
@@ -16,11 +17,13 @@ namespace {
 
 // Returns why this agent would not run the check; empty if it would.
 std::string find_script_fault(const Api& api, const agent::CheckDefinition& check) {
-    if (check.kind != agent::CheckKind::script) return {};
+    if (!agent::runs_command(check.kind)) return {};
     if (!api.options.script_checks_over_http) {
         return "Scripts are disabled on this agent; to enable, configure "
                "'enable_script_checks' to true";
     }
+    if (check.kind == agent::CheckKind::docker && !api.options.follows_containers)
+        return "Invalid check: a command in a container needs containers.socket in roster.toml";
     return agent::checks::find_sandbox_fault(check, api.options.sandbox);
 }
 
@@ -87,7 +90,7 @@ agent::registry::Verdict refuse_host(Api& api, const Principal& who, const std::
 // Scripts run as the agent's user, who has all rights.
 agent::registry::Verdict
 refuse_script(Api& api, const Principal& who, const agent::CheckDefinition& check) {
-    if (check.kind != agent::CheckKind::script) return {};
+    if (!agent::runs_command(check.kind)) return {};
     return api.gate.refuse(
         who, agent::rights::Resource::operations, "", agent::rights::Access::write);
 }
@@ -157,8 +160,8 @@ coord::Task<Response> report_ttl(Api& api, const Request& request, agent::CheckS
         if (auto refused = refuse_check(api, *deed.who, id)) co_return refused;
         auto& registrar = api.stores.registrar;
         const auto check = registrar.checks().find(id);
-        const bool is_news =
-            check != registrar.checks().end() && check->second.status.health != status.health;
+        const bool is_news = check != registrar.checks().end() &&
+                             agent::found_health(check->second) != status.health;
         Write report = [&registrar, id, status] { return registrar.report_ttl(id, status); };
         if (!is_news) co_return co_await report();
         const auto service = service_of_check(api, id);

@@ -11,37 +11,10 @@ void read(const Value& in, agent::TaggedAddress& out) {
     in.json.is_string() ? read(in, out.address) : Members(in).take_fields(out);
 }
 
-// The kinds of check that Consul knows and this agent does not run.
-constexpr std::string_view foreign_kinds[] = {
-    "UDP", "GRPC", "H2PING", "DockerContainerID", "AliasService", "AliasNode"};
-
-void refuse_foreign_kinds(Members& members) {
-    for (const auto kind : foreign_kinds) {
-        std::string value;
-        members.take(kind, value);
-        if (value.empty()) continue;
-        members.findings().error =
-            "Invalid check: " + std::string(kind) + " checks are not supported by this agent";
-    }
-}
-
-// The field that is set determines the kind of the check.
-agent::CheckKind kind_of(const agent::CheckDefinition& check) {
-    auto kind = agent::CheckKind::ttl;
-    agent::each_field<agent::CheckDefinition>([&](const auto& field) {
-        const auto& value = check.*field.member;
-        const bool is_given = value != std::remove_cvref_t<decltype(value)>{};
-        if (kind == agent::CheckKind::ttl && is_given && !field.rule.missing.empty())
-            kind = *field.rule.kind;
-    });
-    return kind;
-}
-
 void take_check(Members& members, agent::CheckDefinition& check) {
     members.take_fields(check);
-    refuse_foreign_kinds(members);
-    members.ignore({"Token", "Namespace", "Partition"});
-    check.kind = kind_of(check);
+    members.ignore({"Shell", "Token", "Namespace", "Partition"});
+    check.kind = agent::kind_of(check);
     const agent::CheckDefinition blank;
     if (check.method.empty()) check.method = blank.method;
     if (check.output_bytes_max == 0) check.output_bytes_max = blank.output_bytes_max;

@@ -65,6 +65,7 @@ struct ServerOptions {
     std::string version;
     std::string commit = {};  // of the build; empty: unknown
     bool script_checks_over_http = false;
+    bool follows_containers = false;
     agent::host::Sandbox sandbox = {};           // scripts that cannot work in it are refused
     agent::catalog::Question dns_question = {};  // for ?explain: what DNS asks
     // How long resolvers may cache answers that contain the service.

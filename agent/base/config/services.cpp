@@ -126,26 +126,33 @@ void take_fields(TableReader& in, Noun& out) {
     });
 }
 
-// Exactly one of http, tcp, ttl, systemd, script and args says what the check does.
+// Exactly one key, such as http, says what the check does. Only an alias and a command in a
+// container may have two.
 void read_kind(TableReader& in, CheckDefinition& check) {
     std::vector<std::string_view> known;
+    std::vector<std::pair<std::string_view, CheckKind>> given;
+    const auto note = [&](std::string_view key, CheckKind kind) {
+        known.push_back(key);
+        if (in.has(key)) given.emplace_back(key, kind);
+    };
     each_field<CheckDefinition>([&](const auto& field) {
-        if (!field.rule.missing.empty()) known.push_back(field.keys.toml);
+        if (field.keys.toml == "args") note("script", CheckKind::script);  // a line for a shell
+        if (!field.rule.missing.empty())
+            note(field.keys.toml, field.rule.kind.value_or(check.kind));
     });
-    known.insert(known.end() - 1, "script");  // a shell command, instead of args
-    std::vector<std::string_view> given;
-    for (const auto key : known) {
-        if (in.has(key)) given.push_back(key);
-    }
     if (given.empty()) return in.report("a check needs one of " + enumerate(known));
+    check.kind = given.front().second;
+    const auto second = given.size() > 1 ? std::optional(given[1].second) : std::nullopt;
+    if ((check.kind == CheckKind::alias && second == CheckKind::alias) ||
+        (check.kind == CheckKind::docker && second == CheckKind::script))
+        given.erase(given.begin());
     if (given.size() > 1) {
-        return in.report("a check has one target: remove \"" + std::string(given[0]) + "\" or \"" +
-                             std::string(given[1]) + "\"",
-                         given[1]);
+        return in.report("a check has one target: remove \"" + std::string(given[0].first) +
+                             "\" or \"" + std::string(given[1].first) + "\"",
+                         given[1].first);
     }
-    check.kind = parse_check_kind(given.front()).value_or(CheckKind::script);
     const bool is_given = in.has("interval");
-    if (is_polled(check.kind) && !is_given) in.report("a check needs an \"interval\"");
+    if (needs_interval(check.kind) && !is_given) in.report("a check needs an \"interval\"");
     if (!is_polled(check.kind) && is_given) {
         in.report("a " + std::string(format(check.kind)) +
                       " check has no \"interval\": the agent does not run it",
@@ -158,9 +165,13 @@ CheckDefinition read_check(TableReader& in) {
     check.source = Source::config;
     take_fields(in, check);
     std::string script;
+    std::string shell = "/bin/sh";
     in.take("script", script, text());
-    if (!script.empty()) check.args = {"/bin/sh", "-c", script};
+    in.take("shell", shell, text());
+    if (!script.empty()) check.args = {shell, "-c", script};
     read_kind(in, check);
+    if (!check.tag.empty() && in.has("repair"))
+        in.report("a check with a tag is never critical, so it starts no repair", "repair");
     in.finish();
     return check;
 }
@@ -218,7 +229,7 @@ ServiceDefinition read_service(TableReader& in, Scripts scripts, const RepairRea
         const auto& check = service.checks[i];
         repairs.add(readers[i], {service.id, check.id, ""}, check_actions[i], unit);
         if (const auto wrong = validate(check); !wrong.empty()) readers[i].report(wrong);
-        if (check.kind == CheckKind::script && scripts == Scripts::refused) {
+        if (runs_command(check.kind) && scripts == Scripts::refused) {
             readers[i].report("script checks are switched off (checks.enable_local_script_checks)");
         }
     }
@@ -258,7 +269,7 @@ CheckDefinition read_lone_check(TableReader& in,
         in.report("a check outside a service needs a name");
     } else if (const auto wrong = validate(check); !wrong.empty()) {
         in.report(wrong);
-    } else if (check.kind == CheckKind::script && scripts == Scripts::refused) {
+    } else if (runs_command(check.kind) && scripts == Scripts::refused) {
         in.report("script checks are switched off (checks.enable_local_script_checks)");
     }
     return check;

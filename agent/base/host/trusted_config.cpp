@@ -24,4 +24,21 @@ Parsed<config::Config> read_trusted_config(const std::filesystem::path& config) 
     return {std::move(std::get<config::Config>(parsed)), {}};
 }
 
+std::vector<config::ServicesFile> read_trusted_services(const config::Config& config,
+                                                        std::string& doubt) {
+    std::vector<config::ServicesFile> files{{config.services, config.node_checks, config.repairs}};
+    std::error_code missing;
+    for (const auto& entry : std::filesystem::directory_iterator(config.services_dir, missing)) {
+        if (!config::is_services_file(entry.path())) continue;
+        if (const auto checked = check_writers(entry.path()); checked.failed()) {
+            if (doubt.empty()) doubt = checked.why();
+            continue;
+        }
+        auto read = config::load_services_file(entry.path());
+        if (auto* declared = std::get_if<config::ServicesFile>(&read))
+            files.push_back(std::move(*declared));
+    }
+    return files;
+}
+
 }  // namespace agent::host

@@ -9,9 +9,15 @@
 #include "agent/base/model/service.hpp"
 
 #include <filesystem>
+#include <string>
+#include <vector>
 
 namespace agent::host {
 
 Parsed<config::Config> read_trusted_config(const std::filesystem::path& config);
+// Returns what it declares, and each such file in its services.d. An empty `doubt` gets the first
+// reason for which a file does not count.
+std::vector<config::ServicesFile> read_trusted_services(const config::Config& config,
+                                                        std::string& doubt);
 
 }  // namespace agent::host

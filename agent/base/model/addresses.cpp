@@ -70,7 +70,8 @@ void replace_address(CheckDefinition& check, const std::string& from, const std:
         if (end == target.size() || target.find_first_of(":/?", end) == end)
             target.replace(begin, host.size(), as_host(to));
     };
-    replace_at(check.tcp, 0);
+    for (auto* target : {&check.tcp, &check.udp, &check.grpc, &check.h2ping})
+        replace_at(*target, 0);
     if (const auto scheme = check.http.find("://"); scheme != std::string::npos)
         replace_at(check.http, scheme + 3);
 }

@@ -1,7 +1,10 @@
 #include "agent/base/model/check.hpp"
 
+#include "agent/base/model/fields.hpp"
+
 #include <algorithm>
 #include <array>
+#include <type_traits>
 
 namespace agent {
 
@@ -25,6 +28,17 @@ std::optional<CheckKind> parse_check_kind(std::string_view text) {
     const auto* const found = std::find(check_kind_names.begin(), check_kind_names.end(), text);
     if (found == check_kind_names.end()) return std::nullopt;
     return static_cast<CheckKind>(found - check_kind_names.begin());
+}
+
+CheckKind kind_of(const CheckDefinition& check) {
+    auto kind = CheckKind::ttl;
+    each_field<CheckDefinition>([&](const auto& field) {
+        const auto& value = check.*field.member;
+        const bool is_given = value != std::remove_cvref_t<decltype(value)>{};
+        if (kind == CheckKind::ttl && is_given && !field.rule.missing.empty())
+            kind = field.rule.kind.value_or(kind);
+    });
+    return kind;
 }
 
 }  // namespace agent

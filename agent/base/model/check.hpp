@@ -32,13 +32,27 @@ enum class Health { passing, warning, critical };  // in order of severity
 std::string_view format(Health health);  // "passing", "warning", "critical"
 std::optional<Health> parse_health(std::string_view text);
 
-enum class CheckKind { ttl, http, tcp, script, systemd, container };
-inline constexpr std::array<std::string_view, 6> check_kind_names{
-    "ttl", "http", "tcp", "script", "systemd", "container"};
+// `container` is the state of a container, `docker` a command in one.
+// clang-format off
+enum class CheckKind {
+    ttl, http, tcp, script, systemd, container, udp, grpc, h2ping, alias, docker };
+inline constexpr std::array<std::string_view, 11> check_kind_names{
+    "ttl", "http", "tcp", "script", "systemd", "container", "udp", "grpc", "h2ping", "alias",
+    "docker"};
+// clang-format on
 
 // Whether the agent runs the check at intervals. The status of other checks is reported to it.
 constexpr bool is_polled(CheckKind kind) {
     return kind != CheckKind::ttl && kind != CheckKind::systemd && kind != CheckKind::container;
+}
+
+// An alias check runs every second.
+constexpr bool needs_interval(CheckKind kind) {
+    return is_polled(kind) && kind != CheckKind::alias;
+}
+
+constexpr bool runs_command(CheckKind kind) {
+    return kind == CheckKind::script || kind == CheckKind::docker;
 }
 
 std::string_view format(CheckKind kind);  // "ttl", "http", … as Consul's check Type
@@ -90,6 +104,17 @@ struct CheckDefinition {
     std::chrono::milliseconds deregister_critical_after{0};
     std::size_t output_bytes_max = 4096;
 
+    // New members come last: see Packer.
+    std::string tag;   // the check decides about this tag of its service, not about its health
+    std::string udp;   // "host:port"
+    std::string grpc;  // "host:port" or "host:port/service"
+    bool grpc_use_tls = false;
+    std::string h2ping;  // "host:port"
+    bool h2ping_use_tls = true;
+    std::string alias_service;        // an id; empty: only the node counts
+    std::string alias_node;           // empty: this one
+    std::string docker_container_id;  // or its name; `args` is the command
+
     bool operator==(const CheckDefinition&) const = default;
 };
 
@@ -101,11 +126,15 @@ constexpr auto fields_of(const CheckDefinition*) {
     constexpr auto ttl = CheckKind::ttl;
     constexpr auto script = CheckKind::script;
     constexpr auto systemd = CheckKind::systemd;
+    constexpr auto grpc = CheckKind::grpc;
+    constexpr auto h2ping = CheckKind::h2ping;
+    constexpr auto alias = CheckKind::alias;
     return std::tuple{
         Field{&C::id, {"id", "CheckID", "id"}, {.max = name_bytes_max}},
         Field{&C::name, {"name", "Name", "name"}, {.max = name_bytes_max}},
         Field{&C::notes, {"notes", "Notes", "notes"}, {.max = check_bytes_max}},
         Field{&C::service_id, {"", "ServiceID", "serviceId"}, {.max = name_bytes_max}},
+        Field{&C::tag, {"tag", "Tag", "tag"}, {.max = 255}},
         Field{&C::interval, {"interval", "Interval", "interval"}, {.min = 1}},
         Field{&C::timeout, {"timeout", "Timeout", "timeout"}, {.min = 1}},
         Field{&C::deregister_critical_after,
@@ -132,6 +161,25 @@ constexpr auto fields_of(const CheckDefinition*) {
         Field{&C::tcp, {"tcp", "TCP", "tcp"},
               {.max = 300, .text = address_text, .kind = tcp, .missing = "TCP address is missing"}},
         Field{&C::tcp_use_tls, {"tcp_use_tls", "TCPUseTLS", "tcpUseTls"}, {.kind = tcp}},
+        Field{&C::udp, {"udp", "UDP", "udp"},
+              {.max = 300, .text = address_text, .kind = CheckKind::udp,
+               .missing = "UDP address is missing"}},
+        Field{&C::grpc, {"grpc", "GRPC", "grpc"},
+              {.max = 1024, .text = grpc_text, .kind = grpc, .missing = "GRPC address is missing"}},
+        Field{&C::grpc_use_tls, {"grpc_use_tls", "GRPCUseTLS", "grpcUseTls"}, {.kind = grpc}},
+        Field{&C::h2ping, {"h2ping", "H2PING", "h2ping"},
+              {.max = 300, .text = address_text, .kind = h2ping,
+               .missing = "H2PING address is missing"}},
+        Field{&C::h2ping_use_tls, {"h2ping_use_tls", "H2PingUseTLS", "h2pingUseTls"},
+              {.kind = h2ping}},
+        Field{&C::alias_service, {"alias_service", "AliasService", "aliasService"},
+              {.max = name_bytes_max, .kind = alias, .missing = "AliasService is missing"}},
+        Field{&C::alias_node, {"alias_node", "AliasNode", "aliasNode"},
+              {.max = name_bytes_max, .kind = alias, .missing = "AliasNode is missing"}},
+        Field{&C::docker_container_id,
+              {"docker_container_id", "DockerContainerID", "dockerContainerId"},
+              {.max = 255, .text = container_text, .kind = CheckKind::docker,
+               .missing = "DockerContainerID is missing"}},
         Field{&C::ttl, {"ttl", "TTL", "ttl"},
               {.min = 1, .kind = ttl, .missing = "TTL must be > 0 for TTL checks"}},
         Field{&C::systemd, {"systemd", "OSService", "systemd"},
@@ -157,6 +205,9 @@ constexpr auto fields_of(const CheckDefinition*) {
     };
 }
 // clang-format on
+
+// The kind that follows from the first field with a target.
+CheckKind kind_of(const CheckDefinition& check);
 
 struct CheckStatus {
     Health health = Health::critical;

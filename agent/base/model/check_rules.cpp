@@ -61,11 +61,14 @@ std::string find_fault_of_fields(const CheckDefinition& check) {
 
 // Returns an error message if the field with the target of the check is missing.
 std::string find_gap(const CheckDefinition& check) {
+    if (check.kind == CheckKind::alias && !check.alias_node.empty()) return {};
+    if (check.kind == CheckKind::alias && !check.alias_service.empty()) return {};
+    if (check.kind == CheckKind::docker && check.args.empty()) return "ScriptArgs is empty";
     std::string gap;
     each_field<CheckDefinition>([&](const auto& field) {
         const auto& value = check.*field.member;
         if (field.rule.kind == check.kind && value == std::remove_cvref_t<decltype(value)>{})
-            gap += field.rule.missing;
+            gap = field.rule.missing;
     });
     return gap;
 }
@@ -130,6 +133,15 @@ std::string find_fault_of_http(const CheckDefinition& check) {
     return {};
 }
 
+std::string find_fault_of_tag(const CheckDefinition& check) {
+    if (check.tag.empty()) return {};
+    if (has_control(check.tag)) return "Tag has control characters in it";
+    if (check.kind == CheckKind::systemd) return "a check of a unit cannot have a Tag";
+    if (check.deregister_critical_after.count() > 0)
+        return "a check with a Tag is never critical, so it cannot deregister its service";
+    return {};
+}
+
 // The agent adds a check for the unit of a service.
 bool gets_unit_check(const ServiceDefinition& service) {
     return !service.unit.empty() &&
@@ -169,6 +181,8 @@ std::string validate(const ServiceDefinition& service) {
 
 std::string validate(const CheckDefinition& check) {
     if (check.name.empty()) return "Missing check name";
+    if (!check.tag.empty() && check.service_id.empty())
+        return "Invalid check: only a check of a service can have a Tag";
     return validate_check(check);
 }
 
@@ -176,8 +190,13 @@ std::string find_fault(const CheckDefinition& check) {
     if (auto fault = find_fault_of_fields(check); !fault.empty()) return fault;
     if (check.interval.count() > 0 && check.ttl.count() > 0)
         return "Interval and TTL cannot both be specified";
-    if (is_polled(check.kind) && check.interval.count() <= 0)
-        return "Interval must be > 0 for Script, HTTP or TCP checks";
+    if (needs_interval(check.kind) && check.interval.count() <= 0)
+        return check.kind <= CheckKind::script
+                   ? "Interval must be > 0 for Script, HTTP or TCP checks"
+                   : "Interval must be > 0 for " + std::string(format(check.kind)) + " checks";
+    if (check.kind == CheckKind::alias && check.ttl.count() > 0)
+        return "TTL must not be set for Alias checks";
+    if (auto fault = find_fault_of_tag(check); !fault.empty()) return fault;
     if (check.failures_before_critical > 0 &&
         check.failures_before_warning > check.failures_before_critical)
         return "FailuresBeforeWarning can't be higher than FailuresBeforeCritical";
@@ -195,6 +214,7 @@ std::string find_fault(const CheckDefinition& check) {
 }
 
 std::string find_fault_of_external(const CheckDefinition& check) {
+    if (!check.tag.empty()) return "only a check that an agent runs can have a Tag";
     auto fault = find_fault_of_fields(check);
     if (!fault.empty() || check.http.empty()) return fault;
     return find_fault_of_http(check);

@@ -79,6 +79,20 @@ inline constexpr TextRule address_text{
     "an address such as \"127.0.0.1:80\"", [](const std::string& text) {
         return net::parse_target(text) ? std::nullopt : std::optional<std::string>("");
     }};
+inline constexpr TextRule grpc_text{
+    "an address such as \"127.0.0.1:50051\" or \"127.0.0.1:50051/SERVICE\"",
+    [](const std::string& text) {
+        return address_text.find_fault(text.substr(0, text.find('/')));
+    }};
+// It becomes a part of a URL.
+inline constexpr TextRule container_text{
+    "the name or id of a container", [](const std::string& text) {
+        constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                             "0123456789_.-";
+        const bool is_plain = !text.empty() && !text.starts_with('.') &&
+                              text.find_first_not_of(allowed) == std::string::npos;
+        return is_plain ? std::nullopt : std::optional<std::string>("");
+    }};
 inline constexpr TextRule pattern_text{"a regular expression", [](const std::string& text) {
                                            auto read = Pattern::compile(text);
                                            return read.value ? std::nullopt

@@ -144,6 +144,13 @@ public:
         const auto bits = text() && number() ? number() : std::nullopt;
         return bits && *bits <= 3 && ((*bits & 2U) == 0 || !text().value_or("").empty());
     }
+    bool check(const CheckDefinition* /*type*/) {
+        const bool all = Inspector(left_).number() == whole_check_mark;
+        bool good = !all || number();
+        const CheckDefinition types;
+        each_check_member(types, all, [&](const auto& type) { good = good && check(&type); });
+        return good;
+    }
     template <Structure T>
     bool check(const T* /*type*/) {
         bool good = true;

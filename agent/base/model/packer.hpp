@@ -15,6 +15,7 @@
 #include <concepts>
 #include <cstdint>
 #include <cstring>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -26,6 +27,37 @@ concept Number = std::integral<T> || std::is_enum_v<T>;
 // A struct of the model: every member is packed, in order.
 template <class T>
 concept Structure = std::is_aggregate_v<T>;
+
+// The members of a check from `tag` on are younger than the format. They are packed only if one of
+// them is set. Then this number comes first, which cannot be the length of an id.
+inline constexpr std::uint64_t whole_check_mark = std::uint64_t{1} << 27U;
+
+// Calls visit(member) for the older members of a check, or for all.
+template <class Definition>
+void each_check_member(Definition& check, bool all, auto visit) {
+    bool is_older = true;
+    boost::pfr::for_each_field(check, [&](auto& member) {
+        is_older = is_older && static_cast<const void*>(&member) != &check.tag;
+        if (all || is_older) visit(member);
+    });
+}
+
+inline bool has_younger_members(const CheckDefinition& check) {
+    static const CheckDefinition blank;
+    const auto younger = [](const CheckDefinition& of) {
+        return std::tie(of.tag,
+                        of.udp,
+                        of.grpc,
+                        of.grpc_use_tls,
+                        of.h2ping,
+                        of.h2ping_use_tls,
+                        of.alias_service,
+                        of.alias_node,
+                        of.docker_container_id);
+    };
+    static_assert(boost::pfr::tuple_size_v<CheckDefinition> == 38, "add the new member above");
+    return younger(check) != younger(blank);
+}
 
 class Packer {
 public:
@@ -67,6 +99,11 @@ public:
         put(drain.until_ms);
         put_number((drain.now ? 1U : 0U) | (drain.by.empty() ? 0U : 2U));
         if (!drain.by.empty()) put(drain.by);
+    }
+    void put(const CheckDefinition& check) {
+        const bool all = has_younger_members(check);
+        if (all) put_number(whole_check_mark);
+        each_check_member(check, all, [this](const auto& member) { put(member); });
     }
     void put(const Structure auto& value) {
         boost::pfr::for_each_field(value, [this](const auto& field) { put(field); });
@@ -135,6 +172,11 @@ public:
         const auto bits = number();
         drain.now = (bits & 1U) != 0;
         if ((bits & 2U) != 0) get(drain.by);
+    }
+    void get(CheckDefinition& check) {
+        const bool all = Unpacker(at_).number() == whole_check_mark;
+        if (all) number();
+        each_check_member(check, all, [this](auto& member) { get(member); });
     }
     void get(Structure auto& value) {
         boost::pfr::for_each_field(value, [this](auto& field) { get(field); });

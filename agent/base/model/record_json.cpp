@@ -35,7 +35,7 @@ void put_checks(JsonWriter& out, const auto& record) {
         out.open('{');
         put_check_fields(out, check, record.external ? Secrets::kept : Secrets::left_out);
         // The first release skips an instance with a type that it does not know.
-        out.put("type", format(is_polled(check.kind) ? check.kind : CheckKind::ttl));
+        out.put("type", format(check.kind <= CheckKind::script ? check.kind : CheckKind::ttl));
         put_status(out, status, output_share(record.checks.size()));
         out.close('}');
     }
@@ -49,8 +49,7 @@ std::vector<Check> read_checks(const JsonReader& in, std::string_view service_id
         out.push_back(read_check(JsonReader(element, in.error())));
         auto& definition = out.back().definition;
         definition.service_id = service_id;
-        const bool is_of_unit = definition.kind == CheckKind::ttl && !definition.systemd.empty();
-        if (is_of_unit) definition.kind = CheckKind::systemd;
+        if (definition.kind == CheckKind::ttl) definition.kind = kind_of(definition);
     }
     return out;
 }

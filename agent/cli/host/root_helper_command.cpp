@@ -1,6 +1,7 @@
 #include "agent/base/host/root_helper.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/discovery/connections/root_duty.hpp"
+#include "agent/discovery/containers/command_check.hpp"
 #include "agent/discovery/containers/root_duty.hpp"
 #include "agent/discovery/sinks/root_duty.hpp"
 #include "agent/fleet/files/root_install.hpp"
@@ -49,6 +50,8 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
     options.duties[files::root_duty_name] = files::make_root_duty(io, arguments.config);
     options.duties[containers::root_duty_name] =
         containers::make_root_duty(io, arguments.config, console.clock_ms);
+    options.duties[containers::command_duty_name] =
+        containers::make_command_duty(io, arguments.config);
     host::RootHelper helper(io, std::move(acceptor), std::move(options));
     helper.start();
     io.run();

@@ -29,37 +29,100 @@ read_duration(const char* flag, const std::string& text, std::chrono::millisecon
     return {};
 }
 
-// Each --check-… flag adds a check.
-std::string read_checks(const ServiceFlags& flags, ServiceDefinition& service) {
+// Returns a check for each flag with a target that the agent tries at an interval.
+std::vector<CheckDefinition> list_probes(const ServiceFlags& flags, const CheckDefinition& common) {
+    using C = CheckDefinition;
+    const auto& given = flags.targets;
+    std::vector<CheckDefinition> checks;
+    for (const auto target : {&C::http, &C::tcp, &C::udp, &C::grpc, &C::h2ping}) {
+        if ((given.*target).empty()) continue;
+        auto& check = checks.emplace_back(common);
+        check.*target = given.*target;
+        check.tls_skip_verify = given.tls_skip_verify;
+        if (target == &C::http && check.http.find("://") == std::string::npos)
+            check.http.insert(0, flags.uses_tls.value_or(false) ? "https://" : "http://");
+        if (target == &C::tcp) check.tcp_use_tls = flags.uses_tls.value_or(false);
+        if (target == &C::grpc) check.grpc_use_tls = flags.uses_tls.value_or(false);
+        if (target == &C::h2ping) check.h2ping_use_tls = flags.uses_tls.value_or(true);
+    }
+    if (flags.check_command.empty()) return checks;
+    auto& check = checks.emplace_back(common);
+    check.args = {"/bin/sh", "-c", flags.check_command};
+    check.docker_container_id = given.docker_container_id;
+    return checks;
+}
+
+// Each --check-… flag with a target adds a check.
+std::string read_checks(const ServiceFlags& flags, std::vector<CheckDefinition>& checks) {
     CheckDefinition common;
-    const bool has_probe = !flags.check_http.empty() || !flags.check_tcp.empty();
-    if (!has_probe && !(flags.interval.empty() && flags.timeout.empty()))
-        return "--interval and --timeout need --check-http or --check-tcp";
     const auto interval = flags.interval.empty() ? "10s" : flags.interval;
-    if (auto wrong = read_duration("--interval", interval, common.interval); !wrong.empty()) {
-        return wrong;
+    auto wrong = read_duration("--interval", interval, common.interval);
+    if (wrong.empty() && !flags.timeout.empty())
+        wrong = read_duration("--timeout", flags.timeout, common.timeout);
+    checks = list_probes(flags, common);
+    if (checks.empty() && !(flags.interval.empty() && flags.timeout.empty()))
+        return "--interval and --timeout need --check-http or another check that the agent runs";
+    const auto of_command = checks.size() - 1;
+    if (const auto& alias = flags.check_alias; !alias.empty()) {
+        const auto at = alias.rfind('@');
+        auto& check = checks.emplace_back();
+        check.alias_service = alias.substr(0, at);
+        if (at != std::string::npos) check.alias_node = alias.substr(at + 1);
     }
-    if (!flags.timeout.empty()) {
-        auto wrong = read_duration("--timeout", flags.timeout, common.timeout);
-        if (!wrong.empty()) return wrong;
-    }
-    if (!flags.check_http.empty()) {
-        auto& check = service.checks.emplace_back(common);
-        check.kind = CheckKind::http;
-        check.http = flags.check_http;
-        if (check.http.find("://") == std::string::npos) check.http.insert(0, "http://");
-    }
-    if (!flags.check_tcp.empty()) {
-        auto& check = service.checks.emplace_back(common);
-        check.kind = CheckKind::tcp;
-        check.tcp = flags.check_tcp;
-    }
-    if (!flags.check_ttl.empty()) {
-        auto& check = service.checks.emplace_back();
-        check.kind = CheckKind::ttl;
-        return read_duration("--check-ttl", flags.check_ttl, check.ttl);
-    }
+    if (wrong.empty() && !flags.check_ttl.empty())
+        wrong = read_duration("--check-ttl", flags.check_ttl, checks.emplace_back().ttl);
+    for (auto& check : checks) check.kind = kind_of(check);
+    if (!wrong.empty() || flags.targets.tag.empty()) return wrong;
+    if (flags.check_command.empty() && checks.size() != 1)
+        return "--check-tag needs --check-command, or exactly one other check";
+    checks.at(flags.check_command.empty() ? 0 : of_command).tag = flags.targets.tag;
     return {};
+}
+
+void add_check_flags(CLI::App& command, ServiceFlags& flags) {
+    const auto add = [&](const char* flag, const char* type, std::string& to, const char* help) {
+        return command.add_option(flag, to, help)->type_name(type);
+    };
+    auto& to = flags.targets;
+    add("--check-http", "URL", to.http, "Check that this URL answers 2xx: localhost:9000/health");
+    add("--check-tcp", "HOST:PORT", to.tcp, "Check that this address accepts connections");
+    add("--check-udp", "HOST:PORT", to.udp, "Check that this address does not refuse a datagram");
+    add("--check-grpc",
+        "HOST:PORT[/NAME]",
+        to.grpc,
+        "Check that gRPC's health service says SERVING");
+    add("--check-h2ping", "HOST:PORT", to.h2ping, "Check that this address answers an HTTP/2 ping");
+    add("--check-alias",
+        "ID[@NODE]",
+        flags.check_alias,
+        "Check that this other instance is healthy");
+    auto* line = add("--check-command",
+                     "LINE",
+                     flags.check_command,
+                     "Check that this line for /bin/sh exits with 0");
+    add("--check-container",
+        "NAME",
+        to.docker_container_id,
+        "Run --check-command in this container")
+        ->needs(line);
+    add("--check-ttl",
+        "DURATION",
+        flags.check_ttl,
+        "Check that the service reports its status at least this often");
+    add("--check-tag",
+        "TAG",
+        to.tag,
+        "Let --check-command, or the only check, decide about this tag and not about health");
+    command.add_flag("--check-tls,!--no-check-tls",
+                     flags.uses_tls,
+                     "Whether checks use TLS (default: only --check-h2ping does)");
+    command.add_flag(
+        "--check-tls-skip-verify", to.tls_skip_verify, "Let checks accept any certificate");
+    add("--interval", "DURATION", flags.interval, "Time between checks (default 10s)");
+    add("--timeout",
+        "DURATION",
+        flags.timeout,
+        "Time limit of a check (default 10s; a command 30s)");
 }
 
 }  // namespace
@@ -67,7 +130,7 @@ std::string read_checks(const ServiceFlags& flags, ServiceDefinition& service) {
 std::variant<ServiceDefinition, ApiFailure> read_service(const ServiceFlags& flags) {
     auto service = flags.definition;
     auto wrong = read_meta(flags.meta, service);
-    if (wrong.empty()) wrong = read_checks(flags, service);
+    if (wrong.empty()) wrong = read_checks(flags, service.checks);
     if (!wrong.empty()) return ApiFailure{exit_usage, std::move(wrong)};
     return service;
 }
@@ -99,23 +162,10 @@ CLI::Option* add_service_flags(CLI::App& command, ServiceFlags& flags) {
         ->type_name("KEY=VALUE")
         ->expected(1)
         ->take_all();
-    command
-        .add_option("--check-http",
-                    flags.check_http,
-                    "Check that this URL answers 2xx: localhost:9000/health")
-        ->type_name("URL");
-    command
-        .add_option("--check-tcp", flags.check_tcp, "Check that this address accepts connections")
-        ->type_name("HOST:PORT");
-    command
-        .add_option("--check-ttl",
-                    flags.check_ttl,
-                    "Check that the service reports its status at least this often")
-        ->type_name("DURATION");
-    command.add_option("--interval", flags.interval, "Time between checks (default 10s)")
-        ->type_name("DURATION");
-    command.add_option("--timeout", flags.timeout, "Time limit of a check (default 10s)")
-        ->type_name("DURATION");
+    command.add_flag("--enable-tag-override",
+                     service.enable_tag_override,
+                     "Let catalog/register change its tags");
+    add_check_flags(command, flags);
     return name;
 }
 

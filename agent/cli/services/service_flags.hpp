@@ -8,6 +8,7 @@
 #include "agent/base/model/service.hpp"
 #include "agent/cli/api_client.hpp"
 
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -22,9 +23,11 @@ namespace agent::cli {
 struct ServiceFlags {
     ServiceDefinition definition;  // all but its metadata and checks
     std::vector<std::string> meta;
-    std::string check_http;
-    std::string check_tcp;
+    CheckDefinition targets;  // those of all --check-… flags that have a field, and the tag
+    std::string check_alias;
+    std::string check_command;
     std::string check_ttl;
+    std::optional<bool> uses_tls;
     std::string interval;
     std::string timeout;
 };

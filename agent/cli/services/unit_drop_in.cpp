@@ -45,11 +45,15 @@ std::string write_service(const std::string& others) {
 // Returns an error if a unit file cannot hold the service.
 std::string find_unwritable(const ServiceDefinition& service, const std::string& section) {
     const auto is_written = [](const CheckDefinition& check) {
-        return is_polled(check.kind) && check.interval == std::chrono::seconds(10) &&
-               check.timeout.count() == 0;
+        return (check.kind == CheckKind::http || check.kind == CheckKind::tcp) &&
+               check.interval == std::chrono::seconds(10) && check.timeout.count() == 0 &&
+               check.tag.empty() && !check.tcp_use_tls && !check.tls_skip_verify;
     };
     if (!std::all_of(service.checks.begin(), service.checks.end(), is_written))
-        return "--unit does not work with --check-ttl, --interval and --timeout: leave them out";
+        return "--unit takes only --check-http and --check-tcp, without --interval, --timeout or "
+               "other "
+               "--check flags: declare such a check in services.d";
+    if (service.enable_tag_override) return "--unit does not work with --enable-tag-override";
     const auto read = config::read_unit_files(service.unit, {{"[X-Roster]", section}});
     if (!read.service) return read.fault;
     return {};

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/packed.hpp"
+#include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/checks/check_schedule.hpp"
 #include "agent/discovery/checks/check_state.hpp"
 #include "agent/discovery/checks/pace.hpp"
@@ -25,7 +26,7 @@ namespace agent::checks {
 template <std::size_t number = 0>
 std::unique_ptr<Probe> find_probe(const ProbeNeeds& needs) {
     constexpr auto kind = static_cast<CheckKind>(number);
-    if constexpr (is_polled(kind)) {
+    if constexpr (is_polled(kind) && kind != CheckKind::alias && kind != CheckKind::docker) {
         // NOLINTNEXTLINE(readability-redundant-declaration): only if the definition is in this unit
         std::unique_ptr<Probe> make_probe(ProbeOf<kind>, const ProbeNeeds&);
         if (needs.check.kind == kind) return make_probe(ProbeOf<kind>(), needs);
@@ -71,6 +72,7 @@ struct Slot {
         : id(given.id),
           service_id(given.service_id),
           kind(given.kind),
+          is_for_tag(!given.tag.empty()),
           period(is_polled(kind) ? given.interval : given.ttl),
           definition(given),
           state(std::move(begun)),
@@ -79,6 +81,7 @@ struct Slot {
     std::string id;
     std::string service_id;
     CheckKind kind;
+    bool is_for_tag;
     milliseconds period;  // its interval, or its time to live
     Packed<CheckDefinition> definition;
     CheckState state;
@@ -119,7 +122,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             coord::logger("agent.checks")
                 .error("check cannot run check={} why=\"{}\"", definition.id, why);
         const auto slot = std::make_shared<Slot>(
-            io, definition, CheckState(definition, check.status, Clock::now()));
+            io, definition, CheckState(definition, found_status(check), Clock::now()));
         slots.emplace(slot->id, slot);
         counters.checks.set(slots.size());
         begin(slot);
@@ -180,7 +183,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     [[nodiscard]] bool has_passed(const std::string& id, Clock::time_point since) const {
         const auto found = slots.find(id);
         if (found == slots.end() || !is_polled(found->second->kind)) return true;
-        return found->second->passed >= since;
+        return found->second->is_for_tag || found->second->passed >= since;
     }
 
     bool confirm(const std::string& id, Clock::time_point since) {
@@ -229,6 +232,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             if (!may_run) result.status.output = "Not run: " + fault;
             if (!may_run) co_return result;
             slot.probe = find_probe({io, pace, definition, options.sandbox});
+            if (!slot.probe) slot.probe = options.make_other_probe(definition);
         }
         result = co_await slot.probe->run();
         if (options.quarantine != nullptr) options.quarantine->clear(definition.id);
@@ -241,7 +245,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
                    " times while it ran this check; it is in quarantine on its host";
         }
         const bool is_local = is_from_file(check.source);
-        if (check.kind == CheckKind::script &&
+        if (runs_command(check.kind) &&
             !(is_local ? options.run_scripts_of_config : options.run_scripts_of_api)) {
             return std::string("Not run: script checks are switched off on this agent (checks.") +
                    (is_local ? "enable_local_script_checks)" : "enable_script_checks)");
@@ -400,6 +404,7 @@ coord::Task<CheckStatus> CheckRunner::try_once(std::string check_id) {
     const auto found = state->slots.find(check_id);
     if (found == state->slots.end()) co_return CheckStatus{Health::passing, {}};
     Slot extra(state->io, found->second->definition.unpack(), found->second->state);
+    if (extra.is_for_tag) co_return CheckStatus{Health::passing, {}};
     if (!is_polled(extra.kind)) co_return extra.state.status();
     auto result = co_await State::look_safely(state, extra);
     co_return std::move(result.status);

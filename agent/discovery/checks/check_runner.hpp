@@ -28,6 +28,8 @@
 
 namespace agent::checks {
 
+class Probe;
+
 struct CheckRunnerOptions {
     bool run_scripts_of_api = true;     // checks.enable_script_checks
     bool run_scripts_of_config = true;  // checks.enable_local_script_checks
@@ -37,6 +39,8 @@ struct CheckRunnerOptions {
     std::uint64_t seed = 0;             // of the jitter; 0: random
     // Returns how long a new TTL check has until it expires. Empty: its whole TTL.
     std::function<std::chrono::milliseconds(const std::string& check_id)> ttl_left = {};
+    // For alias and docker checks, which need other parts of the agent.
+    std::function<std::unique_ptr<Probe>(const CheckDefinition&)> make_other_probe = {};
     // A shorter interval is raised to this. A shorter time to deregister becomes a minute.
     std::chrono::milliseconds interval_min = check_time_min;
     std::chrono::milliseconds deregister_after_min = check_time_min;
@@ -74,7 +78,7 @@ public:
     // The same. If not, the check runs now, but once a second at most.
     bool confirm(const std::string& check_id, std::chrono::steady_clock::time_point since);
     // Runs the check once more, outside its schedule; the result does not count. A check that is
-    // not polled returns its last status, and an unknown one passes.
+    // not polled returns its last status, and an unknown one or one with a tag passes.
     coord::Task<CheckStatus> try_once(std::string check_id);
     void stop();
     // Callable from any thread.

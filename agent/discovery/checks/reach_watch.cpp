@@ -385,6 +385,7 @@ coord::Task<std::string> ReachWatch::find_old_result(std::string id, Time since)
         const auto found = registrar_.checks().find(check_id);
         if (found == registrar_.checks().end()) continue;
         const auto& check = found->second.definition;
+        if (!check.tag.empty()) continue;
         const bool is_out = found->second.status.health == Health::critical;
         bool is_old = false;
         if (check.kind == CheckKind::ttl) {

@@ -1,7 +1,6 @@
 // Tested by: tests/system/containers_test.py
 #include "agent/discovery/containers/container_services.hpp"
 
-#include "agent/base/host/root_helper.hpp"
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/unit_transition.hpp"
@@ -31,7 +30,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <unistd.h>
 #include <utility>
 
 namespace agent::containers {
@@ -96,12 +94,6 @@ void ContainerServices::start() {
     carry_out();
 }
 
-// A service of a user's own systemd has no helper, but may have an engine of that user.
-bool ContainerServices::uses_helper() const {
-    return options_.is_systemd_service && (::access(host::root_helper_socket, W_OK) == 0 ||
-                                           ::access(options_.config.socket.c_str(), W_OK) != 0);
-}
-
 coord::Task<void> ContainerServices::follow() {
     const auto& socket = options_.config.socket;
     const auto own = std::make_shared<EngineWatch>(io_, socket, options_.clock_ms);
@@ -109,7 +101,9 @@ coord::Task<void> ContainerServices::follow() {
     std::int64_t token = 0;
     for (;;) {
         const auto asked = std::chrono::steady_clock::now();
-        auto request = uses_helper() ? ask_for_news(io_, socket, token) : own->read_news(token);
+        auto request = uses_helper(options_.is_systemd_service, socket)
+                           ? ask_for_news(io_, socket, token)
+                           : own->read_news(token);
         const auto news = co_await std::move(request);
         if (is_stopped_) co_return;
         // The first failure after news may be a restart of the root helper.

@@ -44,7 +44,6 @@ public:
     [[nodiscard]] Problems problems() const;
 
 private:
-    [[nodiscard]] bool uses_helper() const;
     coord::Task<void> follow();
     coord::Task<void> probe(PortProbe probe);
     void carry_out();

@@ -315,10 +315,10 @@ private:
             check.kind = CheckKind::http;
             check.http = scheme + "://" + target_of(service) + get(scheme);
             if (!get(scheme + "_method").empty()) check.method = get(scheme + "_method");
-            check.tls_skip_verify = fold_case(get("tls_skip_verify")) == "true";
-        } else if (!get("cmd").empty() || !get("grpc").empty()) {
-            return fail("SERVICE_CHECK_CMD and SERVICE_CHECK_GRPC are not supported: give the "
-                        "container a health check");
+        } else if (!get("cmd").empty()) {
+            check.kind = CheckKind::docker;
+            check.docker_container_id = container_.name;
+            check.args = {"/bin/sh", "-c", get("cmd")};
         } else if (!get("script").empty()) {
             check.kind = CheckKind::script;
             const auto script = with_value(get("script"), "$SERVICE_IP", host_of(service));
@@ -329,10 +329,15 @@ private:
         } else if (!get("tcp").empty()) {
             check.kind = CheckKind::tcp;
             check.tcp = target_of(service);
+        } else if (!get("grpc").empty()) {
+            check.kind = CheckKind::grpc;
+            check.grpc = target_of(service);
+            check.grpc_use_tls = fold_case(get("grpc_use_tls")) == "true";
         } else {
             return;
         }
         if (is_polled(check.kind)) check.interval = duration("interval", label_check_interval);
+        check.tls_skip_verify = fold_case(get("tls_skip_verify")) == "true";
         check.timeout = duration("timeout", {});
         const auto initial = get("initial_status");
         check.initial_status = parse_health(initial);

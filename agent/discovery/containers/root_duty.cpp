@@ -22,6 +22,7 @@
 #include <memory>
 #include <sstream>
 #include <string>
+#include <unistd.h>
 #include <utility>
 
 namespace agent::containers {
@@ -72,6 +73,12 @@ host::RootDuty make_root_duty(boost::asio::io_context& io,
                               std::function<std::int64_t()> clock_ms) {
     return [duty = std::make_shared<EngineDuty>(io, config, std::move(clock_ms))](
                std::string request) { return duty->answer(std::move(request)); };
+}
+
+// A service of a user's own systemd has no helper, but may have an engine of that user.
+bool uses_helper(bool is_systemd_service, const std::string& socket) {
+    return is_systemd_service &&
+           (::access(host::root_helper_socket, W_OK) == 0 || ::access(socket.c_str(), W_OK) != 0);
 }
 
 coord::Task<ContainerNews>

@@ -26,6 +26,9 @@ host::RootDuty make_root_duty(boost::asio::io_context& io,
                               const std::filesystem::path& config,
                               std::function<std::int64_t()> clock_ms);
 
+// Whether the agent reaches the engine through the root helper.
+bool uses_helper(bool is_systemd_service, const std::string& socket);
+
 // See EngineWatch::read_news(). `socket`: the one in the agent's configuration.
 coord::Task<ContainerNews>
 ask_for_news(boost::asio::io_context& io, std::string socket, std::int64_t token);

@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/external_entries.hpp"
 
+#include "agent/discovery/registry/tag_override.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/container.hpp"
 #include "coord/recipe/update_znode.hpp"
@@ -30,7 +31,7 @@ Verdict to_verdict(const Error& error, bool is_of_agent = false) {
     return Rejection{Rejection::Kind::invalid,
                      "This belongs to a running agent, so the catalog cannot change it. On its "
                      "host, use 'roster register' and 'roster deregister', or the routes below "
-                     "/v1/agent/"};
+                     "/v1/agent/. Only its tags can change here, if it has EnableTagOverride"};
 }
 
 template <class Record>
@@ -135,7 +136,9 @@ coord::Task<Verdict> put_node(coord::Client& client, NodeRecord node, std::vecto
 
 coord::Task<Verdict>
 put_instance(coord::Client& client, InstanceRecord instance, std::vector<Check> checks) {
+    bool allows_tags = false;
     const Change<InstanceRecord> change = [&](const InstanceRecord* before) {
+        allows_tags = before != nullptr && !before->external && before->service.enable_tag_override;
         auto after = instance;
         after.external = true;
         if (before != nullptr) {
@@ -147,7 +150,9 @@ put_instance(coord::Client& client, InstanceRecord instance, std::vector<Check> 
         return std::optional(after);
     };
     const auto path = instance_path(instance.service.name, instance.service.id, instance.node);
-    co_return co_await update(client, path, change);
+    auto refused = co_await update(client, path, change);
+    if (!refused || refused->kind != Rejection::Kind::invalid || !allows_tags) co_return refused;
+    co_return co_await ask_for_tags(client, std::move(instance));
 }
 
 // Changes the checks of an existing entry.

@@ -24,7 +24,8 @@ coord::CreateMode parent_mode(std::string_view path);
 
 // Adds checks with a service id to that instance, and the others to the node. The instance is
 // `instance`, or exists already. An existing entry keeps its other checks. A node without an
-// address is not updated (SkipNodeUpdate).
+// address is not updated (SkipNodeUpdate). Of an agent's instance with EnableTagOverride, only the
+// tags change.
 coord::Task<Verdict> put_external(coord::Client& client,
                                   std::optional<NodeRecord> node,
                                   std::optional<InstanceRecord> instance,

@@ -58,6 +58,7 @@ std::string encode(const LocalService& service, const std::optional<Drain>& drai
     if (seen.closed_ms != 0 && !seen.has_just_closed) out.put("portClosedMs", seen.closed_ms);
     if (seen.renewed_ms != 0) out.put("renewedMs", seen.renewed_ms);
     if (seen.has_expired) out.put("expired", true);
+    if (service.overridden_tags) out.put("overriddenTags", *service.overridden_tags);
     put_maintenance(out, drain);
     return out.finish();
 }
@@ -84,6 +85,7 @@ Parsed<SavedService> decode_service(std::string_view json) {
                          .closed_ms = in.number("portClosedMs"),
                          .renewed_ms = in.number("renewedMs"),
                          .has_expired = in.flag("expired", false)};
+    service.overridden_tags = in.get<decltype(service.overridden_tags)>("overriddenTags");
     mend_addresses(service.definition);
     // Earlier releases accepted any address.
     const bool is_address_valid = find_address_fault(service.definition).empty();

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace agent::registry {
 
@@ -42,6 +43,7 @@ struct LocalService {
     std::int64_t registered_ms = 0;
     Owner owner = {};  // who registered it last
     SeenPort seen_port = {};
+    std::optional<std::vector<std::string>> overridden_tags = {};  // by catalog/register
 
     // Always false for services that files or units declare: their authors own them.
     [[nodiscard]] bool belongs_to(const Owner& caller) const;

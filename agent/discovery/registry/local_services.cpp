@@ -133,6 +133,8 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     const bool is_renamed = !is_new && local.definition.name != service.name;
     if (is_renamed) leave(path_of(local));
     if (is_new) count(local.owner, 1, 0);
+    if (!service.enable_tag_override || service.tags != local.definition.tags)
+        local.overridden_tags.reset();
     local.definition = std::move(service);
     const bool was_of_container = std::exchange(local.source, source) == Source::container;
     services_.put(id, local);
@@ -190,6 +192,16 @@ void Registrations::set_owner(const std::string& id, Owner owner) {
     count(service.owner, 1, checks);
     services_.put(id, service);
     changes_.keys.insert(to_key(service_key, id));
+}
+
+Verdict Registrations::override_tags(const std::string& id, std::vector<std::string> tags) {
+    auto service = services_.get(id);
+    if (!service || !service->definition.enable_tag_override) return unknown_service(id);
+    service->overridden_tags = std::move(tags);
+    services_.put(id, *service);
+    changes_.keys.insert(to_key(service_key, id));
+    touch_owner(id);
+    return {};
 }
 
 Verdict Registrations::remove_service(const std::string& id) {

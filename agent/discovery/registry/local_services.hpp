@@ -80,6 +80,8 @@ public:
     // Rejects users who would own more services or checks than are still free. Root is exempt.
     [[nodiscard]] Verdict refuse_user(const ServiceDefinition& service, const Owner& owner) const;
     void set_owner(const std::string& id, Owner owner);
+    // Replaces the tags of a service that allows it, until it is registered with other tags.
+    Verdict override_tags(const std::string& id, std::vector<std::string> tags);
     Verdict remove_service(const std::string& id);
     Verdict put_check(CheckDefinition check, Source source, std::int64_t now_ms);
     Verdict remove_check(const std::string& id);
@@ -152,6 +154,8 @@ public:
     [[nodiscard]] const NodeRecord& node() const { return node_; }
     [[nodiscard]] const Drained& drained() const { return drained_; }
     [[nodiscard]] Health service_health(const std::string& id) const;
+    // Returns the service with the tags that it has now, after an override and its checks.
+    [[nodiscard]] LocalService with_current_tags(LocalService service) const;
     [[nodiscard]] std::string path_of(const LocalService& service) const;
     [[nodiscard]] std::string own_path() const { return node_path(node_.name); }
 

@@ -2,6 +2,7 @@
 // The checks of Registrations: their definitions, their status and their time to live.
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/field_json.hpp"
+#include "agent/base/model/tag_check.hpp"
 #include "agent/base/model/unit_transition.hpp"
 #include "agent/discovery/registry/local_services.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
@@ -52,8 +53,10 @@ void Registrations::store_check(CheckDefinition check, std::int64_t now_ms) {
     if (moves) detach(known->definition);
     if (!known || moves) attach(check);
     restart_ttl(check, now_ms);
-    CheckStatus status{check.initial_status.value_or(Health::critical), {}};
-    if (known) status = std::move(known->status);
+    auto status = shown_status(check, {check.initial_status.value_or(Health::critical), {}});
+    if (known && known->definition.tag == check.tag) status = known->status;
+    output_bytes_ += status.output.size() - (known ? known->status.output.size() : 0);
+    if (known && known->status != status) forget_published(id);
     const Check stored{std::move(check), std::move(status)};
     checks_.put(id, stored);
     changes_.checks.insert(id);
@@ -145,9 +148,10 @@ Registrations::StatusChange Registrations::set_status(const std::string& id, Che
     auto found = checks_.get(id);
     if (!found) return StatusChange::none;
     auto& check = *found;
+    const bool flipped = found_health(check) != status.health;
+    status = shown_status(check.definition, std::move(status));
     shorten(status.output, check.status.output.size());
     if (check.status == status) return StatusChange::none;
-    const bool flipped = check.status.health != status.health;
     // Other hosts take a transition for planned work, so they must learn how it has ended.
     const bool is_first =
         check.status.output.empty() || (is_unit_in_transition(check.definition, check.status) &&

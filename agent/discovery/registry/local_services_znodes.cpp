@@ -1,5 +1,6 @@
 // Tested by: tests/system/main_job_test.py
 // The znodes of Registrations, and what the agent adds to them: drains, problems, its own checks.
+#include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/registry/local_services.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
 
@@ -161,6 +162,15 @@ std::optional<LocalService> Registrations::find_service_at(std::string_view path
     return service;
 }
 
+LocalService Registrations::with_current_tags(LocalService service) const {
+    auto& tags = service.definition.tags;
+    if (service.overridden_tags) tags = *service.overridden_tags;
+    std::vector<Check> checks;
+    for (const auto& id : checks_of(service.definition.id)) checks.push_back(checks_.at(id));
+    apply_tag_checks(checks, tags);
+    return service;
+}
+
 InstanceRecord Registrations::instance(LocalService service) const {
     InstanceRecord record;
     record.service = std::move(service.definition);
@@ -170,6 +180,8 @@ InstanceRecord Registrations::instance(LocalService service) const {
     record.registered_ms = service.registered_ms;
     record.drain = drained_.find(record.service.id);
     for (const auto& id : checks_of(record.service.id)) record.checks.push_back(checks_.at(id));
+    if (service.overridden_tags) record.service.tags = std::move(*service.overridden_tags);
+    apply_tag_checks(record.checks, record.service.tags);
     if (auto reason = find_reason(awaiting_files_, record.service); !reason.empty())
         record.checks.push_back(
             failed_check("_service_files:", "Files", record.service.id, std::move(reason)));

@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/registrar.hpp"
 
+#include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/registrar_state.hpp"
 #include "coord/base/log.hpp"
@@ -194,7 +195,7 @@ coord::Task<Verdict> Registrar::report_ttl(std::string id, CheckStatus status) {
     }
     auto path = state->path_of_check(id);
     status.output.resize(std::min(status.output.size(), found->second.definition.output_bytes_max));
-    const bool flips = found->second.status.health != status.health;
+    const bool flips = found_health(found->second) != status.health;
     state->registrations.restart_ttl(id, state->options.clock_ms());
     set_check_status(id, std::move(status));
     state->apply();
@@ -259,6 +260,14 @@ coord::Task<Verdict> Registrar::set_external(std::string path,
         instance->registered_ms = state_->options.clock_ms();
     }
     return replace_external(state_->client, std::move(path), std::move(instance));
+}
+
+coord::Task<Verdict> Registrar::override_tags(std::string id, std::vector<std::string> tags) {
+    const auto state = state_;
+    assert(state->owner.here());
+    auto refused = state->registrations.override_tags(id, std::move(tags));
+    co_return co_await state->commit(
+        std::move(refused), state->path_of_service(id), "the tags of service \"" + id + "\"");
 }
 
 void Registrar::set_check_status(const std::string& check_id, CheckStatus status) {
@@ -356,6 +365,10 @@ bool Registrar::has_drains(const std::string& node) const { return state_->drain
 
 Health Registrar::service_health(const std::string& id) const {
     return state_->registrations.service_health(id);
+}
+
+LocalService Registrar::with_current_tags(LocalService service) const {
+    return state_->registrations.with_current_tags(std::move(service));
 }
 
 bool Registrar::settled() const { return state_->reconciler.settled(); }

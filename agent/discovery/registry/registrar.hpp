@@ -106,8 +106,6 @@ public:
                                       std::vector<CheckDefinition> node_checks,
                                       Undeclared undeclared = Undeclared::removed);
     // catalog/register and catalog/deregister: entries without an agent, see external_entries.hpp.
-    // For entries of an agent the call succeeds but changes nothing: Consul's agents would restore
-    // them, too.
     coord::Task<Verdict> register_external(std::optional<NodeRecord> node,
                                            std::optional<InstanceRecord> instance,
                                            std::vector<Check> checks);
@@ -115,6 +113,9 @@ public:
     deregister_external(std::string node, std::string service_id, std::string check_id);
     // For a source that owns such instances: see replace_external().
     coord::Task<Verdict> set_external(std::string path, std::optional<InstanceRecord> instance);
+
+    // See tag_override.hpp.
+    coord::Task<Verdict> override_tags(std::string id, std::vector<std::string> tags);
 
     // Sets a status that has passed the thresholds. Publishes it at once if the health changed.
     void set_check_status(const std::string& check_id, CheckStatus status);
@@ -157,6 +158,7 @@ public:
     [[nodiscard]] bool has_drains(const std::string& node) const;
     // The worst of the service's checks and the node's; critical while drained.
     [[nodiscard]] Health service_health(const std::string& id) const;
+    [[nodiscard]] LocalService with_current_tags(LocalService service) const;  // see Registrations
     // Whether everything registered here is in the ensemble.
     [[nodiscard]] bool settled() const;
     // Callable from any thread.

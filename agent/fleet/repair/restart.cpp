@@ -38,17 +38,6 @@ bool is_trusted(const fs::path& file, std::string& doubt) {
     return false;
 }
 
-bool do_services_allow(const fs::path& directory, const std::string& unit, std::string& doubt) {
-    std::error_code missing;
-    for (const auto& entry : fs::directory_iterator(directory, missing)) {
-        if (!config::is_services_file(entry.path()) || !is_trusted(entry.path(), doubt)) continue;
-        const auto read = config::load_services_file(entry.path());
-        const auto* declared = std::get_if<config::ServicesFile>(&read);
-        if (declared != nullptr && config::allows_restart(*declared, unit)) return true;
-    }
-    return false;
-}
-
 // A later file can take back what an earlier one allows, so all must be read.
 bool does_unit_allow(const std::vector<std::string>& paths,
                      const std::string& unit,
@@ -130,10 +119,9 @@ coord::Fallible check_restart(const fs::path& config,
     if (settings.repair.observe)
         return coord::failure(config.string() + " has repair.observe = true");
     std::string doubt;
-    if (config::allows_restart({settings.services, settings.node_checks, settings.repairs}, unit) ||
-        does_unit_allow(unit_files, unit, doubt) ||
-        do_services_allow(settings.services_dir, unit, doubt))
-        return {};
+    if (does_unit_allow(unit_files, unit, doubt)) return {};
+    for (const auto& file : host::read_trusted_services(settings, doubt))
+        if (config::allows_restart(file, unit)) return {};
     return coord::failure("no file of root's allows a restart of " + unit +
                           (doubt.empty() ? "" : "; " + doubt));
 }

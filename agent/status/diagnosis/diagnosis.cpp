@@ -84,9 +84,14 @@ Cause diagnose_fault(const IllCase& ill) {
 
 // Returns 0 unless the check connects to a TCP port.
 std::uint16_t port_of_check(const CheckDefinition& check) {
-    if (check.kind == CheckKind::tcp)
-        return net::parse_host_port(check.tcp).value_or(net::HostPort{}).port;
-    const auto url = check.kind == CheckKind::http ? net::parse_url(check.http) : std::nullopt;
+    const auto& address = check.kind == CheckKind::grpc     ? check.grpc
+                          : check.kind == CheckKind::h2ping ? check.h2ping
+                                                            : check.tcp;
+    if (check.kind != CheckKind::http)
+        return net::parse_host_port(address.substr(0, address.find('/')))
+            .value_or(net::HostPort{})
+            .port;
+    const auto url = net::parse_url(check.http);
     if (!url || url->scheme == net::Url::Scheme::unix_socket) return 0;
     return url->port;
 }

@@ -1,0 +1,55 @@
+// Tested by: tests/system/changing_tags_test.py
+#include "agent/base/model/tag_check.hpp"
+
+#include "agent/base/model/check.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent {
+namespace {
+
+constexpr std::string_view tag_is_given = "Has the tag";
+constexpr std::string_view tag_is_withheld = "Lacks the tag";
+
+}  // namespace
+
+CheckStatus shown_status(const CheckDefinition& check, CheckStatus result) {
+    if (check.tag.empty()) return result;
+    const bool has_not_run = result == CheckStatus();
+    if (has_not_run) return {Health::passing, {}};
+    const auto verdict = result.health == Health::passing ? tag_is_given : tag_is_withheld;
+    const auto* const colon = result.output.empty() ? "" : ": ";
+    return {Health::passing, fmt::format("{} {}{}{}", verdict, check.tag, colon, result.output)};
+}
+
+CheckStatus found_status(const Check& check) {
+    CheckStatus found{found_health(check), check.status.output};
+    if (check.definition.tag.empty()) return found;
+    const auto verdict = shown_status(check.definition, {found.health, " "}).output;
+    found.output.erase(0, verdict.size() - 1);
+    return found;
+}
+
+Health found_health(const Check& check) {
+    if (check.definition.tag.empty()) return check.status.health;
+    return check.status.output.starts_with(tag_is_given) ? Health::passing : Health::critical;
+}
+
+void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags) {
+    for (const auto& check : checks) {
+        const auto& tag = check.definition.tag;
+        if (tag.empty()) continue;
+        std::erase(tags, tag);
+        const auto agrees = [&](const Check& other) {
+            return other.definition.tag != tag || found_health(other) == Health::passing;
+        };
+        if (std::ranges::all_of(checks, agrees)) tags.push_back(tag);
+    }
+}
+
+}  // namespace agent

@@ -1,0 +1,27 @@
+#pragma once
+// A check with a tag decides whether its instance has that tag, not whether it is healthy.
+//
+// Fed by:  Registrations, with each result.
+// Read by: Registrations, CheckRunner.
+// Thread:  any; pure functions.
+// Holds:   such a check is always shown as passing, because Consul's clients and earlier releases
+//          judge an instance by the worst of its checks. The first words of its output keep what it
+//          has found. Only a result that passes gives the tag: `grep` fails with a warning.
+
+#include "agent/base/model/check.hpp"
+
+#include <string>
+#include <vector>
+
+namespace agent {
+
+// Returns the status to keep and show for this result.
+CheckStatus shown_status(const CheckDefinition& check, CheckStatus result);
+// The reverse: the last result, and its health alone.
+CheckStatus found_status(const Check& check);
+Health found_health(const Check& check);
+
+// Removes the tags that these checks decide about, and adds those whose checks all pass.
+void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags);
+
+}  // namespace agent

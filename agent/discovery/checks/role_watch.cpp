@@ -1,0 +1,86 @@
+// Tested by: tests/system/changing_tags_test.py
+#include "agent/discovery/checks/role_watch.hpp"
+
+#include "agent/base/model/check.hpp"
+#include "agent/base/model/problem.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/model/shell_word.hpp"
+#include "agent/discovery/catalog/views.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace agent::checks {
+namespace {
+
+bool is_for_one(std::string_view tag) {
+    const auto word = fold_case(tag);
+    return word == "primary" || word == "master" || word == "leader";
+}
+
+// Returns what is wrong; empty if nothing is, or another host reports it.
+std::string find_role_fault(const catalog::ServiceView& service,
+                            const std::string& tag,
+                            std::string_view here) {
+    constexpr std::size_t named_max = 4;
+    std::vector<std::string> holders;
+    bool is_reporter = false;
+    bool is_undecided = false;
+    for (const auto& instance : service.instances) {
+        if (instance.hold != catalog::Hold::none) continue;
+        const auto& record = instance.record;
+        if (std::ranges::count(record.tags(), tag) > 0)
+            holders.push_back(fmt::format("{} on {}", record.id(), record.node()));
+        for (const auto& [check, status] : record.checks()) {
+            if (check.tag != tag) continue;
+            if (!std::exchange(is_reporter, true) && record.node() != here) return {};
+            is_undecided = is_undecided || status.output.empty();
+        }
+    }
+    const auto count = holders.size();
+    if (!is_reporter || count == 1 || (count == 0 && is_undecided)) return {};
+    if (count == 0) return "no instance has the tag " + tag;
+    holders.resize(std::min(count, named_max));
+    return fmt::format("{} instances have the tag {}: {}", count, tag, fmt::join(holders, ", "));
+}
+
+}  // namespace
+
+void RoleWatch::update_checks(const std::set<std::string>& ids) {
+    for (const auto& id : ids) {
+        const auto check = registrar_.checks().get(id);
+        if (check && is_for_one(check->definition.tag))
+            roles_[id] = {check->definition.service_id, check->definition.tag};
+        else
+            roles_.erase(id);
+    }
+}
+
+Problems RoleWatch::problems() const {
+    std::set<std::pair<std::string, std::string>> roles;  // service name, tag
+    for (const auto& [check, role] : roles_)
+        if (const auto local = registrar_.services().get(role.first))
+            roles.emplace(local->definition.name, role.second);
+    Problems all;
+    for (const auto& [name, tag] : roles) {
+        const auto service = catalog_.find_service(name);
+        auto fault = service ? find_role_fault(*service, tag, registrar_.node().name) : "";
+        if (fault.empty()) continue;
+        all.push_back({.name = "role_unclear",
+                       .text = std::move(fault),
+                       .about = fmt::format("{}.{}", tag, name),
+                       .service = name,
+                       .next = "roster services " + shell_word(name)});
+    }
+    return all;
+}
+
+}  // namespace agent::checks
