@@ -257,12 +257,13 @@ coord::Task<Result<UserEvent>> ConsulStore::fire(UserEvent event) {
     co_return event;
 }
 
-coord::Task<Result<QueryVerdict>> ConsulStore::put_query(PreparedQuery query) {
+coord::Task<Result<QueryVerdict>> ConsulStore::put_query(PreparedQuery query, bool is_new) {
     const auto state = state_;
     assert(state->owner.here());
     if (const auto current = co_await state->sync(); !current) co_return current.error();
     const auto& queries = state->records.queries();
-    const bool is_new = query.id.empty();
+    if (is_new && queries.contains(query.id))
+        co_return QueryVerdict{{}, "Invalid prepared query: its ID is in use"};
     if (!is_new && !queries.contains(query.id))
         co_return QueryVerdict{{}, "Cannot modify non-existent prepared query: '" + query.id + "'"};
     if (auto fault = find_fault(query, queries)) co_return QueryVerdict{{}, std::move(*fault)};
@@ -273,7 +274,7 @@ coord::Task<Result<QueryVerdict>> ConsulStore::put_query(PreparedQuery query) {
     if (content.size() > query_bytes_max || (is_new && queries.size() >= queries_max))
         co_return QueryVerdict{{},
                                "Invalid prepared query: it is too large, or there are too many"};
-    if (is_new) query.id = coord::random_uuid();
+    if (query.id.empty()) query.id = coord::random_uuid();
     coord::Error error = Errc::no_node;
     for (int i = 0; i < 2 && error == Errc::no_node; ++i) {
         std::vector<coord::Op> ops;

@@ -65,8 +65,8 @@ public:
     coord::Task<coord::Result<KvPlan>> run(std::vector<KvOperation> operations);
     // Returns the event as it was stored.
     coord::Task<coord::Result<UserEvent>> fire(UserEvent event);
-    // Stores a new query if it has no id.
-    coord::Task<coord::Result<QueryVerdict>> put_query(PreparedQuery query);
+    // A new query gets an id, unless it has one.
+    coord::Task<coord::Result<QueryVerdict>> put_query(PreparedQuery query, bool is_new);
     coord::Task<coord::Result<QueryVerdict>> remove_query(std::string id);
     // Returns the master, which ends sessions; its data is the node's name.
     coord::Task<coord::Result<std::optional<coord::LockParty>>> find_master();

@@ -80,6 +80,12 @@ AclItem begin_item(const AclTable& table, const acl::Noun& noun, const std::stri
     return item;
 }
 
+// Consul's legacy tokens, and the one in its configuration, may have any text as their secret.
+bool is_valid_secret(const Request& asked, const std::string& secret) {
+    return coord::is_uuid(secret) ||
+           (asked.has("import") && secret != "anonymous" && secret != "<hidden>");
+}
+
 coord::Task<Response> write_token(AclRequest to, AclTokenBody body) {
     const auto table = to.table();
     std::string id = to.asked.parameter;
@@ -102,7 +108,7 @@ coord::Task<Response> write_token(AclRequest to, AclTokenBody body) {
     auto secret = is_new ? body.secret : std::string();
     if (accessor.empty()) accessor = coord::random_uuid();
     if (is_new && secret.empty()) secret = coord::random_uuid();
-    if (is_new && !(coord::is_uuid(accessor) && coord::is_uuid(secret)))
+    if (is_new && !(coord::is_uuid(accessor) && is_valid_secret(to.asked, secret)))
         co_return plain(400, "Invalid Token: AccessorID or SecretID - not a valid UUID");
     if (is_new && acl::find_item(*table, acl::tokens, accessor) != nullptr)
         co_return plain(400, "Invalid Token: AccessorID is already in use");
@@ -140,6 +146,12 @@ write_named(AclRequest to, acl::Noun noun, std::string name, std::string given_i
     auto& item = std::get<json::object>(begun);
     if (id == agent::rights::management_policy)
         co_return plain(403, "Permission denied: the policy global-management cannot be changed");
+    // An import keeps the id that the item had in Consul.
+    if (id.empty() && to.asked.has("import")) {
+        if (!coord::is_uuid(given_id) || acl::find_item(*table, noun, given_id) != nullptr)
+            co_return plain(400, "Invalid ID: it must be a UUID that is not in use");
+        id = given_id;
+    }
     auto wrong = acl::refuse_id(noun, given_id, id);
     if (wrong.empty()) wrong = acl::refuse_name(*table, noun, name, id);
     if (wrong.empty()) wrong = fill(*table, item);

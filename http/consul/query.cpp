@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/consul/consul_store.hpp"
+#include "coord/base/uuid.hpp"
 #include "http/consul/lists.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
@@ -153,9 +154,16 @@ coord::Task<Response> store(Api& api, const Request& request, std::string id) {
     auto decoded =
         told(request, body::decode(request.body.empty() ? "{}" : request.body, std::move(blank)));
     if (!decoded.value) co_return plain(400, decoded.error);
-    if (id.empty() && !decoded.value->id.empty())
+    // An import keeps the id that the query had in Consul.
+    const bool is_import = id.empty() && request.has("import");
+    if (id.empty() && !is_import && !decoded.value->id.empty())
         co_return plain(500, "ID must be empty when creating a new prepared query");
+    if (is_import && !coord::is_uuid(decoded.value->id))
+        co_return plain(400, "Invalid ID: it must be a UUID");
     auto refused = refuse_query(api, request, decoded.value->name, agent::rights::Access::write);
+    // An id hides a query that has it as its name.
+    if (!refused && is_import)
+        refused = refuse_query(api, request, decoded.value->id, agent::rights::Access::write);
     if (!refused) refused = refuse_query_change(api, request, id);
     if (refused) co_return reject(*refused);
     std::function<coord::Task<Response>()> work = [&consul = api.stores.consul,
@@ -163,7 +171,7 @@ coord::Task<Response> store(Api& api, const Request& request, std::string id) {
                                                    is_new = id.empty(),
                                                    query =
                                                        *decoded.value]() -> coord::Task<Response> {
-        const auto stored = co_await consul.put_query(query);
+        const auto stored = co_await consul.put_query(query, is_new);
         if (!stored) co_return plain(500, "rpc error: " + stored.error().message());
         if (!stored->fault.empty()) co_return plain(500, stored->fault);
         co_return is_new ? reply(request, json::object{{"ID", stored->id}}) : Response{};
