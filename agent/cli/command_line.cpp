@@ -62,6 +62,7 @@ struct HelpGroups {
     row(cluster, authority)   \
     row(cluster, snapshot)    \
     row(cluster, recover)     \
+    row(cluster, import)      \
     row(host, agent)          \
     row(host, ready)          \
     row(host, reload)         \

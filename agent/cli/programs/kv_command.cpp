@@ -2,6 +2,11 @@
 #include "agent/base/model/process_label.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/import/import_report.hpp"
+#include "agent/cli/import/key_copier.hpp"
+#include "agent/cli/import/key_list.hpp"
+#include "agent/cli/import/key_spool.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/stored_keys.hpp"
@@ -11,14 +16,20 @@
 #include <boost/json.hpp>
 
 #include <CLI/CLI.hpp>
+#include <array>
+#include <cerrno>
+#include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <unistd.h>
+#include <utility>
 
 namespace agent::cli {
 namespace {
@@ -31,6 +42,7 @@ struct KvOptions {
     std::string value;
     std::optional<std::uint64_t> cas;
     std::string ttl;
+    std::string file;
     bool recurse = false;
     bool json = false;
 };
@@ -161,6 +173,76 @@ int list_keys(const Console& console, const KvOptions& options) {
     return exit_ok;
 }
 
+int export_keys(const Console& console, const KvOptions& options) {
+    const ApiClient api(options.http_addr);
+    // As for Consul, "/" means all keys.
+    const auto prefix = options.key.substr(options.key.starts_with('/') ? 1 : 0);
+    KeySpool spool;
+    const auto result = api.download(path_of_key(prefix) + "?recurse",
+                                     [&](std::string_view piece) { return spool.add(piece); });
+    const auto* failure = std::get_if<ApiFailure>(&result);
+    if (failure == nullptr) spool.finish();
+    if (!spool.error().empty()) return complain(console, "kv", {exit_failed, spool.error()});
+    if (failure != nullptr && failure->index.empty()) return complain(console, "kv", *failure);
+
+    int code = exit_ok;
+    const auto lack = [&](const std::string& why) {
+        code = complain(console, "kv", {exit_failed, "the export is not complete: " + why});
+    };
+    auto& out = exact(console.out) << "[";
+    bool is_first = true;
+    spool.replay([&](const ListedKey& entry) {
+        if (has_lost_name(entry, [&](const auto& path) { return api.get(path); }))
+            return lack("the name of " + printable(entry.key) + " is not UTF-8");
+        out << (std::exchange(is_first, false) ? "\n" : ",\n") << format_listed_key(entry);
+    });
+    out << (is_first ? "]\n" : "\n]\n");
+    if (!spool.error().empty()) lack(spool.error());
+    warn_if_old(console, "kv", result);
+    if (failure != nullptr ? !failure->hidden.empty()
+                           : !std::get<net::HttpReply>(result).find("X-Roster-Hidden").empty())
+        lack("keys may be hidden from you");
+    return code;
+}
+
+// Returns an error message; empty: there is none.
+std::string spool_file(const std::string& name, KeySpool& spool) {
+    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened(
+        name == "-" ? nullptr : std::fopen(name.c_str(), "re"), std::fclose);
+    auto* const file = name == "-" ? stdin : opened.get();
+    if (file == nullptr) return std::strerror(errno);
+    std::array<char, 65536> piece{};
+    while (const auto got = std::fread(piece.data(), 1, piece.size(), file))
+        if (!spool.add({piece.data(), got})) break;
+    if (std::ferror(file) != 0) return std::strerror(errno);
+    spool.finish();
+    return spool.error();
+}
+
+int import_key_file(const Console& console, const KvOptions& options) {
+    const auto name = options.file.substr(options.file.starts_with('@') ? 1 : 0);
+    KeySpool spool;
+    if (const auto fault = spool_file(name, spool); !fault.empty())
+        return complain(
+            console, "kv", {exit_failed, (name == "-" ? "standard input" : name) + ": " + fault});
+    const InterruptNotice notice("kv", "you can run it again: it skips what is copied");
+    const ApiClient api(options.http_addr);
+    ImportReport report(console, "kv", {.overwrites = true});
+    report.begin("key", "keys", spool.size());
+    KeyCopier copier(api, report);
+    const auto prefix =
+        options.key + (options.key.empty() || options.key.ends_with('/') ? "" : "/");
+    spool.replay([&](ListedKey entry) {
+        entry.key.insert(0, prefix);
+        copier.add(std::move(entry));
+    });
+    const auto failure = copier.finish();
+    report.end();
+    if (failure) report.fail(*failure);
+    if (!spool.error().empty()) report.fail({exit_failed, spool.error()});
+    return report.finish();
+}
+
 // Returns false if the editor failed.
 bool run_editor(const std::filesystem::path& file) {
     boost::asio::io_context io;
@@ -246,6 +328,21 @@ void add_cas(CLI::App& command, KvOptions& options) {
         ->type_name("INDEX");
 }
 
+void add_export_and_import(CLI::App& kv, Choice& choice) {
+    const auto from = std::make_shared<KvOptions>();
+    add_kv_action(kv, "export", "Print keys as JSON, as Consul does", choice, from, export_keys)
+        ->add_option("prefix", from->key, "Only keys that begin with PREFIX")
+        ->type_name("PREFIX");
+
+    const auto to = std::make_shared<KvOptions>();
+    auto* importing = add_kv_action(
+        kv, "import", "Set the keys of an export, ours or Consul's", choice, to, import_key_file);
+    importing->add_option("file", to->file, "The export; -: read it from standard input")
+        ->type_name("FILE")
+        ->required();
+    importing->add_option("--prefix", to->key, "Put the keys below PREFIX/")->type_name("PREFIX");
+}
+
 }  // namespace
 
 void add_kv_command(CLI::App& app, Choice& choice) {
@@ -298,6 +395,8 @@ void add_kv_command(CLI::App& app, Choice& choice) {
                                   edit,
                                   edit_key);
     add_key(*editing, *edit);
+
+    add_export_and_import(*kv, choice);
 }
 
 }  // namespace agent::cli

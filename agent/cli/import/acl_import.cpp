@@ -1,0 +1,321 @@
+// Tested by: tests/system/import_consul_test.py
+#include "agent/cli/import/acl_import.hpp"
+
+#include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/cli/import/consul_items.hpp"
+#include "agent/cli/reply.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace agent::cli {
+namespace {
+
+namespace json = boost::json;
+
+// Roster accepts no token that expires within a minute.
+constexpr std::int64_t token_life_seconds_min = 90;
+
+// Roster's policies or roles, and how far the import has come with them.
+struct NamedItems {
+    std::string word;                             // "policy"
+    std::map<std::string, std::string> ids = {};  // by name
+    std::set<std::string> used_ids = {};
+    std::set<std::string> settled = {};  // the names of those that are the same on both sides
+
+    [[nodiscard]] std::string path(const std::string& id) const {
+        return "/v1/acl/" + word + "/" + coord::percent_encode(id);
+    }
+};
+
+class AclImport {
+public:
+    AclImport(ImportRun& run, std::int64_t now_ms) : run_(run), now_ms_(now_ms) {}
+
+    void read_settings();
+    void copy_policies();
+    void copy_roles();
+    void copy_tokens();
+    [[nodiscard]] bool sees_all(const json::value& token) const;
+
+private:
+    void read_present(NamedItems& items, const std::string& many);
+    bool copy_named(NamedItems& items, const std::string& id, const json::object& form);
+    void copy_token(const json::value& token, bool is_present);
+    void link_legacy_rules(const std::string& accessor, json::object& token);
+    [[nodiscard]] json::object read_present_token(const std::string& accessor,
+                                                  const std::string& secret);
+    [[nodiscard]] ApiResult write_token(const json::value& token, const ImportItem& item) const;
+    [[nodiscard]] std::string find_unsettled_link(const json::object& form) const;
+    void tell_of_templates(const std::string& name, const json::value& holder);
+
+    ImportRun& run_;
+    std::int64_t now_ms_;
+    DatacenterSwap swap_;
+    NamedItems policies_{"policy"};
+    NamedItems roles_{"role"};
+    // Of Consul, by id.
+    std::set<std::string> never_denying_{std::string(management_policy_id)};
+    std::map<std::string, json::array> policies_of_roles_;
+};
+
+void AclImport::read_settings() {
+    const auto ours = read_names(run_.roster.get("/v1/catalog/datacenters"));
+    if (const auto* failure = std::get_if<ApiFailure>(&ours)) return run_.fail(*failure);
+    const auto& names = std::get<std::vector<std::string>>(ours);
+    if (names.empty()) return run_.fail(unexpected_reply("no datacenter"));
+    // Consul puts its own datacenter first: the list is sorted by distance.
+    const auto listed = run_.consul.get("/v1/catalog/datacenters");
+    if (const auto* failure = std::get_if<ApiFailure>(&listed)) return run_.fail(*failure);
+    const auto theirs = read_names(listed);
+    const auto* near = std::get_if<std::vector<std::string>>(&theirs);
+    swap_ = {near == nullptr || near->empty() ? "" : near->front(), names.front()};
+    // This is certain, but needs a right.
+    const auto self = run_.consul.get("/v1/agent/self");
+    if (const auto* reply = std::get_if<net::HttpReply>(&self)) {
+        boost::system::error_code malformed;
+        const auto agent = json::parse(reply->body, malformed);
+        swap_.consul = text_at(member_at(agent, "Config"), "Datacenter");
+        if (reply->find("X-Consul-Default-ACL-Policy") == "allow" ||
+            text_at(member_at(agent, "DebugConfig"), "ACLDefaultPolicy") == "allow")
+            run_.report.note("Consul's default policy is allow. In Roster, a token may do only "
+                             "what its policies allow.");
+    }
+    if (swap_.consul.empty()) return run_.fail({exit_failed, "Consul names no datacenter"});
+    if (swap_.consul != swap_.roster)
+        run_.report.note("Rights for the datacenter " + swap_.consul + " become rights for " +
+                         swap_.roster + ", which is Roster's.");
+}
+
+void AclImport::read_present(NamedItems& items, const std::string& many) {
+    for (const auto& item : run_.list(Side::roster, "/v1/acl/" + many)) {
+        items.ids[text_at(item, "Name")] = text_at(item, "ID");
+        items.used_ids.insert(text_at(item, "ID"));
+    }
+}
+
+// Roster's counterpart has the same name, or else the same id.
+bool AclImport::copy_named(NamedItems& items, const std::string& id, const json::object& form) {
+    ImportItem item{text_at(form, "Name"), form, std::nullopt, find_unsettled_link(form)};
+    const auto named = items.ids.find(item.name);
+    const auto present_id = named != items.ids.end() ? named->second : id;
+    if (items.used_ids.contains(present_id)) {
+        const auto present = run_.read(Side::roster, items.path(present_id));
+        item.present = &items == &roles_ ? holder_form(present, {}) : policy_form(present, {});
+    }
+    const bool is_settled = run_.settle(item, [&] {
+        auto body = form;
+        body["ID"] = present_id;
+        const auto path =
+            item.present ? items.path(present_id) : "/v1/acl/" + items.word + "?import";
+        return run_.roster.put(path, json::serialize(body));
+    });
+    if (is_settled) items.settled.insert(item.name);
+    return is_settled;
+}
+
+void AclImport::copy_policies() {
+    auto listed = run_.list(Side::consul, "/v1/acl/policies");
+    const auto is_built_in = [](const auto& one) {
+        return text_at(one, "ID") == management_policy_id;
+    };
+    listed.erase(std::remove_if(listed.begin(), listed.end(), is_built_in), listed.end());
+    policies_.settled.insert("global-management");
+    read_present(policies_, "policies");
+    if (run_.has_failed()) return;
+    run_.report.begin("policy", "policies", listed.size());
+    for (const auto& each : listed) {
+        const auto id = text_at(each, "ID");
+        const auto policy = run_.read(Side::consul, policies_.path(id));
+        if (run_.has_failed()) return;
+        const auto rules = text_at(policy, "Rules");
+        if (fold_case(rules).find("deny") == std::string::npos) never_denying_.insert(id);
+        const auto form = policy_form(policy, swap_);
+        const auto mesh = name_mesh_rules(rules);
+        if (copy_named(policies_, id, form) && !mesh.empty())
+            run_.report.note(text_at(form, "Name"), "its rules for " + mesh + " have no effect");
+    }
+}
+
+void AclImport::copy_roles() {
+    const auto listed = run_.list(Side::consul, "/v1/acl/roles");
+    read_present(roles_, "roles");
+    if (run_.has_failed()) return;
+    run_.report.begin("role", "roles", listed.size());
+    for (const auto& role : listed) {
+        policies_of_roles_[text_at(role, "ID")] = list_at(role, "Policies");
+        if (copy_named(roles_, text_at(role, "ID"), holder_form(role, swap_)))
+            tell_of_templates("role " + text_at(role, "Name"), role);
+    }
+}
+
+void AclImport::copy_tokens() {
+    const auto listed = run_.list(Side::consul, "/v1/acl/tokens");
+    std::set<std::string> present;
+    for (const auto& token : run_.list(Side::roster, "/v1/acl/tokens"))
+        present.insert(text_at(token, "AccessorID"));
+    if (run_.has_failed()) return;
+    // The policies of legacy tokens come first, because they are another kind of item.
+    std::vector<json::value> tokens;
+    for (const auto& each : listed) {
+        const auto accessor = text_at(each, "AccessorID");
+        const bool is_whole = accessor.empty() || (!text_at(each, "SecretID").empty() &&
+                                                   member_at(each, "Legacy") != true);
+        tokens.push_back(
+            is_whole ? each
+                     : run_.read(Side::consul, "/v1/acl/token/" + coord::percent_encode(accessor)));
+    }
+    const auto is_legacy = [](const auto& token) { return !text_at(token, "Rules").empty(); };
+    if (const auto legacy = std::ranges::count_if(tokens, is_legacy); legacy > 0) {
+        run_.report.begin("policy", "policies for legacy tokens", static_cast<std::size_t>(legacy));
+        for (auto& token : tokens)
+            if (is_legacy(token))
+                link_legacy_rules(text_at(token, "AccessorID"), token.get_object());
+        run_.report.end();
+    }
+    run_.report.begin("token", "tokens", tokens.size());
+    for (const auto& token : tokens)
+        copy_token(token, present.contains(text_at(token, "AccessorID")));
+    if (const auto methods = run_.list(Side::consul, "/v1/acl/auth-methods"); !methods.empty())
+        run_.report.note("Auth methods and binding rules are left out: Roster has no login.");
+}
+
+// In the old syntax, every rule is for a prefix. Consul translates them.
+void AclImport::link_legacy_rules(const std::string& accessor, json::object& token) {
+    if (run_.has_failed()) return;
+    const auto rules =
+        run_.consul.get("/v1/acl/rules/translate/" + coord::percent_encode(accessor));
+    if (const auto* failure = std::get_if<ApiFailure>(&rules)) return run_.fail(*failure);
+    const json::object policy{{"Name", "legacy-" + accessor},
+                              {"Description", "The rules of a legacy token of Consul"},
+                              {"Rules", std::get<net::HttpReply>(rules).body}};
+    copy_named(policies_, accessor, policy);
+    token["Policies"] = json::array{json::object{{"Name", "legacy-" + accessor}}};
+}
+
+void AclImport::copy_token(const json::value& token, bool is_present) {
+    const auto accessor = text_at(token, "AccessorID");
+    const auto secret = text_at(token, "SecretID");
+    const auto description = text_at(token, "Description");
+    ImportItem item{accessor + (description.empty() ? "" : " (" + description + ")"),
+                    holder_form(token, swap_),
+                    std::nullopt};
+    if (accessor.empty() || secret.empty() || secret == "<hidden>")
+        return run_.skip(Imported::refused,
+                         item.name,
+                         accessor.empty()
+                             ? "Consul has not given it an accessor yet"
+                             : "Consul hides its secret from a token without acl = \"write\"");
+    const auto* end = item.wanted.if_contains("ExpirationTime");
+    if (!is_present && end != nullptr && end->as_int64() < now_ms_ / 1000 + token_life_seconds_min)
+        return run_.skip(Imported::left_out, item.name, "it is about to expire");
+    const bool is_anonymous = accessor == anonymous_token_id;
+    const bool has_rights =
+        !pick_members(item.wanted, {"Policies", "Roles", "ServiceIdentities", "NodeIdentities"})
+             .empty();
+    if (is_present)
+        item.present = read_present_token(accessor, is_anonymous ? "" : secret);
+    else if (is_anonymous && !has_rights)
+        item.present = item.wanted;  // Roster makes its own when it is bootstrapped.
+    item.obstacle = find_unsettled_link(item.wanted);
+    if (!run_.settle(item, [&] { return write_token(token, item); })) return;
+    tell_of_templates("token " + item.name, token);
+    if (is_anonymous && has_rights)
+        run_.report.note(item.name, "every host that reaches Roster's API has its rights");
+}
+
+// Roster shows no secrets. The form has a SecretID if the token's is not `secret`.
+json::object AclImport::read_present_token(const std::string& accessor, const std::string& secret) {
+    auto form = holder_form(
+        run_.read(Side::roster, "/v1/acl/token/" + coord::percent_encode(accessor)), {});
+    if (secret.empty() || run_.has_failed()) return form;
+    const auto found =
+        read_object(run_.roster.get("/v1/acl/token/self?token=" + coord::percent_encode(secret)),
+                    [](const JsonReader& in) { return in.text("AccessorID"); });
+    const auto* failure = std::get_if<ApiFailure>(&found);
+    if (failure != nullptr && failure->status != 403) run_.fail(*failure);
+    if (failure != nullptr || std::get<std::string>(found) != accessor) form["SecretID"] = true;
+    return form;
+}
+
+ApiResult AclImport::write_token(const json::value& token, const ImportItem& item) const {
+    const auto accessor = text_at(token, "AccessorID");
+    const auto path = "/v1/acl/token/" + coord::percent_encode(accessor);
+    auto body = item.wanted;
+    body["AccessorID"] = accessor;
+    if (accessor != anonymous_token_id) body["SecretID"] = text_at(token, "SecretID");
+    if (body.contains("ExpirationTime")) body["ExpirationTime"] = text_at(token, "ExpirationTime");
+    if (item.present) {
+        const auto fixed = [](const json::object& form) {
+            return pick_members(form, {"SecretID", "Local", "ExpirationTime"});
+        };
+        if (fixed(item.wanted) == fixed(*item.present))
+            return run_.roster.put(path, json::serialize(body));
+        auto removed = run_.roster.send("DELETE", path);
+        if (std::holds_alternative<ApiFailure>(removed)) return removed;
+    }
+    return run_.roster.put("/v1/acl/token?import", json::serialize(body));
+}
+
+std::string AclImport::find_unsettled_link(const json::object& form) const {
+    const json::value holder = form;
+    for (const auto& [key, items] :
+         {std::pair("Policies", &policies_), std::pair("Roles", &roles_)}) {
+        for (const auto& link : list_at(holder, key))
+            if (const auto name = text_at(link, "Name"); !items->settled.contains(name))
+                return "its " + items->word + " " + name + " is not the same in Roster";
+    }
+    return {};
+}
+
+void AclImport::tell_of_templates(const std::string& name, const json::value& holder) {
+    if (const auto foreign = name_foreign_templates(holder); !foreign.empty())
+        run_.report.fail(
+            {exit_failed, printable(name + " lacks its templated policies: " + foreign)});
+}
+
+// Even beside global-management, a policy can deny.
+bool AclImport::sees_all(const json::value& token) const {
+    auto links = list_at(token, "Policies");
+    for (const auto& link : list_at(token, "Roles")) {
+        const auto role = policies_of_roles_.find(text_at(link, "ID"));
+        if (role == policies_of_roles_.end()) return false;
+        links.insert(links.end(), role->second.begin(), role->second.end());
+    }
+    const auto is_management = [](const auto& link) {
+        return text_at(link, "ID") == management_policy_id;
+    };
+    const auto never_denies = [&](const auto& link) {
+        return never_denying_.contains(text_at(link, "ID"));
+    };
+    return std::ranges::any_of(links, is_management) && std::ranges::all_of(links, never_denies);
+}
+
+}  // namespace
+
+bool import_acls(ImportRun& run, const json::value& self, std::int64_t now_ms) {
+    AclImport acls(run, now_ms);
+    const auto ours = run.roster.get("/v1/acl/policies");
+    if (const auto* failure = std::get_if<ApiFailure>(&ours);
+        failure != nullptr && failure->status == 401)
+        run.fail({exit_failed,
+                  "Roster has access_control = \"off\", so it takes no policies, roles or tokens"});
+    if (!run.has_failed()) acls.read_settings();
+    for (const auto step :
+         {&AclImport::copy_policies, &AclImport::copy_roles, &AclImport::copy_tokens}) {
+        run.report.end();
+        (acls.*step)();
+    }
+    run.end_step();
+    return acls.sees_all(self);
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,20 @@
+#pragma once
+// Copies Consul's policies, roles and tokens, with their ids and secrets.
+//
+// Fed by:  cluster_import.
+// Thread:  main's.
+// Holds:   a role or token is written only if all that it links to is the same on both sides. So it
+//          never gets rights that it does not have in Consul.
+
+#include "agent/cli/import/import_run.hpp"
+
+#include <boost/json.hpp>
+
+#include <cstdint>
+
+namespace agent::cli {
+
+// `self` is the token that reads from Consul. Returns whether it is known to see everything there.
+bool import_acls(ImportRun& run, const boost::json::value& self, std::int64_t now_ms);
+
+}  // namespace agent::cli

@@ -1,0 +1,15 @@
+#pragma once
+// Copies Consul's external nodes, with their services and checks.
+//
+// Fed by:  cluster_import.
+// Thread:  main's.
+// Holds:   a node or service is written together with its checks, so it is never healthy by mistake.
+//          Nodes of Consul's agents, and those that Roster's bridge wrote, are not external.
+
+#include "agent/cli/import/import_run.hpp"
+
+namespace agent::cli {
+
+void import_external_nodes(ImportRun& run);
+
+}  // namespace agent::cli

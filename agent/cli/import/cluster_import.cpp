@@ -1,0 +1,186 @@
+// Tested by: tests/system/import_consul_test.py
+#include "agent/cli/import/cluster_import.hpp"
+
+#include "agent/base/model/service.hpp"
+#include "agent/cli/api_client.hpp"
+#include "agent/cli/import/acl_import.hpp"
+#include "agent/cli/import/catalog_import.hpp"
+#include "agent/cli/import/consul_items.hpp"
+#include "agent/cli/import/import_run.hpp"
+#include "agent/cli/import/key_copier.hpp"
+#include "agent/cli/import/key_spool.hpp"
+#include "agent/cli/interrupt_notice.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <boost/json.hpp>
+
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+namespace agent::cli {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::string_view import_words = "import consul";
+
+// Returns the token that Consul takes us for: null if it has no ACLs, {} for the anonymous one.
+std::variant<json::value, ApiFailure> read_own_token(ConsulClient& consul) {
+    const auto result = consul.get("/v1/acl/token/self");
+    if (const auto* reply = std::get_if<net::HttpReply>(&result)) {
+        boost::system::error_code malformed;
+        auto token = json::parse(reply->body, malformed);
+        if (token.is_object()) return token;
+        return ApiFailure{exit_failed, "the program at this address does not answer like Consul"};
+    }
+    auto failure = std::get<ApiFailure>(result);
+    if (failure.message.ends_with("ACL support disabled")) return json::value();
+    if (failure.status == 403 && !consul.has_token()) return json::value(json::object());
+    if (failure.status == 403)
+        failure.message += "\nIt refuses the token of CONSUL_HTTP_TOKEN or --token-file.";
+    if (failure.status == 404) failure.message += "\nThis is not Consul, or one before 1.5.";
+    return failure;
+}
+
+// Names the lock. Returns whether the key would end with its session.
+bool tell_of_lock(ImportRun& run, const ListedKey& entry, const json::value& session) {
+    const auto name = text_at(session, "Name");
+    const auto node = text_at(session, "Node");
+    run.report.note(entry.key,
+                    "locked by " +
+                        (name.empty() ? "session " + entry.session : "\"" + name + "\"") +
+                        (node.empty() ? "" : " on " + node));
+    return text_at(session, "Behavior") == "delete";
+}
+
+// Keys arrive as they would be if their sessions had ended. Returns the number of locks.
+std::size_t import_keys(ImportRun& run) {
+    if (run.has_failed()) return 0;
+    KeySpool spool;
+    const auto result = run.consul.get("/v1/kv/?recurse&consistent",
+                                       [&](std::string_view piece) { return spool.add(piece); });
+    const auto* failure = std::get_if<ApiFailure>(&result);
+    if (failure == nullptr) spool.finish();
+    if (!spool.error().empty()) run.fail({exit_failed, "Consul's keys: " + spool.error()});
+    if (failure != nullptr && (failure->status != 404 || failure->index.empty()))
+        run.fail(*failure);
+    std::map<std::string, json::value> sessions;
+    for (const auto& session : run.list(Side::consul, "/v1/session/list"))
+        sessions[text_at(session, "ID")] = session;
+    if (run.has_failed()) return 0;
+
+    run.report.begin("key", "keys", spool.size());
+    KeyCopier copier(run.roster, run.report);
+    std::size_t locks = 0;
+    spool.replay([&](ListedKey entry) {
+        if (!entry.session.empty()) ++locks;
+        if (!entry.session.empty() && tell_of_lock(run, entry, sessions[entry.session]))
+            run.skip(Imported::left_out, entry.key, "it ends with its session");
+        else if (has_lost_name(entry, [&](const auto& path) { return run.consul.get(path); }))
+            run.skip(Imported::refused, entry.key, "its name is not UTF-8");
+        else
+            copier.add(std::move(entry));
+    });
+    if (auto unwritten = copier.finish()) run.fail(std::move(*unwritten));
+    if (!spool.error().empty()) run.fail({exit_failed, spool.error()});
+    return locks;
+}
+
+// Returns why the query has no use in Roster; empty: it has.
+std::string find_query_obstacle(const json::value& query) {
+    if (!text_at(query, "Session").empty()) return "it ends with its session";
+    const auto& service = member_at(query, "Service");
+    if (!pick_members(service, {"Connect", "Peer", "SamenessGroup"}).empty())
+        return "it asks for the mesh or for another cluster";
+    return {};
+}
+
+ApiResult write_query(const ImportRun& run, json::object body, const std::string& id, bool is_new) {
+    body["ID"] = id;
+    auto result =
+        run.roster.put(is_new ? "/v1/query?import" : "/v1/query/" + coord::percent_encode(id),
+                       json::serialize(body));
+    // As in Consul, an invalid query gets 500.
+    auto* failure = std::get_if<ApiFailure>(&result);
+    if (failure != nullptr && failure->status == 500 &&
+        (failure->message.starts_with("Invalid ") || failure->message.starts_with("name '")))
+        failure->status = 400;
+    return result;
+}
+
+void import_queries(ImportRun& run) {
+    const auto queries = run.list(Side::consul, "/v1/query");
+    const auto ours = run.list(Side::roster, "/v1/query");
+    if (run.has_failed()) return;
+    std::map<std::string, const json::value*> present;  // by id, and by "name " and the name
+    for (const auto& query : ours) {
+        present[text_at(query, "ID")] = &query;
+        if (text_at(query, "Session").empty())
+            present["name " + fold_case(text_at(query, "Name"))] = &query;
+    }
+    run.report.begin("query", "prepared queries", queries.size());
+    for (const auto& query : queries) {
+        const auto name = text_at(query, "Name");
+        auto id = text_at(query, "ID");
+        ImportItem item{name.empty() ? id : name, query_form(query), std::nullopt};
+        if (const auto obstacle = find_query_obstacle(query); !obstacle.empty()) {
+            run.skip(Imported::left_out, item.name, obstacle);
+            continue;
+        }
+        auto found = present.find("name " + fold_case(name));
+        if (found == present.end()) found = present.find(id);
+        if (found != present.end()) {
+            item.present = query_form(*found->second);
+            id = text_at(*found->second, "ID");
+        }
+        if (!run.settle(item, [&] { return write_query(run, item.wanted, id, !item.present); }))
+            continue;
+        const auto& failover = member_at(member_at(query, "Service"), "Failover");
+        if (!pick_members(failover, {"NearestN", "Datacenters", "Targets"}).empty())
+            run.report.note(item.name, "its failover has no effect");
+        if (!text_at(query, "Token").empty())
+            run.report.note(item.name, "its token is left out: callers need their own rights");
+    }
+}
+
+}  // namespace
+
+int import_cluster(const Console& console,
+                   const ConsulOptions& from,
+                   const std::string& http_addr,
+                   ImportMode mode) {
+    const ApiClient roster(http_addr);
+    ConsulClient consul;
+    if (const auto failure = consul.open(from, roster))
+        return complain(console, import_words, *failure);
+    const auto own = read_own_token(consul);
+    if (const auto* failure = std::get_if<ApiFailure>(&own))
+        return complain(console, import_words, *failure);
+    const auto& token = std::get<json::value>(own);
+
+    const InterruptNotice notice(import_words, "you can run it again: it skips what is copied");
+    ImportReport report(console, std::string(import_words), mode);
+    ImportRun run(consul, roster, report);
+    if (token.is_null()) report.note("Consul has no ACLs, so no policies, roles or tokens.");
+    const bool sees_all = token.is_null() || import_acls(run, token, console.clock_ms());
+    const auto locks = import_keys(run);
+    run.end_step();
+    import_queries(run);
+    run.end_step();
+    import_external_nodes(run);
+    run.end_step();
+    if (locks > 0)
+        report.note("Locks held in Consul: " + std::to_string(locks) +
+                    ". Keys and locks are not bridged, so programs that share one must move "
+                    "together.");
+    if (!sees_all || consul.has_filtered())
+        report.fail({exit_failed,
+                     "Consul may have hidden items: give a token with the policy global-management "
+                     "alone, in CONSUL_HTTP_TOKEN or by --token-file"});
+    return report.finish();
+}
+
+}  // namespace agent::cli

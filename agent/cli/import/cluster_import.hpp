@@ -1,0 +1,23 @@
+#pragma once
+// `roster import consul URL`: copies what a running Consul cluster stores into Roster.
+//
+// Fed by:  import_command.
+// Thread:  main's.
+// Holds:   it changes nothing in Consul, and keeps no state: each run compares both sides anew.
+// Fails:   a step that fails is reported, and the others go on unless a side cannot be reached.
+
+#include "agent/cli/console.hpp"
+#include "agent/cli/import/consul_client.hpp"
+#include "agent/cli/import/import_report.hpp"
+
+#include <string>
+
+namespace agent::cli {
+
+// Returns the exit code.
+int import_cluster(const Console& console,
+                   const ConsulOptions& from,
+                   const std::string& http_addr,
+                   ImportMode mode);
+
+}  // namespace agent::cli

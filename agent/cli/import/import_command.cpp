@@ -1,0 +1,71 @@
+// Tested by: tests/system/import_consul_test.py
+#include "agent/cli/commands.hpp"
+#include "agent/cli/import/cluster_import.hpp"
+#include "agent/cli/import/consul_client.hpp"
+#include "agent/cli/import/import_report.hpp"
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <string>
+
+namespace agent::cli {
+namespace {
+
+struct ImportOptions {
+    std::string http_addr;
+    ConsulOptions consul;
+    ImportMode mode;
+};
+
+int import_consul(const Console& console, const ImportOptions& options) {
+    return import_cluster(console, options.consul, options.http_addr, options.mode);
+}
+
+// The flags and variables have the names of Consul's own.
+void add_consul_access(CLI::App& command, ConsulOptions& consul) {
+    const auto add =
+        [&](const char* flag, std::string& to, const char* variable, const char* about) {
+            return command.add_option(flag, to, about)->envname(variable)->type_name("FILE");
+        };
+    add("--token-file", consul.token_file, "CONSUL_HTTP_TOKEN_FILE", "Has Consul's token");
+    add("--ca-file", consul.ca_file, "CONSUL_CACERT", "The authority of Consul's certificate");
+    add("--ca-path", consul.ca_path, "CONSUL_CAPATH", "A folder of such authorities")
+        ->type_name("DIR");
+    add("--client-cert", consul.client_cert, "CONSUL_CLIENT_CERT", "A certificate for Consul");
+    add("--client-key", consul.client_key, "CONSUL_CLIENT_KEY", "Its key");
+    add("--tls-server-name",
+        consul.tls_server_name,
+        "CONSUL_TLS_SERVER_NAME",
+        "The name in Consul's certificate")
+        ->type_name("NAME");
+    add_duration(command, "--timeout", consul.timeout, "How long Consul may be silent: 1m", "5m");
+}
+
+}  // namespace
+
+void add_import_command(CLI::App& app, Choice& choice) {
+    auto* group = app.add_subcommand("import", "Take over what another system has");
+    group->require_subcommand(1);
+
+    const auto options = std::make_shared<ImportOptions>();
+    auto* command = group->add_subcommand(
+        "consul", "Copy keys, ACLs, prepared queries and external nodes from Consul");
+    command->add_option("source", options->consul.url, "A Consul agent: http://HOST:PORT")
+        ->type_name("URL")
+        ->required();
+    command->add_flag("--dry-run", options->mode.is_dry, "Only say what would be copied");
+    command->add_flag(
+        "--overwrite", options->mode.overwrites, "Replace what is different in Roster");
+    add_consul_access(*command, options->consul);
+    add_http_addr(*command, options->http_addr);
+    command->footer("CONSUL_HTTP_TOKEN goes only to Consul, and ROSTER_HTTP_TOKEN only to Roster. "
+                    "The exit code "
+                    "is 1 if not everything was copied.");
+    command->callback([options, &choice] {
+        choice.command = [options, &console = choice.console] {
+            return import_consul(console, *options);
+        };
+    });
+}
+
+}  // namespace agent::cli

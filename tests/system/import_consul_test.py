@@ -1,0 +1,376 @@
+#!/usr/bin/python3
+"""`roster import consul URL`, from a real Consul. A mock stands in for later releases, and for one that misbehaves."""
+
+import base64
+import contextlib
+import http.server
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+import tempfile
+import threading
+import unittest
+import uuid
+from collections.abc import Iterator
+from typing import Any
+
+import cases
+from real_consul import Consul
+from roster import BINARY, PATIENCE, Agent, free_port, wait_until
+
+MANAGEMENT, ANONYMOUS = (f"00000000-0000-0000-0000-00000000000{number}" for number in (1, 2))
+APP_RULES = 'key_prefix "app/" { policy = "write" }'
+DB = {"Node": "db1", "Address": "10.0.0.7", "NodeMeta": {"external-node": "true"}, "TaggedAddresses": {"lan": "10.0.0.7", "wan": "203.0.113.7"},
+      "Service": {"ID": "db-1", "Service": "db", "Port": 5432, "Tags": ["primary"], "Meta": {"v": "16"}, "Weights": {"Passing": 3, "Warning": 1}},
+      "Checks": [{"CheckID": "ping", "Name": "Ping", "Status": "passing", "Definition": {"Interval": "10s"}},
+                 {"CheckID": "db", "Name": "Up", "Status": "warning", "Output": "slow", "ServiceID": "db-1",
+                  "Definition": {"HTTP": "http://10.0.0.7/", "Header": {"A": ["b"]}, "Interval": "90s", "Timeout": "500ms"}}]}
+
+
+def fill(consul: Consul, count: int) -> None:
+    for first in range(0, count, 64):
+        consul.put("/v1/txn", [{"KV": {"Verb": "set", "Key": f"many/{number:06}", "Value": base64.b64encode(b"%d" % number).decode()}}
+                               for number in range(first, min(first + 64, count))])
+
+
+@contextlib.contextmanager
+def mock(replies: dict[str, Any], header: dict[str, str] | None = None) -> Iterator[tuple[str, list[str]]]:
+    """Yields its URL, and the headers that it gets. It has no keys, and all other lists are empty. Bytes are sent as they are."""
+    seen: list[str] = []
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            seen.append(str(self.headers))
+            path = self.path.split("?")[0]
+            body = replies.get(path, [])
+            self.send_response(404 if path == "/v1/kv/" and not body else 200)
+            for name, value in {"X-Consul-Index": "1", **(header or {})}.items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(body if isinstance(body, bytes) else json.dumps(body).encode())
+
+        def log_message(self, *_: Any) -> None:
+            pass
+
+    replies = {"/v1/acl/token/self": {"Policies": [{"ID": MANAGEMENT}]}, "/v1/agent/self": {"Config": {"Datacenter": "dc1"}}, **replies}
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}", seen
+        finally:
+            server.shutdown()
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.agent = self.enterContext(Agent())
+
+    def command(self, url: str, *words: str) -> list[str]:
+        target = [] if "--http-addr" in words else ["--http-addr", str(self.agent.http_port)]
+        return [BINARY, "import", "consul", url, *words, *target]
+
+    def run_import(self, source: Consul | str, *words: str, code: int = 0, **env: str) -> str:
+        """Returns both of its outputs."""
+        url, token = (source, "") if isinstance(source, str) else (source.url, source.token)
+        done = subprocess.run(self.command(url, *words), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                              env=os.environ | {"CONSUL_HTTP_TOKEN": token} | env, timeout=300 * PATIENCE)
+        self.assertEqual(done.returncode, code, done.stdout[-4000:])
+        return done.stdout
+
+    def assert_says(self, output: str, *parts: str) -> None:
+        for part in parts:
+            self.assertIn(part, output)
+
+    def state(self) -> list[bytes]:
+        """All that an import writes, with the indexes."""
+        paths = ("kv/?recurse", "acl/policies", "acl/roles", "acl/tokens", "query", "catalog/node/db1", "health/node/db1")
+        return [self.agent.get(f"/v1/{path}").body for path in paths]
+
+    def may_write(self, secret: str, key: str) -> bool:
+        return self.agent.request("PUT", f"/v1/kv/{key}?token={secret}", "1").status == 200
+
+
+class WithAcls(Case):
+    def setUp(self) -> None:
+        self.consul = self.enterContext(Consul(acls=True, config={"datacenter": "old"}))
+        super().setUp()
+
+    def policy(self, name: str, rules: str, **more: Any) -> Any:
+        return self.consul.put("/v1/acl/policy", {"Name": name, "Rules": rules, **more}).json()
+
+    def token(self, *policies: str, **more: Any) -> Any:
+        return self.consul.put("/v1/acl/token", {"Policies": [{"Name": name} for name in policies], **more}).json()
+
+    def make_one_of_each(self) -> dict[str, Any]:
+        self.consul.put("/v1/kv/app/color?flags=7", b"blue\xff")
+        self.consul.put("/v1/catalog/register", DB)
+        made = {"policy": self.policy("app", APP_RULES)}
+        made["role"] = self.consul.put("/v1/acl/role", {"Name": "apps", "Policies": [{"Name": "app"}]}).json()
+        made["token"] = self.token(Roles=[{"Name": "apps"}], Description="shop", ExpirationTTL="1h", ServiceIdentities=[{"ServiceName": "web"}])
+        made["query"] = self.consul.request("POST", "/v1/query", {"Name": "main", "Service": {"Service": "db", "Tags": ["primary"]},
+                                                                  "DNS": {"TTL": "10s"}}).json()
+        return made
+
+    def test_all_arrives_with_its_ids_and_a_second_run_changes_nothing(self) -> None:
+        made = self.make_one_of_each()
+        empty = self.state()
+
+        self.assert_says(self.run_import(self.consul, "--dry-run"), "keys: 1 to copy", "tokens: 2 to copy", "their services: 1 to copy", "dry run")
+        self.assertEqual(self.state(), empty)
+        output = self.run_import(self.consul)
+
+        self.assert_says(output, "policies: 1 copied", "roles: 1 copied", "tokens: 2 copied", "prepared queries: 1 copied", "external nodes: 1 copied")
+        secret = made["token"]["SecretID"]
+        self.assertNotIn(secret, output)
+        key = self.agent.get(f"/v1/kv/app/color?token={secret}").json()[0]
+        self.assertEqual((base64.b64decode(key["Value"]), key["Flags"]), (b"blue\xff", 7))
+        self.assertFalse(self.may_write(secret, "other"))
+        token = self.agent.get(f"/v1/acl/token/self?token={secret}").json()
+        for field in ("AccessorID", "Description", "Roles", "ServiceIdentities"):
+            self.assertEqual(token[field], made["token"][field])
+        self.assertEqual(token["ExpirationTime"][:19], made["token"]["ExpirationTime"][:19])
+        self.assertEqual(self.agent.get(f"/v1/acl/policy/{made['policy']['ID']}").json()["Rules"], APP_RULES)
+        (found,) = self.agent.get(f"/v1/query/{made['query']['ID']}/execute").json()["Nodes"]
+        self.assertEqual({name: found["Service"][name] for name in DB["Service"]}, DB["Service"])
+        self.assertEqual([(check["CheckID"], check["Status"], check["Output"]) for check in found["Checks"]],
+                         [("ping", "passing", ""), ("db", "warning", "slow")])
+        self.assertEqual(found["Checks"][1]["Definition"]["Header"], {"A": ["b"]})
+        self.assertEqual((found["Node"]["Meta"], found["Node"]["TaggedAddresses"]["wan"]), (DB["NodeMeta"], "203.0.113.7"))
+        copied = self.state()
+        self.assertNotRegex(self.run_import(self.consul, "--overwrite"), "copied|overwritten")
+        self.assertEqual(self.state(), copied)
+
+    def test_what_differs_is_named_and_overwritten_only_on_request(self) -> None:
+        made = self.make_one_of_each()
+        self.run_import(self.consul)
+        self.consul.put("/v1/kv/app/color", "red")
+        self.consul.put(f"/v1/acl/policy/{made['policy']['ID']}", {"Name": "app", "Rules": 'key_prefix "new/" { policy = "write" }'})
+        self.consul.put(f"/v1/acl/role/{made['role']['ID']}", made["role"] | {"Description": "changed"})
+        self.consul.put(f"/v1/acl/token/{made['token']['AccessorID']}", made["token"] | {"Description": "store"})
+        self.consul.put(f"/v1/query/{made['query']['ID']}", {"Name": "main", "Service": {"Service": "db"}})
+        self.consul.put("/v1/catalog/register", DB | {"Address": "10.0.0.8", "Service": DB["Service"] | {"Service": "sql"}})
+        late = self.token("app", Description="late")
+        before = self.state()
+
+        self.assert_says(self.run_import(self.consul, code=1), "key app/color: different: Value", "policy app: different: Rules",
+                         "role apps: different: Description", "(store): different: Description", "query main: different: DNS, Service",
+                         "node db1: different: Address", "service db-1@db1: different: Service", "--overwrite replaces",
+                         "(late): not copied: its policy app is not the same in Roster")
+        self.assertIn("policy app: to overwrite: Rules", self.run_import(self.consul, "--overwrite", "--dry-run"))
+        self.assertEqual(self.state(), before)
+        self.run_import(self.consul, "--overwrite")
+
+        self.assertNotRegex(self.run_import(self.consul), "copied|different")
+        self.assertEqual(self.agent.get("/v1/catalog/service/db").json(), [])
+        self.assertTrue(self.may_write(late["SecretID"], "new/a"))
+        self.assertFalse(self.may_write(made["token"]["SecretID"], "app/a"))
+
+    def test_a_token_with_another_secret_differs(self) -> None:
+        self.policy("app", APP_RULES)
+        token = self.token("app")
+        self.agent.put("/v1/acl/policy", {"Name": "app", "Rules": APP_RULES})
+        ours = self.agent.put("/v1/acl/token", {"AccessorID": token["AccessorID"], "Policies": [{"Name": "app"}]}).json()
+
+        self.assert_says(self.run_import(self.consul, code=1), "policies: 1 the same", f"token {token['AccessorID']}: different: SecretID")
+        self.run_import(self.consul, "--overwrite")
+
+        self.assertEqual([self.may_write(each["SecretID"], "app/a") for each in (token, ours)], [True, False])
+
+    def test_legacy_anonymous_and_restricted_tokens_keep_their_rights(self) -> None:
+        self.consul.put("/v1/acl/create", {"ID": "not-a-uuid", "Name": "old", "Type": "client", "Rules": 'key "app/" { policy = "write" }'})
+        wait_until("the legacy token has an accessor", lambda: all(token["AccessorID"] for token in self.consul.get("/v1/acl/tokens").json()))
+        self.policy("here", APP_RULES + '\nkeyring = "read"\nservice "web" { policy = "read" intentions = "write" }', Datacenters=["old"])
+        self.policy("elsewhere", 'key_prefix "" { policy = "write" }', Datacenters=["dc1"])
+        token = self.token("here", "elsewhere")
+        self.token(Description="brief", ExpirationTTL="61s")
+        self.consul.put(f"/v1/acl/token/{ANONYMOUS}", {"Description": "Anonymous Token", "Policies": [{"Name": "here"}]})
+
+        self.assert_says(self.run_import(self.consul), "policy here: its rules for intentions, keyring have no effect",
+                         "datacenter old become rights for dc1", "(brief): left out: it is about to expire", "every host that reaches")
+
+        self.assertNotRegex(self.run_import(self.consul), "copied|different")
+        for secret in ("not-a-uuid", token["SecretID"]):
+            self.assertEqual([self.may_write(secret, key) for key in ("app/a", "other")], [True, False])
+        self.assertEqual([link["Name"] for link in self.agent.get(f"/v1/acl/token/{ANONYMOUS}").json()["Policies"]], ["here"])
+
+    def test_a_token_that_sees_only_a_part_is_no_success(self) -> None:
+        self.make_one_of_each()
+        self.consul.put("/v1/kv/secret", "1")
+        self.policy("reader", 'acl = "read"\n' + APP_RULES)
+        self.policy("blind", 'key "secret" { policy = "deny" }')
+
+        for token, said in (("", "403"), (self.token("app")["SecretID"], "keys: 1 copied"), (self.token("reader")["SecretID"], "Consul hides its secret"),
+                            (self.token("global-management", "blind")["SecretID"], "keys: 1 the same")):
+            self.assert_says(self.run_import(self.consul, code=1, CONSUL_HTTP_TOKEN=token), said, "Consul may have hidden items")
+
+        self.assertEqual(self.agent.get("/v1/kv/secret").status, 404)
+
+    def test_a_refused_token_copies_nothing_and_a_file_comes_first(self) -> None:
+        self.make_one_of_each()
+        empty = self.state()
+        file = self.folder / "token"
+
+        self.assertIn("It refuses the token", self.run_import(self.consul, code=1, CONSUL_HTTP_TOKEN="wrong"))
+        self.assertIn(str(file), self.run_import(self.consul, "--token-file", str(file), code=1))
+        file.write_text("two\nlines\n")
+        self.assertIn("must be one line", self.run_import(self.consul, "--token-file", str(file), code=1))
+        self.assertEqual(self.state(), empty)
+        file.write_text(self.consul.token + "\n")
+        self.run_import(self.consul, CONSUL_HTTP_TOKEN="wrong", CONSUL_HTTP_TOKEN_FILE=str(file))
+
+    def test_consuls_token_is_not_used_for_roster(self) -> None:
+        secret = self.agent.put("/v1/acl/bootstrap").json()["SecretID"]  # From now on, Roster refuses unknown tokens.
+        self.run_import(self.consul, "--dry-run")
+        self.run_import(self.consul, ROSTER_HTTP_TOKEN=secret)
+
+    def test_without_access_control_in_roster_the_rest_is_copied(self) -> None:
+        self.make_one_of_each()
+        self.agent = self.enterContext(Agent(env={"ROSTER_ACCESS_CONTROL": "off"}))
+
+        self.assert_says(self.run_import(self.consul, code=1), 'access_control = "off"', "keys: 1 copied", "external nodes: 1 copied")
+
+
+class WithoutAcls(Case):
+    def test_held_locks_are_named_and_arrive_as_if_their_sessions_had_ended(self) -> None:
+        with Consul() as consul:
+            for key, behavior in (("service/pg/leader", "delete"), ("vault/lock", "release")):
+                session = consul.put("/v1/session/create", {"Name": behavior + "r", "Behavior": behavior}).json()["ID"]
+                consul.put(f"/v1/kv/{key}?acquire={session}", "me")
+            output = self.run_import(consul)
+
+        self.assert_says(output, 'key service/pg/leader: locked by "deleter" on consul-server', "key vault/lock: locked by", "Locks held in Consul: 2.",
+                         "Consul has no ACLs", "keys: 1 copied, 1 left out")
+        self.assertEqual([(key["Key"], key.get("Session")) for key in self.agent.get("/v1/kv/?recurse").json()], [("vault/lock", None)])
+
+    def test_only_external_nodes_and_useful_queries_are_copied(self) -> None:
+        with Consul() as consul:
+            consul.put("/v1/agent/service/register", {"Name": "local"})
+            consul.put("/v1/catalog/register", {"Node": "ours", "Address": "10.0.0.1", "NodeMeta": {"roster-bridge": "dc1"}, "Service": {"Service": "web"}})
+            consul.put("/v1/catalog/register", {"Node": "a printer", "Address": "[fd00::1]", "Service": {"Service": "ipp", "Address": "10.0.0.2:631"}})
+            consul.put("/v1/catalog/register", {"Node": "a printer", "Address": "[fd00::1]", "Service": {
+                "Service": "proxy", "Kind": "connect-proxy", "Port": 1, "Proxy": {"DestinationServiceName": "ipp"}}})
+            session = consul.put("/v1/session/create").json()["ID"]
+            for query in ({"Name": "far", "Token": "secret", "Service": {"Service": "ipp", "Failover": {"NearestN": 2}}},
+                          {"Name": "brief", "Session": session, "Service": {"Service": "ipp"}},
+                          {"Name": "mesh", "Service": {"Service": "ipp", "Connect": True}},
+                          {"Template": {"Type": "name_prefix_match"}, "Service": {"Service": "${name.full}"}}):
+                self.assertEqual(consul.request("POST", "/v1/query", query).status, 200)
+
+            self.assert_says(self.run_import(consul), "query far: its failover has no effect", "query far: its token is left out", "query mesh: left out",
+                             "query brief: left out: it ends with its session", "service proxy@a printer: left out", "external nodes: 1 copied\n")
+            self.assertNotRegex(self.run_import(consul), "copied|different")
+
+        self.assertEqual({"web", "ipp", "proxy", "local"} & set(self.agent.get("/v1/catalog/services").json()), {"ipp"})
+        self.assertEqual(sorted(query["Name"] for query in self.agent.get("/v1/query").json()), ["", "far"])
+
+    def test_what_roster_cannot_hold_is_named_and_costs_nothing_else(self) -> None:
+        self.agent.wait_for_node()
+        with Consul(config={"limits": {"kv_max_value_size": 2**21}}) as consul:
+            for key, value in (("a", "1"), ("bytes%FF", "1"), ("k" * 1025, "1"), ("large", "x" * 2**20), ("z", "1")):
+                consul.put(f"/v1/kv/{key}", value)
+            consul.put("/v1/catalog/register", {"Node": "bad\x1b", "Address": "10.0.0.300", "Service": {"Service": "web"}})
+            consul.put("/v1/catalog/register", {"Node": self.agent.node, "Address": "10.0.0.3"})
+            consul.put("/v1/catalog/register", DB)
+            consul.request("POST", "/v1/query", {"Name": "q" * 1025, "Service": {"Service": "db"}})
+
+            self.assertIn("keys: 2 to copy, 3 not copied", self.run_import(consul, "--dry-run", code=1))
+            output = self.run_import(consul, code=1)
+
+        self.assert_says(output, "keys: 2 copied, 3 not copied", "its name is not UTF-8", "external nodes: 1 copied, 2 not copied",
+                         "a Roster agent has this name", "their services: 1 copied, 1 not copied", "prepared queries: 1 not copied")
+        self.assertNotIn("\x1b", output)
+
+    def test_many_keys_arrive_after_an_interruption(self) -> None:
+        count = int(os.environ.get("TEST_KEYS", "100000"))
+        with Consul() as consul:
+            fill(consul, count)
+            with subprocess.Popen(self.command(consul.url), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as first:
+                assert first.stderr
+                self.assertEqual(first.stderr.readline(), f"keys: 10000 of {count}\n")
+                first.send_signal(signal.SIGINT)
+                self.assertIn("you can run it again", first.stderr.read())
+            self.assertRegex(self.run_import(consul), r"keys: (\d+ copied, )?\d+ the same\n")
+
+            ours = subprocess.run([BINARY, "kv", "export", "--http-addr", str(self.agent.http_port)], capture_output=True, check=True).stdout
+            self.assertTrue(ours == consul.run("kv", "export"))
+
+    def test_https_with_a_client_certificate(self) -> None:
+        pem, key, port = str(self.folder / "own.pem"), str(self.folder / "key"), free_port()
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=consul", "-addext", "subjectAltName=DNS:server.dc1.consul",
+                        "-keyout", key, "-out", pem], check=True, capture_output=True)
+        with Consul(config={"ports": {"https": port}, "ca_file": pem, "cert_file": pem, "key_file": key, "verify_incoming_https": True}) as consul:
+            consul.put("/v1/kv/a", "1")
+            url, name = f"https://127.0.0.1:{port}", ("--tls-server-name", "server.dc1.consul")
+
+            self.assertIn("certificate is refused", self.run_import(url, *name, code=3))
+            self.assertIn("mismatch", self.run_import(url, "--ca-file", pem, code=3))
+            self.assertIn("cannot reach Consul", self.run_import(url, *name, "--ca-file", pem, code=3))
+            self.assertIn("keys: 1 copied", self.run_import(url, *name, CONSUL_CACERT=pem, CONSUL_CLIENT_CERT=pem, CONSUL_CLIENT_KEY=key))
+            self.run_import(url, *name, "--ca-path", str(self.folder), "--client-cert", pem, "--client-key", key)
+
+
+class WithoutConsul(Case):
+    def test_a_consul_that_is_away_or_silent(self) -> None:
+        with socket.socket() as silent:
+            silent.bind(("127.0.0.1", 0))
+            url = f"http://user:password@127.0.0.1:{silent.getsockname()[1]}"
+            away = self.run_import(url, code=3)
+            silent.listen()
+            slow = self.run_import(url, "--timeout", "100ms", code=3)
+
+        self.assertIn("cannot reach Consul", away)
+        self.assertIn("no answer from Consul", slow)
+        self.assertNotIn("password", away + slow)
+
+    def test_the_sides_are_checked_before_a_token_is_sent(self) -> None:
+        tokens = {"CONSUL_HTTP_TOKEN": "of-consul", "ROSTER_HTTP_TOKEN": "of-roster"}
+        self.assertIn("is a Roster agent", self.run_import(f"http://127.0.0.1:{self.agent.http_port}", code=1, **tokens))
+        with mock({"/v1/roster/ready": b"ready\n"}) as (roster, to_roster), mock({}) as (consul, to_consul):
+            self.assertIn("is a Roster agent", self.run_import(roster, code=1, **tokens))
+            self.assertIn("is not a Roster agent", self.run_import(consul, "--http-addr", consul, code=3, **tokens))
+            self.assertNotIn("of-", "".join(to_roster + to_consul))
+
+            self.run_import(consul, **tokens)
+            self.run_import(consul, "--http-addr", roster, code=1, CONSUL_HTTP_TOKEN="of-consul")
+
+        self.assertIn("of-consul", to_consul[-1])
+        self.assertNotIn("of-roster", "".join(to_consul))
+        self.assertNotIn("of-consul", "".join(to_roster))
+
+    def test_a_response_that_is_cut_foreign_or_filtered_is_no_success(self) -> None:
+        for replies, header, said in (({"/v1/kv/": b'[{"Key": "a"},'}, {}, "it ends within the list"), ({"/v1/query": {}}, {}, "unexpected response"),
+                                      ({"/v1/acl/token/self": b"<html>"}, {}, "does not answer like Consul"),
+                                      ({}, {"X-Consul-Results-Filtered-By-ACLs": "true"}, "may have hidden items")):
+            with mock(replies, header) as (url, _):
+                self.assertIn(said, self.run_import(url, code=1))
+        self.assertEqual(self.agent.get("/v1/kv/a").status, 404)
+
+    def test_the_acls_of_later_releases(self) -> None:
+        reader = {"ID": ANONYMOUS, "Name": "builtin/global-read-only", "Rules": 'key_prefix "" { policy = "read" }\nmesh = "read"\npeering = "read"'}
+        token = {"AccessorID": str(uuid.uuid4()), "SecretID": str(uuid.uuid4()), "Policies": [reader],
+                 "NodeIdentities": [{"NodeName": "db1", "Datacenter": "dc1"}],
+                 "TemplatedPolicies": [{"TemplateName": "builtin/service", "TemplateVariables": {"Name": "web"}},
+                                       {"TemplateName": "builtin/node", "TemplateVariables": {"Name": "db2"}}, {"TemplateName": "builtin/dns"}]}
+        with mock({"/v1/acl/policies": [reader], f"/v1/acl/policy/{ANONYMOUS}": reader, "/v1/acl/tokens": [token]}) as (url, _):
+            self.assert_says(self.run_import(url, code=1), "rules for mesh, peering have no effect", "lacks its templated policies: builtin/dns")
+            self.assertIn("tokens: 1 the same", self.run_import(url, code=1))
+
+        copy = self.agent.get(f"/v1/acl/token/self?token={token['SecretID']}").json()
+        self.assertEqual((copy["Policies"][0]["Name"], copy["ServiceIdentities"]), ("builtin-global-read-only", [{"ServiceName": "web"}]))
+        self.assertEqual([identity["NodeName"] for identity in copy["NodeIdentities"]], ["db1", "db2"])
+
+    def test_an_imported_id_must_be_a_new_uuid(self) -> None:
+        for path, body in (("acl/policy", {}), ("acl/role", {}), ("query", {"Service": {"Service": "web"}})):
+            given = str(uuid.uuid4())
+            self.assertEqual(self.agent.put(f"/v1/{path}?import", body | {"Name": "a", "ID": given}).json()["ID"], given)
+            for query, wrong in (("?import", given), ("?import", "../x"), ("", str(uuid.uuid4()))):
+                self.assertIn(b"ID", (reply := self.agent.request("PUT", f"/v1/{path}{query}", body | {"Name": "b", "ID": wrong})).body)
+                self.assertGreaterEqual(reply.status, 400)
+
+
+if __name__ == "__main__":
+    cases.main()
