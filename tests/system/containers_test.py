@@ -10,7 +10,7 @@ import cases
 import engines
 import needs
 import private_host
-from container_hosts import ADDRESS, ContainerHost, await_equal
+from container_hosts import ADDRESS, ROSTER, ContainerHost, await_equal
 from roster import PATIENCE, wait_until
 
 WEB = ("--publish=80", "--label=roster.name=web")
@@ -204,6 +204,46 @@ class OnBothEngines:
 
         self.host.run("ln", "-s", self.host.socket, "/run/not-configured.sock")
         self.assertNotIn("web1", ask_helper("/run/not-configured.sock"))
+
+    def test_a_check_runs_a_command_in_a_container_if_a_file_of_roots_says_so(self):
+        def declare(*commands):
+            self.engine.host.write("/etc/roster/services.d/inside.json", json.dumps({"services": [
+                {"name": name, "check": {"docker_container_id": container, "shell": "/bin/sh", "args": ["sh", "-c", line], "interval": "1s", "timeout": timeout}}
+                for name, container, line, timeout in commands]}))
+
+        def await_check(service, status, words):
+            def is_so():
+                check = self.host.get("agent/checks").get(f"service:{service}", {})
+                return check.get("Status") == status and words in check["Output"]
+            wait_until(f"{service} is {status}, with {words!r}", is_so, 10)
+
+        self.host.start("box", script=IDLE)
+        self.addCleanup(self.host.run, "rm", "/etc/roster/services.d/inside.json")
+        declare(("coded", "box", "hostname; echo and >&2; exit $(cat /code || echo 0)", "1m"), ("absent", "gone", "true", "1m"),
+                ("hung", "box", "echo >>/runs; sleep 1h", "2s"))
+        await_check("coded", "passing", "box")
+        for code, status in (1, "warning"), (2, "critical"):
+            self.engine.run("exec", "box", "sh", "-c", f"echo {code} >/code")
+            await_check("coded", status, "and")
+        await_check("absent", "critical", "404")
+        await_check("hung", "critical", "still runs")
+        self.assertEqual(self.engine.run("exec", "box", "cat", "/runs").stdout, "\n")
+
+        request = json.dumps({"type": "docker", "interval": "1s", "dockerContainerId": "box", "args": ["touch", "/undeclared"]})
+        done = self.host.run("setpriv", "--reuid=roster", "--regid=roster", "--init-groups", "python3", "-c", ASK,
+                             "/run/roster-host.sock", f"container-command {request}")
+        self.assertIn("no file of root's", done.stdout)
+        self.assertNotIn("undeclared", self.engine.run("exec", "box", "ls", "/").stdout)
+
+    def test_with_script_checks_labels_and_flags_name_a_command_in_a_container(self):
+        self.host.configure("[checks]\nenable_script_checks = true")
+        self.host.start("web1", "--publish=80", "--env=SERVICE_NAME=web", "--env=SERVICE_CHECK_CMD=test -e /well || exit 2", "--env=SERVICE_CHECK_INTERVAL=1s")
+        self.addCleanup(self.host.run, ROSTER, "deregister", "flagged")
+        self.host.run(ROSTER, "register", "--name=flagged", "--check-container=web1", "--check-command=test -e /well || exit 2", "--interval=1s", check=False)
+        self.host.await_states("web", {"host1:web1:80": "critical"})
+        self.engine.run("exec", "web1", "touch", "/well")
+        self.host.await_states("web", {"host1:web1:80": "passing"})
+        self.host.await_states("flagged", {"flagged": "passing"})
 
 
 @needs.root

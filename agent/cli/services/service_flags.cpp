@@ -40,10 +40,10 @@ std::vector<CheckDefinition> list_probes(const ServiceFlags& flags, const CheckD
         check.*target = given.*target;
         check.tls_skip_verify = given.tls_skip_verify;
         if (target == &C::http && check.http.find("://") == std::string::npos)
-            check.http.insert(0, flags.uses_tls.value_or(false) ? "https://" : "http://");
-        if (target == &C::tcp) check.tcp_use_tls = flags.uses_tls.value_or(false);
-        if (target == &C::grpc) check.grpc_use_tls = flags.uses_tls.value_or(false);
-        if (target == &C::h2ping) check.h2ping_use_tls = flags.uses_tls.value_or(true);
+            check.http.insert(0, flags.uses_tls ? "https://" : "http://");
+        if (target == &C::tcp) check.tcp_use_tls = flags.uses_tls;
+        if (target == &C::grpc) check.grpc_use_tls = flags.uses_tls;
+        if (target == &C::h2ping) check.h2ping_use_tls = !flags.uses_h2c;
     }
     if (flags.check_command.empty()) return checks;
     auto& check = checks.emplace_back(common);
@@ -91,7 +91,8 @@ void add_check_flags(CLI::App& command, ServiceFlags& flags) {
         "HOST:PORT[/NAME]",
         to.grpc,
         "Check that gRPC's health service says SERVING");
-    add("--check-h2ping", "HOST:PORT", to.h2ping, "Check that this address answers an HTTP/2 ping");
+    auto* ping = add(
+        "--check-h2ping", "HOST:PORT", to.h2ping, "Check that this address answers an HTTP/2 ping");
     add("--check-alias",
         "ID[@NODE]",
         flags.check_alias,
@@ -113,9 +114,8 @@ void add_check_flags(CLI::App& command, ServiceFlags& flags) {
         "TAG",
         to.tag,
         "Let --check-command, or the only check, decide about this tag and not about health");
-    command.add_flag("--check-tls,!--no-check-tls",
-                     flags.uses_tls,
-                     "Whether checks use TLS (default: only --check-h2ping does)");
+    command.add_flag("--check-tls", flags.uses_tls, "Use TLS for --check-tcp and --check-grpc");
+    command.add_flag("--check-h2c", flags.uses_h2c, "Use no TLS for --check-h2ping")->needs(ping);
     command.add_flag(
         "--check-tls-skip-verify", to.tls_skip_verify, "Let checks accept any certificate");
     add("--interval", "DURATION", flags.interval, "Time between checks (default 10s)");

@@ -8,7 +8,6 @@
 #include "agent/base/model/service.hpp"
 #include "agent/cli/api_client.hpp"
 
-#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -27,7 +26,8 @@ struct ServiceFlags {
     std::string check_alias;
     std::string check_command;
     std::string check_ttl;
-    std::optional<bool> uses_tls;
+    bool uses_tls = false;
+    bool uses_h2c = false;
     std::string interval;
     std::string timeout;
 };

@@ -162,10 +162,10 @@ TEST(CheckRegistration, takes_the_keys_of_configuration_files_too) {
     EXPECT_TRUE(decoded.ignored.empty());
 }
 
-TEST(CheckRegistration, of_a_kind_this_agent_does_not_run_is_refused) {
+TEST(CheckRegistration, has_the_kind_of_its_target) {
     const auto decoded = decode_check(R"({"Name": "c", "GRPC": "127.0.0.1:1", "Interval": "1s"})");
 
-    EXPECT_EQ(decoded.error, "Invalid check: GRPC checks are not supported by this agent");
+    EXPECT_EQ(decoded.value->kind, agent::CheckKind::grpc);
 }
 
 TEST(CheckRegistration, holds_what_a_reply_must_be) {

@@ -30,7 +30,7 @@ TEST(Health, is_spelt_as_consul_does) {
     EXPECT_EQ(parse_health("Critical"), std::nullopt);
     EXPECT_EQ(format(CheckKind::script), "script");
     EXPECT_EQ(parse_check_kind("tcp"), CheckKind::tcp);
-    EXPECT_EQ(parse_check_kind("grpc"), std::nullopt);
+    EXPECT_EQ(parse_check_kind("smtp"), std::nullopt);
 }
 
 }  // namespace

@@ -72,8 +72,8 @@ TEST_F(ContainerDeclaration, names_what_is_wrong) {
         {{{"roster.port", "80"}}, "roster.name"},
         {{{"SERVICE_ID", "same"}}, "same"},
         {{{"SERVICE_CHECK_TTL", "soon"}}, "soon"},
-        {{{"SERVICE_CHECK_TCP", "true"}, {"SERVICE_CHECK_INITIAL_STATUS", "up"}}, "INITIAL_STATUS"},
-        {{{"SERVICE_CHECK_CMD", "true"}}, "SERVICE_CHECK_CMD"}};
+        {{{"SERVICE_CHECK_TCP", "true"}, {"SERVICE_CHECK_INITIAL_STATUS", "up"}},
+         "INITIAL_STATUS"}};
     for (const auto& [labels, words] : cases) {
         EXPECT_TRUE(services(labels).empty());
         EXPECT_THAT(fault, HasSubstr(words));

@@ -1,0 +1,183 @@
+#!/usr/bin/python3
+"""Tags that change with the role: a check decides about one, or catalog/register replaces them."""
+
+import concurrent.futures
+import json
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import cases
+import needs
+from bare_hosts import BareHosts
+from roster import BINARY, Agent, free_port, pause, wait_until
+
+
+def tags_of(agent, service):
+    return {entry["Service"]["ID"]: entry["Service"]["Tags"] for entry in agent.get(f"/v1/health/service/{service}").json()}
+
+
+def roster(agent, *arguments):
+    return subprocess.run([BINARY, *arguments, "--http-addr", f"127.0.0.1:{agent.http_port}"], capture_output=True, text=True, check=False)
+
+
+def role_problems(agent):
+    return [line["Why"] for line in json.loads(roster(agent, "status", "--json").stdout)["Wrong"] if line.get("Problem") == "role_unclear"]
+
+
+def override(name, node, tags):
+    return {"Node": node, "Address": "127.0.0.1", "Service": {"Service": name, "Tags": tags, "Port": 1, "EnableTagOverride": True}}
+
+
+class TwoAgents(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.first = self.start("first")
+        self.second = self.start("second", connect=self.first.coord)
+
+    def start(self, node, **options):
+        (self.folder / node).mkdir()
+        config = self.folder / f"{node}.toml"
+        config.write_text(f'services_dir = "{self.folder / node}"\n[checks]\nenable_script_checks = true\n')
+        return self.enterContext(Agent("--node", node, "--config", str(config), **options))
+
+    def await_tags(self, service, expected):
+        wait_until(f"{service} has {expected}", lambda: tags_of(self.first, service) == expected)
+
+    def start_redis(self, *options):
+        port = free_port()
+        server = subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--dir", self.folder,
+                                   "--dbfilename", f"{port}.rdb", "--repl-diskless-sync-delay", "0", *options], stdout=subprocess.DEVNULL)
+        self.addCleanup(server.wait)
+        self.addCleanup(server.kill)
+        wait_until("Redis answers", lambda: self.redis(port, "ping") == "PONG")
+        return port, server
+
+    def redis(self, port, *command):
+        return subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(port), *command], capture_output=True, text=True, check=False).stdout.strip()
+
+    def primary_ports(self):
+        return sorted(int(line.split()[-2]) for line in self.second.dig("primary.cache.service.roster.internal", "SRV")[1])
+
+    def test_the_name_of_the_primary_follows_a_failover_of_redis(self):
+        needs.packages("redis-server")
+        old, _ = self.start_redis()
+        new, server = self.start_redis("--replicaof", "127.0.0.1", str(old))
+        (self.folder / "first/cache.toml").write_text(
+            f'[[service]]\nname = "cache"\nid = "a"\nport = {old}\naddress = "127.0.0.1"\n'
+            f'[[service.check]]\nscript = "redis-cli -p {old} role | grep -qx master"\ninterval = "1s"\ntag = "primary"\n')
+        done = roster(self.second, "register", "--name", "cache", "--id", "b", "--port", str(new), "--address", "127.0.0.1", "--tag", "v7",
+                      "--check-tcp", f":{new}", "--check-command", f"redis-cli -p {new} role | grep -qx master", "--check-tag", "primary", "--interval", "1s")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.await_tags("cache", {"a": ["primary"], "b": ["v7"]})
+        wait_until("both are healthy", lambda: self.first.healthy_ports("cache") == sorted([old, new]))
+        wait_until("the name has the first", lambda: self.primary_ports() == [old])
+        self.assertEqual(self.redis(old, "set", "answer", "42"), "OK")
+        wait_until("the replica has it", lambda: self.redis(new, "get", "answer") == "42")
+
+        self.assertEqual(self.redis(old, "failover"), "OK")
+        wait_until("the name has the second", lambda: self.primary_ports() == [new])
+        self.assertEqual(self.redis(new, "incr", "answer"), "43")
+        self.assertEqual(self.second.get("/v1/agent/service/b").json()["Tags"], ["v7", "primary"])
+        wait_until("all is well", lambda: roster(self.second, "status").returncode == 0)
+
+        self.redis(old, "replicaof", "no", "one")
+        wait_until("status names both", lambda: role_problems(self.second) == ["2 instances have the tag primary: a on first, b on second"])
+        self.assertNotEqual(roster(self.second, "status").returncode, 0)
+        self.redis(old, "replicaof", "127.0.0.1", str(new))
+        server.kill()
+        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance has the tag primary"])
+
+    def test_a_reported_check_gives_its_tag_over_a_restart_and_until_it_is_removed(self):
+        def register(**check):
+            self.second.put("/v1/agent/service/register", {"Name": "db", "Port": 1, "Tags": ["replica", "x"], "Check": {"TTL": "1h", **check}})
+
+        register(Tag="replica")
+        self.await_tags("db", {"db": ["x"]})
+        self.assertEqual(self.first.healthy_ports("db"), [1])
+        self.second.put("/v1/agent/check/pass/service:db")
+        self.assertEqual(tags_of(self.second, "db"), {"db": ["x", "replica"]})
+        self.second.terminate()
+        self.second.start()
+        self.assertEqual(self.second.get("/v1/agent/services").json()["db"]["Tags"], ["x", "replica"])
+        self.second.put("/v1/agent/check/fail/service:db")
+        self.assertEqual(tags_of(self.second, "db"), {"db": ["x"]})
+        self.assertEqual(self.second.get("/v1/agent/health/service/id/db").status, 200)
+
+        register()
+        self.assertEqual((tags_of(self.second, "db"), self.second.healthy_ports("db")), ({"db": ["replica", "x"]}, []))
+        register(Tag="replica", TTL="1s", Status="passing")
+        self.await_tags("db", {"db": ["x"]})
+        self.second.put("/v1/agent/check/deregister/service:db")
+        self.await_tags("db", {"db": ["replica", "x"]})
+
+    def test_a_tag_that_could_have_no_effect_is_refused(self):
+        for route, body in (("agent/check/register", {"Name": "disk", "TTL": "1s", "Tag": "a"}),
+                            ("agent/service/register", {"Name": "db", "Check": {"TTL": "1s", "Tag": "a", "DeregisterCriticalServiceAfter": "1m"}}),
+                            ("agent/service/register", {"Name": "db", "Check": {"TTL": "1s", "Tag": "a\nb"}}),
+                            ("catalog/register", {"Node": "far", "Address": "127.0.0.9", "Check": {"Name": "c", "Tag": "a"}})):
+            reply = self.first.request("PUT", f"/v1/{route}", body)
+            self.assertEqual((reply.status, b"Tag" in reply.body), (400, True), body)
+        self.assertEqual(roster(self.first, "register", "--name", "db", "--check-tag", "a").returncode, 2)
+
+    def test_overridden_tags_last_until_the_service_declares_others(self):
+        def declare(tags):
+            (self.folder / "second/db.json").write_text(json.dumps({"service": {"name": "db", "port": 5432, "tags": tags, "enable_tag_override": True}}))
+            self.second.put("/v1/agent/reload")
+
+        declare(["replica"])
+        self.await_tags("db", {"db": ["replica"]})
+        for agent, tags in (self.second, []), (self.first, ["primary", "v1"]):
+            self.assertTrue(agent.put("/v1/catalog/register", override("db", "second", tags)).json())
+            self.assertEqual(tags_of(agent, "db"), {"db": tags})
+        self.assertEqual(self.first.healthy_ports("db"), [5432])
+
+        declare(["replica"])
+        self.second.kill()
+        self.second.start()
+        self.assertEqual(self.second.get("/v1/agent/service/db").json()["Tags"], ["primary", "v1"])
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(lambda tag: self.first.put("/v1/catalog/register", override("db", "second", [tag])), "abcdefgh"))
+        self.await_tags("db", {"db": self.second.get("/v1/agent/service/db").json()["Tags"]})
+        declare(["new"])
+        self.await_tags("db", {"db": ["new"]})
+
+    def test_an_override_fails_without_permission_and_without_the_agent(self):
+        third = self.start("third", connect=self.first.coord, session_timeout="40s")
+        third.put("/v1/agent/service/register", {"Name": "fixed", "Tags": ["a"]})
+        third.put("/v1/agent/service/register", {"Name": "open", "Tags": ["a"], "EnableTagOverride": True})
+        self.assertEqual(self.first.request("PUT", "/v1/catalog/register", override("fixed", "third", ["b"])).status, 400)
+        pause(third.process)
+        self.assertEqual(self.first.request("PUT", "/v1/catalog/register", override("open", "third", ["b"])).status, 500)
+        self.assertEqual((tags_of(self.first, "fixed"), tags_of(self.first, "open")), ({"fixed": ["a"]}, {"open": ["a"]}))
+
+
+class JoinedHosts(BareHosts):
+    count = 3
+
+    def call(self, host, path, body=None):
+        options = ["-X", "PUT", "-d", json.dumps(body)] if body else []
+        return host.run("curl", "-sS", *options, f"http://127.0.0.1:8500/v1/{path}").stdout.strip()
+
+    def test_hosts_that_follow_little_override_and_alias_each_other(self):
+        """Here the core lets no host write the znodes of another."""
+        for host in self.hosts[1:]:
+            host.configure('[catalog]\nfollow = "asked"\n')
+        server, one, other = (host.start() for host in self.hosts)
+        for member in one, other:
+            member.roster("join", server.invite())
+        one.roster("register", "--name", "db", "--id", "db-1", "--enable-tag-override", "--check-ttl", "1h")
+        other.roster("register", "--name", "app", "--check-alias", f"db-1@{one.name}")
+        self.call(one, "agent/check/update/service:db-1", {"Status": "passing"})
+        wait_until("the alias passes", lambda: server.addresses("app") == [other.address])
+
+        body = {"Node": one.name, "Address": one.address, "Service": {"ID": "db-1", "Service": "db", "Tags": ["primary"]}}
+        self.assertEqual(self.call(other, "catalog/register", body), "true")
+        wait_until("it has the tag", lambda: server.addresses("primary.db") == [one.address])
+        self.call(one, "agent/check/update/service:db-1", {"Status": "critical"})
+        wait_until("the alias fails", lambda: server.addresses("app") == [])
+
+
+if __name__ == "__main__":
+    cases.main()
