@@ -229,11 +229,11 @@ class OnBothEngines:
         await_check("hung", "critical", "still runs")
         self.assertEqual(self.engine.run("exec", "box", "cat", "/runs").stdout, "\n")
 
-        request = json.dumps({"type": "docker", "interval": "1s", "dockerContainerId": "box", "args": ["touch", "/undeclared"]})
+        request = json.dumps({"type": "docker", "interval": "1s", "dockerContainerId": "box", "args": ["sh", "-c", ">/undeclared"]})
         done = self.host.run("setpriv", "--reuid=roster", "--regid=roster", "--init-groups", "python3", "-c", ASK,
                              "/run/roster-host.sock", f"container-command {request}")
         self.assertIn("no file of root's", done.stdout)
-        self.assertNotIn("undeclared", self.engine.run("exec", "box", "ls", "/").stdout)
+        self.assertNotIn("undeclared", self.engine.run("exec", "box", "sh", "-c", "echo /*").stdout)
 
     def test_with_script_checks_labels_and_flags_name_a_command_in_a_container(self):
         self.host.configure("[checks]\nenable_script_checks = true")

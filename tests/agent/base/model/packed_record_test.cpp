@@ -100,6 +100,18 @@ TEST(PackedRecord, is_read_back_from_its_octets) {
     EXPECT_TRUE(PackedRecord::parse(PackedRecord(InstanceRecord()).octets()));
 }
 
+TEST(PackedRecord, keeps_the_members_of_a_check_that_are_younger_than_the_format) {
+    auto record = full_record();
+    record.checks.front().definition.h2ping_use_tls = false;
+    record.checks.emplace_back().definition.docker_container_id = "box";
+    const PackedRecord packed(record);
+    const auto octets = packed.octets();
+
+    EXPECT_EQ(PackedRecord::parse(octets).value_or(PackedRecord(InstanceRecord())).unpack(), record);
+    for (std::size_t size = 0; size < octets.size(); ++size)
+        EXPECT_FALSE(PackedRecord::parse(octets.substr(0, size))) << size;
+}
+
 TEST(PackedRecord, is_not_read_from_damaged_octets) {
     const PackedRecord packed(full_record());
     const std::string octets(packed.octets());
