@@ -9,6 +9,8 @@
 
 #include <boost/json.hpp>
 
+#include <string>
+
 namespace http::page {
 namespace {
 
@@ -28,18 +30,24 @@ json::object encode_row(const KeyRow& row) {
     return out;
 }
 
-json::object read_key(const KvView& kv, const Request& request) {
+json::object read_key(const Api& api, const Request& request) {
     const auto key = request.query("key");
-    const auto entry = kv.find(key);
+    const auto entry = api.kv.find(key);
     Ranked<KeyRow> rows(0);
     if (entry && !request.principal->is_hidden(agent::rights::Resource::key, key))
         rows.add(0, {key, entry.get()});
-    return rows.encode([](const KeyRow& row) {
+    auto found = rows.encode([](const KeyRow& row) {
         auto out = encode_row(row);
-        out["Value"] = agent::valid_utf8(row.entry->value, value_bytes_max);
+        const auto value = agent::valid_utf8(row.entry->value, value_bytes_max);
+        out["Value"] = value;
         out["Cut"] = row.entry->value.size() > value_bytes_max;
+        out["Exact"] = value == row.entry->value;
+        out["Flags"] = std::to_string(row.entry->flags);  // JavaScript's numbers have 53 bits.
         return out;
     });
+    const auto access = request.principal->rules->find(agent::rights::Resource::key, key);
+    found["MayWrite"] = !api.gate.is_enforcing() || access >= agent::rights::Access::write;
+    return found;
 }
 
 json::object list_keys(const KvView& kv, const Request& request, const Listing& listing) {
@@ -68,7 +76,7 @@ coord::Task<Response> get_keys(Api& api, const Request& request) {
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     if (!api.kv.synced())
         co_return plain(500, "No cluster leader: this agent has not read the keys yet");
-    if (request.has("key")) co_return reply(request, read_key(api.kv, request));
+    if (request.has("key")) co_return reply(request, read_key(api, request));
     co_return reply(request, list_keys(api.kv, request, std::get<Listing>(parsed)));
 }
 

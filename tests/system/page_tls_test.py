@@ -129,6 +129,27 @@ class FromAnotherHost(unittest.TestCase):
         self.browser.wait_text("td .status", "drained")
         as_root("DELETE", "roster/drain/web")
 
+    def test_a_token_edits_only_the_keys_that_it_may_write(self):
+        token = make_token("editor", 'key_prefix "" { policy = "read" } key "web" { policy = "write" } service_prefix "" { policy = "read" }')
+        self.sign_in(token, "key/secret")
+        self.browser.wait_text("pre.value", "value")
+        self.assertEqual(self.browser.texts(".edit"), [])
+        self.browser.open(f"{URL}#/key/web")
+        self.browser.wait_texts("h1", ["web"])
+
+        self.browser.click(".edit")
+        self.browser.type("textarea", " and more")
+        self.browser.click("dialog .primary")
+
+        self.browser.wait_text("pre.value", " and more")
+        self.browser.click(".edit")
+        self.browser.type("textarea", ", too late")
+        as_root("PUT", f"acl/policy/{token['Policies'][0]['ID']}",
+                {"Name": "editor", "Rules": 'key_prefix "" { policy = "read" } service_prefix "" { policy = "read" }'})
+        self.browser.click("dialog .primary")
+        self.browser.wait_text("dialog [role=alert]", "Permission denied")
+        self.assertIn("too late", self.browser.run("return document.querySelector('textarea').value"))
+
     def test_a_missing_right_is_not_shown_as_an_empty_list(self):
         token = make_token("hosts", 'node_prefix "" { policy = "read" }')
         self.sign_in(token, "hosts")

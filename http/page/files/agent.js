@@ -57,9 +57,9 @@ async function textOf(response) {
 }
 
 // `path` is below /v1/roster/. Returns the response once its header has arrived.
-export async function open(path, signal, method = 'GET') {
+export async function open(path, signal, method = 'GET', sent = undefined) {
   const headers = {'X-Roster-Page': '1', ...token.get() && {'X-Consul-Token': token.get()}};
-  const response = await fetch(`../v1/roster/${path}`, {method, headers, signal, cache: 'no-store', redirect: 'error'});
+  const response = await fetch(`../v1/roster/${path}`, {method, headers, body: sent, signal, cache: 'no-store', redirect: 'error'});
   if (response.ok) return response;
   const body = (await textOf(response)).trim().slice(0, 1000);
   if (response.headers.get('Content-Type')?.startsWith('text/html')) { // The agent's errors are plain text.
@@ -70,10 +70,10 @@ export async function open(path, signal, method = 'GET') {
 }
 
 // Returns the parsed body, or throws a Failure. Calls `onPartial` if the caller may not read everything.
-export async function request(path, {signal, method, patience = PATIENCE_MS, onPartial} = {}) {
+export async function request(path, {signal, method, body, patience = PATIENCE_MS, onPartial} = {}) {
   try {
     const signals = [AbortSignal.timeout(patience), signal].filter(Boolean);
-    const response = await open(path, AbortSignal.any(signals), method);
+    const response = await open(path, AbortSignal.any(signals), method, body);
     if (response.headers.has('X-Roster-Hidden')) onPartial?.();
     return JSON.parse(await textOf(response));
   } catch (error) {

@@ -1,4 +1,4 @@
-// The page's two questions: for a token, and whether to drain or undrain.
+// The page's dialog, and two of its questions: for a token, and whether to drain or undrain.
 
 import {query} from './address.js';
 import {request, token} from './agent.js';
@@ -10,12 +10,13 @@ import {shellWord} from './words.js';
 const UNSAFE = 412; // The gate does not allow the drain.
 const DURATIONS = {'': 'Until it is undrained', '15m': '15 minutes', '1h': '1 hour', '4h': '4 hours', '24h': '1 day'};
 
-const dialog = document.getElementById('dialog');
+export const dialog = document.getElementById('dialog');
 let openings = 0;
 
 // Opens the dialog. Returns a function that paints it again, with `content()`.
-function ask(heading, submit, content) {
+export function ask(heading, submit, content) {
   const key = ++openings;
+  dialog.oncancel = null;
   const onsubmit = event => {
     event.preventDefault();
     submit();
@@ -29,7 +30,7 @@ function ask(heading, submit, content) {
 // Also removes what was typed.
 dialog.onclose = () => dialog.open || show(dialog);
 
-function buttons(...others) {
+export function buttons(...others) {
   return h('div.buttons', h('button', {type: 'button', key: 'cancel', onclick: () => dialog.close()}, 'Cancel'), others);
 }
 

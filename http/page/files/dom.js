@@ -32,7 +32,7 @@ function create(wanted) {
 function setAttribute(element, name, value) {
   if (name === 'key') return;
   if (name.startsWith('on')) element[name] = value;
-  else if (name === 'value' && element.tagName === 'INPUT') {
+  else if (name === 'value' && element.matches('input, textarea')) {
     if (element !== document.activeElement) element.value = value ?? '';
   } else if (value === undefined || value === false) element.removeAttribute(name);
   else if (TEXT_ATTRIBUTES.has(name)) element.setAttribute(name, visible(value));

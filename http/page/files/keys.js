@@ -3,6 +3,7 @@
 import {addressOf, query} from './address.js';
 import {recentChanges} from './changes.js';
 import {h} from './dom.js';
+import {editButton} from './edit.js';
 import {readJournal} from './journal.js';
 import {command, empty, facts, filter, listOptions, listed, loaded, quiet, table, tags, title} from './parts.js';
 import {read} from './reads.js';
@@ -40,9 +41,13 @@ export function keyView(key) {
   if (!key) return keysView('');
   return [
     title(null, key, folders(key)),
-    loaded(read('key', `page/keys${query({key})}`, REFRESH), ({Rows: [entry]}) => (!entry ? empty('There is no such key, or you may not read it.') : [
+    loaded(read('key', `page/keys${query({key})}`, REFRESH), ({Rows: [entry], MayWrite}) => (!entry ? [
+      empty('There is no such key, or you may not read it.'),
+      MayWrite && h('p.more', editButton(key)),
+    ] : [
       facts({Size: bytes(entry.Bytes), Index: entry.Index, Locked: entry.Locked && 'by a session'}),
       h('pre.card.value', {tabindex: 0}, entry.Value),
+      MayWrite && h('p.more', editButton(key, entry)),
       h('p.more', entry.Cut && 'This is only the beginning. ', command(`roster kv get ${shellWord(key)}`), ' prints the exact bytes.'),
     ])),
     recentChanges(readJournal({name: key}), key),
