@@ -129,15 +129,15 @@ listen_on(asio::io_context& io, const std::string& where, agent::net::KeptSocket
     return listener;
 }
 
-// This agent's names: its node, its host, and the node's names in DNS.
+// This agent's names: its node, its host, and the names of the node and of the API in DNS.
 CrossOriginRules cross_origin_rules(const ServerOptions& options) {
     CrossOriginRules rules{options.config.names, {}};
-    const auto below = options.node + ".node.";
-    rules.names.insert(rules.names.end(),
-                       {options.node,
-                        options.host,
-                        below + options.domain,
-                        below + options.datacenter + "." + options.domain});
+    rules.names.insert(rules.names.end(), {options.node, options.host});
+    const auto servers = std::string(agent::servers_service) + ".service.";
+    for (const auto& below : {options.node + ".node.", servers}) {
+        rules.names.push_back(below + options.domain);
+        rules.names.push_back(below + options.datacenter + "." + options.domain);
+    }
     std::erase(rules.names, std::string());
     for (const auto& [name, value] : options.config.response_headers) {
         if (equal_ignoring_case(name, "Access-Control-Allow-Origin")) rules.allow_origin = value;

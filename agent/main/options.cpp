@@ -1,6 +1,8 @@
 #include "agent/main/options.hpp"
 
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/version.hpp"
+#include "agent/discovery/catalog/catalog_tree.hpp"
 #include "coord/base/log.hpp"
 #include "coord/raft/metadata_store.hpp"
 #include "dns/names/grammar.hpp"
@@ -22,6 +24,21 @@ std::optional<coord::PeerLinksOptions> peer_options(const config::CoordConfig& c
     options.address = config.peer_address;
     options.tls = config.peer_tls;
     return options;
+}
+
+// Returns the address of the API; empty if it listens on the host's own.
+std::string find_other_api_address(const config::Config& config) {
+    auto all = config.http.listen;
+    all.insert(all.end(), config.http.tls_listen.begin(), config.http.tls_listen.end());
+    std::string other;
+    for (const auto& listen : all) {
+        const auto endpoint = net::parse_host_port(listen);
+        if (!endpoint || !net::is_ip_address(endpoint->host)) continue;
+        const auto& host = endpoint->host;
+        if (host == config.address || host == "0.0.0.0" || host == "::") return {};
+        if (other.empty()) other = host;
+    }
+    return other;
 }
 
 }  // namespace
@@ -56,6 +73,8 @@ NodeRecord node_record(const config::Config& config, const std::string& id) {
     node.zone = config.zone;
     node.meta = config.meta;
     node.version = roster_version;
+    if (auto api = find_other_api_address(config); !api.empty() && config.coord.connect.empty())
+        node.tagged_addresses.emplace(catalog::api_address_tag, std::move(api));
     if (config.connections.is_virtual) node.virtual_range = net::format(config.connections.range);
     return node;
 }

@@ -82,10 +82,14 @@ bool AliasLoops::leads_to(const Labels& service, const std::string& address) con
             visit(cname_of(key));
             continue;
         }
-        const auto wanted = take_tags(key);
+        const auto labels = take_tags(key);
+        const auto several = as_set(labels);
+        const Tags one{as_one_tag(labels)};
         const auto found = services_.find(key);
         if (found == services_.end()) continue;
-        const auto is_asked = [&](const auto& group) { return has_all(group.first, wanted); };
+        const auto is_asked = [&](const auto& group) {
+            return has_all(group.first, several) || (!labels.empty() && has_all(group.first, one));
+        };
         for (const auto& [next, groups] : found->second) {
             if (std::none_of(groups.begin(), groups.end(), is_asked)) continue;
             if (key == service) return true;

@@ -15,8 +15,7 @@ constexpr std::string_view arpa{"\4arpa\0", 6};
 constexpr std::string_view service_label{"\7service"};
 
 bool is_service_label(std::string_view name) {
-    return name.find('.') == std::string_view::npos && name.size() <= label_bytes_max &&
-           name != "*";
+    return !has_dot(name) && name.size() <= label_bytes_max && name != "*";
 }
 
 // Returns the labels of <name>.<kind>. Dots in the name separate labels.
@@ -85,26 +84,6 @@ std::vector<Labels> spelled_below(std::string_view key) {
     spelled.push_back(composed + std::string(service_label));
     spelled.push_back(composed);
     return spelled;
-}
-
-// Sorts the tags and drops duplicates: b.a.web.service and a.b.a.web.service become
-// a.b.web.service. Returns false and changes nothing if there are too many tags.
-bool compose(const QueryName& name, std::size_t tags, Place& place) {
-    std::array<std::string_view, Grammar::tags_together_max> sorted;
-    if (tags > sorted.size()) return false;
-    for (std::size_t i = 0; i < tags; ++i) sorted[i] = text(name.label(i));
-    std::sort(sorted.begin(), sorted.begin() + tags);
-    const auto* const end = std::unique(sorted.begin(), sorted.begin() + tags);
-    std::size_t at = 0;
-    for (const auto* tag = sorted.begin(); tag != end; ++tag) {
-        place.composed[at++] = static_cast<std::uint8_t>(tag->size());
-        std::memcpy(&place.composed[at], tag->data(), tag->size());
-        at += tag->size();
-    }
-    const auto rest = place.key.subspan(name.label_at[tags]);
-    std::memcpy(&place.composed[at], rest.data(), rest.size());
-    place.key = Octets(place.composed).first(at + rest.size());
-    return true;
 }
 
 }  // namespace
@@ -263,11 +242,6 @@ void Grammar::locate_forward(const QueryName& name, std::size_t labels, Place& p
         place.kind = Kind::missing;
         place.key = {};
     }
-    if (kind == "service" && service_labels > 2 && !is_underscored(name.label(0)) &&
-        !compose(name, service_labels - 1, place)) {
-        place.kind = Kind::missing;
-        place.key = {};
-    }
 }
 
 void Grammar::locate_reverse(const QueryName& name, Place& place) const {
@@ -355,6 +329,17 @@ std::optional<Labels> Grammar::tags_key(const std::vector<std::string>& tags,
     return labels + *rest;
 }
 
+// A leading underscore would turn a label into a port or protocol.
+std::optional<Labels> Grammar::tag_key(std::string_view tag, std::string_view service) {
+    if (tag.size() > name_bytes_max) return std::nullopt;
+    std::vector<std::string> parts;
+    for (std::size_t at = 0; at <= tag.size(); at += parts.back().size() + 1) {
+        parts.emplace_back(tag.substr(at, tag.find('.', at) - at));
+        if (parts.back().starts_with('_')) return std::nullopt;
+    }
+    return tags_key(parts, service);
+}
+
 std::optional<Labels> Grammar::port_key(std::string_view port, std::string_view service) {
     return tags_key({"_" + fold(port), "_tcp"}, service);
 }
@@ -389,14 +374,14 @@ std::optional<Labels> Grammar::type_of(std::string_view service) {
 std::optional<Labels> Grammar::subtype_key(std::string_view tag, std::string_view service) {
     const auto type = type_of(service);
     Labels labels;
-    if (!type || !append_label(labels, "_" + fold(tag))) return std::nullopt;
+    if (!type || has_dot(tag) || !append_label(labels, "_" + fold(tag))) return std::nullopt;
     append_label(labels, "_sub");
     return labels + fold(*type);
 }
 
 std::vector<Labels> Grammar::implied_by_tag(std::string_view tag) {
     Labels labels;
-    if (!append_label(labels, "_" + fold(tag))) return {};
+    if (has_dot(tag) || !append_label(labels, "_" + fold(tag))) return {};
     return {labels, labels + std::string(service_label)};
 }
 

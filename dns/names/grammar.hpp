@@ -14,9 +14,10 @@
 //   <service>.virtual   likewise; only for this host: see VirtualAnswers
 //   <instance>._<service>._tcp   _<tag>._sub._<service>._tcp   <what>._dns-sd._udp   (RFC 6763)
 //
-// Each can have .<datacenter> before the domain. All spellings of a service, and all orders of its
-// tags, share one key. The names of nodes and queries can contain dots; those of services and tags
-// cannot. No name starts with an asterisk, because that would make it a wildcard (RFC 4592).
+// Each can have .<datacenter> before the domain. All spellings of a service share one key. Its tags
+// stay in the order of the question: only the service knows whether "b.a" is two tags or one. The
+// names of nodes, queries and tags can contain dots; those of services cannot. No name starts with an
+// asterisk, because that would make it a wildcard (RFC 4592).
 //
 // A free name with the datacenter can have records of its own. Its key then includes the datacenter.
 
@@ -73,6 +74,8 @@ struct BelowService {
     bool is_browsed = false;   // below _<service>._tcp
 };
 
+inline bool has_dot(std::string_view name) { return name.find('.') != std::string_view::npos; }
+
 class Grammar {
 public:
     Grammar(std::string_view domain,
@@ -112,7 +115,9 @@ public:
     // These return lower-case keys, or nothing if DNS cannot represent the name.
     static std::optional<Labels> service_key(std::string_view service);
     static std::optional<Labels> virtual_key(std::string_view service);
-    // `tags` are sorted, lower-case and distinct; at most tags_together_max of them.
+    // `tag` is lower-case. Its dots separate labels.
+    static std::optional<Labels> tag_key(std::string_view tag, std::string_view service);
+    // `tags` are lower-case, and have no dots. Only tags_together_max of them are combined.
     static constexpr std::size_t tags_together_max = 4;
     static std::optional<Labels> tags_key(const std::vector<std::string>& tags,
                                           std::string_view service);

@@ -2,7 +2,6 @@
 
 #include "coord/base/log.hpp"
 #include "dns/names/name_records.hpp"
-#include "dns/names/tag_sets.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -129,7 +128,10 @@ void ServiceNames::count(Entry& entry,
     const Candidate candidate(instance);
     compilation_.counters.instances_read.add();
     if (by > 0) compilation_.counters.settings_ignored.add(candidate.faults);
-    const auto lan_addresses = agent::catalog::lan_addresses(instance);
+    // The address of a server's API may be 127.0.0.1, which is not named after the servers.
+    const auto lan_addresses = content.name() == agent::servers_service
+                                   ? agent::catalog::LanAddresses()
+                                   : agent::catalog::lan_addresses(instance);
     reverse_.count(ReverseNames::Side::service, key, instance.address(), lan_addresses, by);
     count_tags(service, content.name(), candidate.tags(), by);
 
@@ -153,7 +155,7 @@ void ServiceNames::count(Entry& entry,
 void ServiceNames::count_tags(Service& service, const std::string& name, const Tags& tags, int by) {
     for (const auto& tag : tags) {
         auto found = service.tags.find(tag);
-        if (found == service.tags.end() && !can_be_name(tag, name)) {
+        if (found == service.tags.end() && !Grammar::tag_key(tag, name)) {
             service.sums.left_out += by;
             if (by > 0) compilation_.counters.unpublishable.add();
             continue;
@@ -195,7 +197,13 @@ std::shared_ptr<const Tags> ServiceNames::choose_tags(const Service& service) {
     if (count == 0) return nullptr;
     Tags tags;
     tags.reserve(count);
-    for (auto tag = service.tags.begin(); tags.size() < count; ++tag) tags.push_back(tag->first);
+    // Versions come and go in great numbers, so tags with dots get only the room that is left.
+    for (const bool dotted : {false, true}) {
+        for (auto tag = service.tags.begin(); tag != service.tags.end() && tags.size() < count;
+             ++tag)
+            if (has_dot(tag->first) == dotted) tags.push_back(tag->first);
+    }
+    std::ranges::sort(tags);
     return std::make_shared<const Tags>(std::move(tags));
 }
 

@@ -97,7 +97,20 @@ bool ServiceContent::may_have_below(std::string_view key) const {
         return is_browsable && (tag ? has_tag(*tag) : labels.size() == 1);
     }
     if (labels.back().starts_with('_')) return labels.size() <= 2;
-    return std::ranges::all_of(labels, [&](const auto& tag) { return has_tag(tag); });
+    return may_combine(labels) || is_end_of_tag(labels);
+}
+
+bool ServiceContent::may_combine(const Tags& labels) const {
+    return labels.size() <= Grammar::tags_together_max &&
+           std::ranges::all_of(labels,
+                               [&](const auto& tag) { return !has_dot(tag) && has_tag(tag); });
+}
+
+bool ServiceContent::is_end_of_tag(const Tags& labels) const {
+    const auto end = "." + as_one_tag(labels);
+    return tags && end.size() > 1 && std::ranges::any_of(*tags, [&](const auto& tag) {
+               return tag.ends_with(end) || tag == std::string_view(end).substr(1);
+           });
 }
 
 std::optional<agent::catalog::InstanceView>
@@ -182,14 +195,32 @@ bool ServiceRecords::has_below(std::string_view key) {
     }
     const auto labels = split_labels(below.labels);
     if (labels.back().starts_with('_')) return ports().contains(key);
-    return labels.size() == 1 || tag_sets().contains(labels);
+    return combine(labels).has_value() || content_.is_end_of_tag(labels);
+}
+
+Labels ServiceRecords::usual_key(std::string_view key) {
+    const auto below = Grammar::split_at_service(key).value();
+    const auto tags = below.is_browsed ? std::nullopt : combine(split_labels(below.labels));
+    return tags ? Grammar::tags_key(*tags, content_.name()).value_or(Labels(key)) : Labels(key);
+}
+
+// Returns the labels as a set of tags, if that has a name.
+std::optional<Tags> ServiceRecords::combine(const Tags& labels) {
+    if (!content_.may_combine(labels)) return std::nullopt;
+    auto tags = as_set(labels);
+    if (tags.size() > 1 && !tag_sets().contains(tags)) return std::nullopt;
+    return tags;
 }
 
 AnswerSet ServiceRecords::compile_below(std::string_view key, const Kinds& wanted) {
     const auto below = Grammar::split_at_service(key).value();
     if (below.is_browsed) return compile_browsed(key, below.labels, wanted);
     const auto labels = split_labels(below.labels);
-    if (!labels.back().starts_with('_')) return collect(select_tagged(labels), wanted).build();
+    if (!labels.back().starts_with('_')) {
+        const auto tags = combine(labels).value_or(Tags{as_one_tag(labels)});
+        if (!content_.has_tag(tags.front())) return {};  // the parent of a tag with dots
+        return collect(select_tagged(tags), wanted).build();
+    }
     const auto& having = ports().find(key)->second;
     if (!having.empty())
         return collect(select(having, question_), wanted, labels.front().substr(1)).build();
@@ -207,7 +238,7 @@ std::set<Labels> ServiceRecords::keys_below() {
     for (const auto& tags : tag_sets())
         keys.insert(Grammar::tags_key(tags, content_.name()).value());
     for (const auto& tag : *content_.tags) {
-        keys.insert(Grammar::tags_key({tag}, content_.name()).value());
+        keys.insert(Grammar::tag_key(tag, content_.name()).value());
         if (auto key = subtype_of(tag)) keys.insert(std::move(*key));
     }
     return keys;

@@ -4,7 +4,7 @@
 // Fed by:  ServiceVersion, for a question; ServiceNames, for the draft of the zone.
 // Thread:  any, but one at a time for each object.
 // Holds:   a name exists even if no instance is healthy. Data that names share is derived at the
-//          first use, and kept.
+//          first use, and kept. Labels are one tag with dots only if they are no set of tags.
 // Fails:   names that DNS cannot represent or that exceed a limit are left out and counted.
 
 #include "agent/consul/query.hpp"
@@ -38,6 +38,10 @@ struct ServiceContent {
     [[nodiscard]] const std::string& name() const { return views.front()->name; }
     [[nodiscard]] std::size_t instances() const;
     [[nodiscard]] bool has_tag(std::string_view tag) const;
+    // Whether the labels are few enough for a set of tags, and each is a tag.
+    [[nodiscard]] bool may_combine(const Tags& labels) const;
+    // Whether the labels are a tag, or its last parts: v1.0.1, 0.1 or 1.
+    [[nodiscard]] bool is_end_of_tag(const Tags& labels) const;
     // False if it is clear without the instances that there is no such name.
     [[nodiscard]] bool may_have_below(std::string_view key) const;
     // Returns the instance without its address if that is one of `looping`; otherwise nothing.
@@ -58,6 +62,7 @@ public:
     AnswerSet compile_query(const agent::consul::PreparedQuery& query, const Kinds& wanted);
     // These take keys for which ServiceContent::may_have_below() is true.
     bool has_below(std::string_view key);
+    Labels usual_key(std::string_view key);  // with several tags, they are sorted and distinct
     AnswerSet compile_below(std::string_view key, const Kinds& wanted);  // if has_below()
     // Returns all keys for which has_below() is true, except some that never have records.
     std::set<Labels> keys_below();
@@ -82,6 +87,7 @@ private:
     const Selection& selection();
     const Groups& groups();
     const std::set<Tags>& tag_sets();
+    std::optional<Tags> combine(const Tags& labels);
     const Ports& ports();
     void add_named_ports(Ports& ports);
     const Instances& instances();

@@ -39,7 +39,7 @@ public:
         return found->second.answers;
     }
 
-    // `owned` is `answers`, or null if the version owns them.
+    // `owned` is `answers`, or null if the version or another name of it owns them.
     const Answers* add(std::string_view key,
                        std::uint64_t version,
                        const Answers* answers,
@@ -188,6 +188,16 @@ const Answers* ServiceVersion::find_below(std::string_view key) const {
     if (const auto* answers = cache.find(key, number_)) return answers;
     const auto has_it = [&](ServiceRecords& records) { return records.has_below(key); };
     if (!content_.may_have_below(key) || !with_records_below(has_it)) return nullptr;
+    // All orders of the same tags share their answers.
+    const auto usual =
+        with_records_below([&](ServiceRecords& records) { return records.usual_key(key); });
+    const auto* answers = usual == key ? nullptr : cache.find(usual, number_);
+    if (answers == nullptr) answers = add_below(usual);
+    return usual == key ? answers : cache.add(key, number_, answers, nullptr);
+}
+
+const Answers* ServiceVersion::add_below(std::string_view key) const {
+    auto& cache = NameCache::of_thread();
     auto source = std::make_shared<const NameSource>(*this, key);
     if (keeps_names()) {
         std::unique_lock lock(shared_->mutex);

@@ -54,6 +54,7 @@ private:
     [[nodiscard]] bool keeps_names() const {
         return content_.instances() > cached_names_service_max;
     }
+    [[nodiscard]] const Answers* add_below(std::string_view key) const;
     [[nodiscard]] ServiceRecords& cached_records() const;
     template <class Compile>
     [[nodiscard]] AnswerSet compile_with(Compile compile) const;

@@ -35,9 +35,17 @@ bool add_larger(const Tags& tags,
 
 }  // namespace
 
-// A leading underscore would turn the tag into a port or protocol.
-bool can_be_name(const std::string& tag, std::string_view service) {
-    return !tag.starts_with('_') && Grammar::tags_key({tag}, service);
+Tags as_set(Tags labels) {
+    std::ranges::sort(labels);
+    labels.erase(std::unique(labels.begin(), labels.end()), labels.end());
+    return labels;
+}
+
+std::string as_one_tag(const Tags& labels) {
+    if (std::ranges::any_of(labels, has_dot)) return {};
+    std::string tag;
+    for (const auto& label : labels) tag.append(tag.empty() ? "" : ".").append(label);
+    return tag;
 }
 
 bool has_all(const Tags& all, const Tags& some) {

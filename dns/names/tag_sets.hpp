@@ -16,8 +16,10 @@
 
 namespace dns {
 
-// Whether DNS can represent this lower-case tag.
-bool can_be_name(const std::string& tag, std::string_view service);
+// The two ways to read the labels before <service>.service: as several tags, sorted and distinct;
+// and as one tag with dots, which is empty if a label has a dot of its own.
+Tags as_set(Tags labels);
+std::string as_one_tag(const Tags& labels);
 // Whether `all` includes `some`.
 bool has_all(const Tags& all, const Tags& some);
 

@@ -87,7 +87,7 @@ class JoinedHosts(BareHosts):
         for server in second, third:
             server.roster("join", first.invite("--server"))
         wait_until("three vote", lambda: list(second.servers().values()) == ["voter"] * 3)
-        wait_until("it knows all servers", lambda: len(sparing.addresses("consul")) == 3)
+        wait_until("it knows all servers", lambda: self.curl(sparing, "/v1/catalog/service/consul").count('"ServiceID"') == 3)
 
         first.machine.part(second.machine, third.machine)
 

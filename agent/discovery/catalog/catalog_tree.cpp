@@ -26,6 +26,12 @@ PackedRecord server_record(const NodeRecord& node, std::string_view znode) {
     InstanceRecord server;
     server.service.id = server.service.name = servers_service;
     server.service.port = address ? address->port : std::uint16_t{0};
+    // DNS then answers with this address. With loopback, that is the agent of whoever asks.
+    const auto api = node.tagged_addresses.find(std::string(api_address_tag));
+    if (api != node.tagged_addresses.end()) {
+        const bool is_v6 = api->second.find(':') != std::string::npos;
+        server.service.tagged_addresses[is_v6 ? "lan_ipv6" : "lan_ipv4"].address = api->second;
+    }
     server.node = node.name;
     server.node_address = node.address;
     server.datacenter = node.datacenter;

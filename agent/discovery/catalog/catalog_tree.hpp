@@ -27,6 +27,9 @@
 
 namespace agent::catalog {
 
+// The tagged address of a server whose API does not listen on the address of its node.
+inline constexpr std::string_view api_address_tag = "api";
+
 class CatalogTree {
 public:
     explicit CatalogTree(CatalogOptions options = {});

@@ -66,7 +66,7 @@ function summary(service, lines, census, losses) {
   ];
 }
 
-const isDnsTag = tag => /^[^._][^.]*$/.test(tag) && tag !== '*' && new TextEncoder().encode(tag).length < 64;
+const isDnsTag = tag => tag.split('.').every(part => /^[^_]/.test(part) && part !== '*' && new TextEncoder().encode(part).length < 64);
 
 function dnsFacts(name, {HasDnsName, VirtualAddress}, serviceTags) {
   const {Domain, Dns} = live.agent ?? {};

@@ -42,7 +42,7 @@ TEST_F(Compiler, publishes_parents_of_names_without_records) {
 
 TEST_F(Compiler, counts_names_that_dns_cannot_represent) {
     face.publish(
-        {make_service("a.b", {{host1}}), make_service("web", {{.node = host1, .tags = {"v1.2"}}})},
+        {make_service("a.b", {{host1}}), make_service("web", {{.node = host1, .tags = {"v1..2"}}})},
         {make_node("x..y", "10.0.0.1")});
 
     EXPECT_EQ(face.compiler.counters().unpublishable.value(), 3U);

@@ -104,15 +104,16 @@ TEST(Grammar, maps_underscored_names_to_the_services_key) {
               (Located{PlaceKind::key, "_tcp.", apex, ""}));
 }
 
-TEST(Grammar, maps_all_orders_of_tags_to_one_key) {
+TEST(Grammar, keeps_the_order_of_tags) {
     const auto grammar = roster();
-    const Located both{PlaceKind::key, "a.b.web.service.", apex, ""};
+    const Located both{PlaceKind::key, "b.a.web.service.", apex, ""};
 
-    EXPECT_EQ(locate(grammar, "a.b.web.service.roster.internal"), both);
+    EXPECT_EQ(locate(grammar, "b.a.web.service.roster.internal"), both);
     EXPECT_EQ(locate(grammar, "B.A.Web.service.dc1.roster.internal"), both);
-    EXPECT_EQ(locate(grammar, "b.a.b.a.web.service.roster.internal"), both);
-    EXPECT_EQ(locate(grammar, "d.c.b.a.web.service.roster.internal").key, "a.b.c.d.web.service.");
-    EXPECT_EQ(locate(grammar, "e.d.c.b.a.web.service.roster.internal").kind, PlaceKind::missing);
+    EXPECT_EQ(Grammar::tag_key("v1.0.1", "Web"),
+              Grammar::tags_key({"v1", "0", "1"}, "web").value());
+    for (const auto* tag : {"", "v1.", ".v1", "v1..2", "v1._tcp", "_v1.2", "*.v1"})
+        EXPECT_FALSE(Grammar::tag_key(tag, "web")) << tag;
     EXPECT_EQ(locate(grammar, "b.a.web.node.roster.internal").key, "b.a.web.node.");
 }
 
