@@ -387,6 +387,8 @@ bool is_toml(std::string_view text, std::string_view file) {
     return !file.ends_with(".json") && !file.ends_with(".hcl") && first_sign(text) == '[';
 }
 
+}  // namespace
+
 // A file with only comments declares nothing, also if it is named *.json.
 Configured<WrittenValue> parse_consul_file(std::string_view text, const std::string& file) {
     auto hcl = parse_hcl(text, file);
@@ -395,8 +397,6 @@ Configured<WrittenValue> parse_consul_file(std::string_view text, const std::str
     if (file.ends_with(".json") || first_sign(text) == '{') return parse_json(text, file);
     return hcl;
 }
-
-}  // namespace
 
 std::string format(const ConfigError& error) {
     const auto line = error.line == 0 ? std::string() : ":" + std::to_string(error.line);

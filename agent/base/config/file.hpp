@@ -12,6 +12,7 @@
 #include "agent/base/config/settings/commands.hpp"
 #include "agent/base/config/settings/services.hpp"
 #include "agent/base/config/texts.hpp"
+#include "agent/base/config/written_value.hpp"
 
 #include <filesystem>
 #include <string>
@@ -30,6 +31,8 @@ void each_plain_key(const VisitKey& visit);
 // Whether a file with this name is read from services.d: *.toml, *.json and *.hcl, except hidden
 // files.
 bool is_services_file(const std::filesystem::path& file);
+// Reads JSON or HCL, according to the name of the file, or else its first character.
+Configured<WrittenValue> parse_consul_file(std::string_view text, const std::string& file);
 // A file is TOML, or JSON or HCL as for Consul, according to its name, or else its first character.
 // `warnings` receives the keys that have no effect. `commands`: those that `repair` may name; null:
 // they are not known.

@@ -99,6 +99,10 @@ Configured<std::vector<ConfigText>> read_texts(const fs::path& file) {
     if (auto* errors = std::get_if<std::vector<ConfigError>>(&found)) return std::move(*errors);
     auto& files = std::get<std::vector<fs::path>>(found);
     files.insert(files.begin(), file);
+    return read_all_texts(files);
+}
+
+Configured<std::vector<ConfigText>> read_all_texts(const std::vector<fs::path>& files) {
     std::vector<ConfigText> texts;
     std::vector<ConfigError> errors;
     std::size_t bytes = 0;

@@ -28,5 +28,6 @@ std::optional<std::string> to_utf8(std::string text);
 
 Configured<ConfigText> read_text(const std::filesystem::path& file);
 Configured<std::vector<ConfigText>> read_texts(const std::filesystem::path& file);
+Configured<std::vector<ConfigText>> read_all_texts(const std::vector<std::filesystem::path>& files);
 
 }  // namespace agent::config

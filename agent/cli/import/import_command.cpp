@@ -2,6 +2,7 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cli/import/cluster_import.hpp"
 #include "agent/cli/import/consul_client.hpp"
+#include "agent/cli/import/consul_files.hpp"
 #include "agent/cli/import/import_report.hpp"
 
 #include <CLI/CLI.hpp>
@@ -15,10 +16,17 @@ struct ImportOptions {
     std::string http_addr;
     ConsulOptions consul;
     ImportMode mode;
+    std::string into;
 };
 
-int import_consul(const Console& console, const ImportOptions& options) {
-    return import_cluster(console, options.consul, options.http_addr, options.mode);
+// "consul-1:8500" is meant as a URL, and "./a:b" as a path.
+bool is_meant_as_url(const std::string& source) { return source.find(':') < source.find('/'); }
+
+int import_consul(const Choice& choice, const ImportOptions& options) {
+    const auto& source = options.consul.url;
+    if (is_meant_as_url(source))
+        return import_cluster(choice.console, options.consul, options.http_addr, options.mode);
+    return import_consul_files(choice, source, options.mode.is_dry ? "" : options.into);
 }
 
 // The flags and variables have the names of Consul's own.
@@ -49,22 +57,28 @@ void add_import_command(CLI::App& app, Choice& choice) {
 
     const auto options = std::make_shared<ImportOptions>();
     auto* command = group->add_subcommand(
-        "consul", "Copy keys, ACLs, prepared queries and external nodes from Consul");
-    command->add_option("source", options->consul.url, "A Consul agent: http://HOST:PORT")
-        ->type_name("URL")
+        "consul", "Copy the data of a Consul cluster, or convert an agent's configuration");
+    command
+        ->add_option("source",
+                     options->consul.url,
+                     "A Consul agent, http://HOST:PORT; or the folder or file of its configuration")
+        ->type_name("URL|PATH")
         ->required();
     command->add_flag("--dry-run", options->mode.is_dry, "Only say what would be copied");
     command->add_flag(
         "--overwrite", options->mode.overwrites, "Replace what is different in Roster");
+    command->add_option("--into", options->into, "With a PATH: write the files there")
+        ->type_name("DIR");
     add_consul_access(*command, options->consul);
     add_http_addr(*command, options->http_addr);
     command->footer("CONSUL_HTTP_TOKEN goes only to Consul, and ROSTER_HTTP_TOKEN only to Roster. "
                     "The exit code "
                     "is 1 if not everything was copied.");
     command->callback([options, &choice] {
-        choice.command = [options, &console = choice.console] {
-            return import_consul(console, *options);
-        };
+        const bool is_url = is_meant_as_url(options->consul.url);
+        if (is_url && !options->into.empty()) throw CLI::ExcludesError("A URL", "--into");
+        if (!is_url && options->mode.overwrites) throw CLI::ExcludesError("A PATH", "--overwrite");
+        choice.command = [options, &choice] { return import_consul(choice, *options); };
     });
 }
 

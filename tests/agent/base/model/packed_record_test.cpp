@@ -107,7 +107,8 @@ TEST(PackedRecord, keeps_the_members_of_a_check_that_are_younger_than_the_format
     const PackedRecord packed(record);
     const auto octets = packed.octets();
 
-    EXPECT_EQ(PackedRecord::parse(octets).value_or(PackedRecord(InstanceRecord())).unpack(), record);
+    EXPECT_EQ(PackedRecord::parse(octets).value_or(PackedRecord(InstanceRecord())).unpack(),
+              record);
     for (std::size_t size = 0; size < octets.size(); ++size)
         EXPECT_FALSE(PackedRecord::parse(octets.substr(0, size))) << size;
 }
