@@ -169,6 +169,15 @@ class WithAcls(Case):
         self.assertTrue(self.may_write(late["SecretID"], "new/a"))
         self.assertFalse(self.may_write(made["token"]["SecretID"], "app/a"))
 
+    def test_a_token_does_not_get_the_rights_of_another_policy_through_its_role(self) -> None:
+        made = self.make_one_of_each()
+        self.agent.put("/v1/acl/policy", {"Name": "app", "Rules": 'key_prefix "" { policy = "write" }'})
+        self.agent.put("/v1/acl/role", {"Name": "apps", "Policies": [{"Name": "app"}]})
+
+        self.assertIn("(shop): not copied: its role apps is not the same in Roster", self.run_import(self.consul, code=1))
+
+        self.assertFalse(self.may_write(made["token"]["SecretID"], "other"))
+
     def test_a_token_with_another_secret_differs(self) -> None:
         self.policy("app", APP_RULES)
         token = self.token("app")
@@ -272,7 +281,8 @@ class WithoutAcls(Case):
         with Consul(config={"limits": {"kv_max_value_size": 2**21}}) as consul:
             for key, value in (("a", "1"), ("bytes%FF", "1"), ("k" * 1025, "1"), ("large", "x" * 2**20), ("z", "1")):
                 consul.put(f"/v1/kv/{key}", value)
-            consul.put("/v1/catalog/register", {"Node": "bad\x1b", "Address": "10.0.0.300", "Service": {"Service": "web"}})
+            for name in ("bad", "bad\x1b", "bad//name"):
+                consul.put("/v1/catalog/register", {"Node": name, "Address": "10.0.0.300", "Service": {"Service": "web"}})
             consul.put("/v1/catalog/register", {"Node": self.agent.node, "Address": "10.0.0.3"})
             consul.put("/v1/catalog/register", DB)
             consul.request("POST", "/v1/query", {"Name": "q" * 1025, "Service": {"Service": "db"}})
@@ -280,7 +290,7 @@ class WithoutAcls(Case):
             self.assertIn("keys: 2 to copy, 3 not copied", self.run_import(consul, "--dry-run", code=1))
             output = self.run_import(consul, code=1)
 
-        self.assert_says(output, "keys: 2 copied, 3 not copied", "its name is not UTF-8", "external nodes: 1 copied, 2 not copied",
+        self.assert_says(output, "keys: 2 copied, 3 not copied", "its name is not UTF-8", "external nodes: 1 copied, 4 not copied",
                          "a Roster agent has this name", "their services: 1 copied, 1 not copied", "prepared queries: 1 not copied")
         self.assertNotIn("\x1b", output)
 
@@ -297,6 +307,13 @@ class WithoutAcls(Case):
 
             ours = subprocess.run([BINARY, "kv", "export", "--http-addr", str(self.agent.http_port)], capture_output=True, check=True).stdout
             self.assertTrue(ours == consul.run("kv", "export"))
+
+    def test_a_client_agent_serves_as_well_until_it_loses_its_server(self) -> None:
+        with Consul() as server, Consul("client", join=server, config={"performance": {"rpc_hold_timeout": "100ms"}}) as client:
+            server.put("/v1/kv/a", "1")
+            self.assert_says(self.run_import(client), "keys: 1 copied", "external nodes: none")
+            server.kill()
+            self.assertIn("Consul answers /v1/kv/ with 500", self.run_import(client, code=1))
 
     def test_https_with_a_client_certificate(self) -> None:
         pem, key, port = str(self.folder / "own.pem"), str(self.folder / "key"), free_port()

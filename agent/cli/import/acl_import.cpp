@@ -49,10 +49,9 @@ public:
 private:
     void read_present(NamedItems& items, const std::string& many);
     bool copy_named(NamedItems& items, const std::string& id, const json::object& form);
-    void copy_token(const json::value& token, bool is_present);
+    void copy_token(const json::value& token, const json::value& present);
     void link_legacy_rules(const std::string& accessor, json::object& token);
-    [[nodiscard]] json::object read_present_token(const std::string& accessor,
-                                                  const std::string& secret);
+    [[nodiscard]] bool has_secret(const std::string& accessor, const std::string& secret);
     [[nodiscard]] ApiResult write_token(const json::value& token, const ImportItem& item) const;
     [[nodiscard]] std::string find_unsettled_link(const json::object& form) const;
     void tell_of_templates(const std::string& name, const json::value& holder);
@@ -118,7 +117,8 @@ bool AclImport::copy_named(NamedItems& items, const std::string& id, const json:
             item.present ? items.path(present_id) : "/v1/acl/" + items.word + "?import";
         return run_.roster.put(path, json::serialize(body));
     });
-    if (is_settled) items.settled.insert(item.name);
+    // A role with the same links still differs if one of its policies does.
+    if (is_settled && item.obstacle.empty()) items.settled.insert(item.name);
     return is_settled;
 }
 
@@ -159,9 +159,9 @@ void AclImport::copy_roles() {
 
 void AclImport::copy_tokens() {
     const auto listed = run_.list(Side::consul, "/v1/acl/tokens");
-    std::set<std::string> present;
+    std::map<std::string, json::value> present;
     for (const auto& token : run_.list(Side::roster, "/v1/acl/tokens"))
-        present.insert(text_at(token, "AccessorID"));
+        present[text_at(token, "AccessorID")] = token;
     if (run_.has_failed()) return;
     // The policies of legacy tokens come first, because they are another kind of item.
     std::vector<json::value> tokens;
@@ -182,8 +182,7 @@ void AclImport::copy_tokens() {
         run_.report.end();
     }
     run_.report.begin("token", "tokens", tokens.size());
-    for (const auto& token : tokens)
-        copy_token(token, present.contains(text_at(token, "AccessorID")));
+    for (const auto& token : tokens) copy_token(token, present[text_at(token, "AccessorID")]);
     if (const auto methods = run_.list(Side::consul, "/v1/acl/auth-methods"); !methods.empty())
         run_.report.note("Auth methods and binding rules are left out: Roster has no login.");
 }
@@ -201,7 +200,8 @@ void AclImport::link_legacy_rules(const std::string& accessor, json::object& tok
     token["Policies"] = json::array{json::object{{"Name", "legacy-" + accessor}}};
 }
 
-void AclImport::copy_token(const json::value& token, bool is_present) {
+void AclImport::copy_token(const json::value& token, const json::value& present) {
+    const bool is_present = !present.is_null();
     const auto accessor = text_at(token, "AccessorID");
     const auto secret = text_at(token, "SecretID");
     const auto description = text_at(token, "Description");
@@ -221,10 +221,13 @@ void AclImport::copy_token(const json::value& token, bool is_present) {
     const bool has_rights =
         !pick_members(item.wanted, {"Policies", "Roles", "ServiceIdentities", "NodeIdentities"})
              .empty();
-    if (is_present)
-        item.present = read_present_token(accessor, is_anonymous ? "" : secret);
-    else if (is_anonymous && !has_rights)
+    if (is_present) {
+        auto form = holder_form(present, {});
+        if (!is_anonymous && !has_secret(accessor, secret)) form["SecretID"] = true;
+        item.present = std::move(form);
+    } else if (is_anonymous && !has_rights) {
         item.present = item.wanted;  // Roster makes its own when it is bootstrapped.
+    }
     item.obstacle = find_unsettled_link(item.wanted);
     if (!run_.settle(item, [&] { return write_token(token, item); })) return;
     tell_of_templates("token " + item.name, token);
@@ -232,18 +235,15 @@ void AclImport::copy_token(const json::value& token, bool is_present) {
         run_.report.note(item.name, "every host that reaches Roster's API has its rights");
 }
 
-// Roster shows no secrets. The form has a SecretID if the token's is not `secret`.
-json::object AclImport::read_present_token(const std::string& accessor, const std::string& secret) {
-    auto form = holder_form(
-        run_.read(Side::roster, "/v1/acl/token/" + coord::percent_encode(accessor)), {});
-    if (secret.empty() || run_.has_failed()) return form;
+// Roster shows no secrets, but says whose a secret is.
+bool AclImport::has_secret(const std::string& accessor, const std::string& secret) {
+    if (run_.has_failed()) return false;
     const auto found =
         read_object(run_.roster.get("/v1/acl/token/self?token=" + coord::percent_encode(secret)),
                     [](const JsonReader& in) { return in.text("AccessorID"); });
     const auto* failure = std::get_if<ApiFailure>(&found);
     if (failure != nullptr && failure->status != 403) run_.fail(*failure);
-    if (failure != nullptr || std::get<std::string>(found) != accessor) form["SecretID"] = true;
-    return form;
+    return failure == nullptr && std::get<std::string>(found) == accessor;
 }
 
 ApiResult AclImport::write_token(const json::value& token, const ImportItem& item) const {

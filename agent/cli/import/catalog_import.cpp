@@ -142,7 +142,10 @@ void import_external_nodes(ImportRun& run) {
         NodePair pair{name,
                       read_catalog_node(run, Side::consul, name),
                       read_catalog_node(run, Side::roster, name)};
-        pair.is_settled = copy_external_node(run, pair);
+        if (run.forget_wrong_name())
+            run.skip(Imported::refused, name, "its name cannot be part of a URL");
+        else
+            pair.is_settled = copy_external_node(run, pair);
         services += pair.consul.services.size();
         pairs.push_back(std::move(pair));
     }

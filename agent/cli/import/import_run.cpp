@@ -76,6 +76,13 @@ void ImportRun::fail(ApiFailure failure) {
     if (!failure_) failure_ = std::move(failure);
 }
 
+bool ImportRun::forget_wrong_name() {
+    // Consul redirects a path with "//" or "..".
+    if (!failure_ || (failure_->status != 400 && failure_->status != 301)) return false;
+    failure_.reset();
+    return true;
+}
+
 void ImportRun::end_step() {
     report.end();
     if (!failure_ || is_over_) return;

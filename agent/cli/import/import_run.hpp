@@ -45,6 +45,8 @@ public:
 
     void fail(ApiFailure failure);
     [[nodiscard]] bool has_failed() const { return failure_.has_value(); }
+    // Forgets the failure, and returns true, if a side has only refused the name in a path.
+    bool forget_wrong_name();
     // Reports the failure. If a side cannot be reached, it stays for the steps that follow.
     void end_step();
 
