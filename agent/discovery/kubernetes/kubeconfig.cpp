@@ -1,32 +1,23 @@
 #include "agent/discovery/kubernetes/kubeconfig.hpp"
 
-#include "agent/base/config/config_error.hpp"
-#include "agent/base/config/file.hpp"
 #include "agent/base/config/settings/sources.hpp"
-#include "agent/base/config/texts.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/http_client.hpp"
-#include "agent/base/net/tls_client.hpp"
 #include "agent/base/net/url.hpp"
+#include "agent/discovery/sources/api_credentials.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/parsed.hpp"
 
-#include <boost/asio/buffer.hpp>
-#include <boost/asio/ssl/context.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
-#include <memory>
-#include <openssl/ssl.h>
-#include <openssl/x509_vfy.h>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 #include <yaml.h>
 
@@ -163,15 +154,9 @@ private:
 
 // NOLINTEND(*-union-access,*-reinterpret-cast)
 
-coord::Parsed<std::string> read_whole(const std::filesystem::path& file) {
-    auto read = config::read_text(file);
-    if (auto* found = std::get_if<config::ConfigText>(&read)) return {std::move(found->text), {}};
-    return {{}, config::format(std::get<std::vector<config::ConfigError>>(read).front())};
-}
-
 coord::Parsed<Kubeconfig> find_kubeconfig(const config::KubernetesConfig& config) {
     if (!config.uses_service_account) {
-        const auto text = read_whole(config.kubeconfig);
+        const auto text = sources::read_whole(config.kubeconfig);
         if (!text.value) return {{}, text.error};
         return parse_kubeconfig(*text.value, config.kubeconfig);
     }
@@ -190,33 +175,6 @@ coord::Parsed<Kubeconfig> find_kubeconfig(const config::KubernetesConfig& config
             {}};
 }
 
-// Returns an error message, or nothing.
-std::string set_tls(const Kubeconfig& config, net::HttpRequest& request) {
-    namespace ssl = boost::asio::ssl;
-    using boost::asio::buffer;
-    const bool has_authority = !config.authority.text.empty();
-    auto tls = has_authority ? ssl::context(ssl::context::tls_client) : net::client_tls();
-    ::SSL_CTX_set_min_proto_version(tls.native_handle(), TLS1_2_VERSION);
-    // As for kubectl, the authority need not be a root.
-    ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(tls.native_handle()),
-                                  X509_V_FLAG_PARTIAL_CHAIN);
-    // Otherwise OpenSSL asks the terminal for the password of a key.
-    tls.set_password_callback([](std::size_t, auto) { return std::string(); });
-    boost::system::error_code error;
-    if (has_authority) tls.add_certificate_authority(buffer(config.authority.text), error);
-    if (error) return "the certificate-authority is not a certificate in PEM";
-    if (!config.certificate.text.empty() || !config.key.text.empty()) {
-        tls.use_certificate_chain(buffer(config.certificate.text), error);
-        if (error) return "the client-certificate is not a certificate in PEM";
-        tls.use_private_key(buffer(config.key.text), ssl::context::pem, error);
-        if (error) return "the client-key is not that of the certificate, or has a password";
-    }
-    request.tls = std::make_shared<ssl::context>(std::move(tls));
-    request.tls_server_name = config.tls_server_name;
-    request.tls_skip_verify = config.skips_verify;
-    return {};
-}
-
 }  // namespace
 
 coord::Parsed<Kubeconfig> parse_kubeconfig(std::string_view text,
@@ -231,23 +189,19 @@ coord::Parsed<Kubeconfig> parse_kubeconfig(std::string_view text,
 coord::Parsed<net::HttpRequest> read_api_access(const config::KubernetesConfig& config) {
     auto found = find_kubeconfig(config);
     if (!found.value) return {{}, found.error};
-    auto& access = *found.value;
-    for (auto* each : {&access.authority, &access.certificate, &access.key, &access.token}) {
-        if (each->file.empty()) continue;
-        auto text = read_whole(each->file);
-        if (!text.value) return {{}, text.error};
-        each->text = std::move(*text.value);
-    }
-    const auto place = config.uses_service_account ? "the pod's account" : config.kubeconfig;
+    const auto& access = *found.value;
+    const auto read = sources::read_credentials(
+        {access.authority, access.certificate, access.key, access.token},
+        config.uses_service_account ? "the pod's account" : config.kubeconfig);
+    if (!read.value) return {{}, read.error};
     net::HttpRequest request;
     request.url = access.server;
-    auto& token = access.token.text;
-    token.erase(token.find_last_not_of(" \t\r\n") + 1);
-    if (coord::printable(token) != token) return {{}, place + ": the token must be one line"};
     // Like kubectl, it sends no token in plain text.
-    if (!token.empty() && fold_case(access.server).starts_with("https:"))
-        request.header.emplace_back("Authorization", "Bearer " + token);
-    if (auto fault = set_tls(access, request); !fault.empty()) return {{}, place + ": " + fault};
+    if (!read.value->token.empty() && fold_case(access.server).starts_with("https:"))
+        request.header.emplace_back("Authorization", "Bearer " + read.value->token);
+    request.tls = read.value->tls;
+    request.tls_server_name = access.tls_server_name;
+    request.tls_skip_verify = access.skips_verify;
     return {std::move(request), {}};
 }
 

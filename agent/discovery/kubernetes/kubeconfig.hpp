@@ -8,6 +8,7 @@
 
 #include "agent/base/config/settings/sources.hpp"
 #include "agent/base/net/http_client.hpp"
+#include "agent/discovery/sources/api_credentials.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <filesystem>
@@ -16,11 +17,7 @@
 
 namespace agent::kubernetes {
 
-// A kubeconfig has the text, or names a file with it.
-struct TextOrFile {
-    std::string text = {};
-    std::filesystem::path file = {};
-};
+using sources::TextOrFile;
 
 struct Kubeconfig {
     std::string server = {};  // a URL, without a slash at its end
