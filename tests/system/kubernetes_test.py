@@ -400,7 +400,7 @@ class Failures(Real):
         link.silence()
         self.shop.pod("web-b", B)
         self.shop.delete("pods/web-a")
-        self.await_dns(B)
+        self.await_equal(self.instances, {f"{self.shop.name}.web.web-b": (B, 8080)})  # DNS lacks web-a already while it terminates.
         before = self.entries()
         first.terminate()
         self.shop.service("web-later", {"roster.name": ""})
