@@ -63,6 +63,7 @@ struct HelpGroups {
     row(cluster, snapshot)    \
     row(cluster, recover)     \
     row(cluster, import)      \
+    row(cluster, bridge)      \
     row(host, agent)          \
     row(host, ready)          \
     row(host, reload)         \

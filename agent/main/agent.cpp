@@ -7,6 +7,7 @@
 #include "agent/base/model/process_label.hpp"
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/server_link.hpp"
+#include "agent/discovery/bridge/bridge.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/checks/alias_check.hpp"
@@ -18,6 +19,7 @@
 #include "agent/discovery/registry/shutdown_drain.hpp"
 #include "agent/discovery/registry/tag_override.hpp"
 #include "agent/discovery/sources/abandoned_imports.hpp"
+#include "agent/discovery/sources/imported_node.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/child_launcher.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
@@ -251,10 +253,13 @@ void Agent::list_sources() {
     if (config_.kubernetes.is_on())
         parts_.make<kubernetes::PodServices>(
             client_, disk_, registrar_, catalog_, config_.kubernetes);
+    if (config_.consul.is_on())
+        parts_.make<bridge::Bridge>(client_, disk_, registrar_, catalog_, config_.consul);
+    std::set<std::string> imported;
+    if (config_.kubernetes.is_on()) imported.insert(config_.kubernetes.name);
+    if (config_.consul.is_on()) imported.insert(sources::bridge_node);
     parts_.make<sources::AbandonedImports>(
-        client_, catalog_, config_.kubernetes.is_on() ? config_.kubernetes.name : "", [this] {
-            return master_.is_elected();
-        });
+        client_, catalog_, std::move(imported), [this] { return master_.is_elected(); });
 }
 
 coord::ClientOptions Agent::client_options() {
@@ -396,6 +401,7 @@ std::string_view Agent::find_need_for_all() const {
     const auto& dns = config_.dns;
     if (dns.enabled && !(dns.transfers.empty() && dns.updates.empty()))
         return "dns.transfer or dns.update is set";
+    if (config_.consul.is_on()) return "[consul] is set";
     return config_.kubernetes.is_on() ? "[kubernetes] is set" : "";
 }
 

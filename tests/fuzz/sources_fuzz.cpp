@@ -1,7 +1,9 @@
-// What a container engine and Kubernetes send, and a kubeconfig: labels come from anybody's images.
+// What a container engine, Kubernetes and Consul send, and a kubeconfig: labels come from anybody's images.
 
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "agent/discovery/bridge/entries.hpp"
+#include "agent/discovery/bridge/plan.hpp"
 #include "agent/discovery/containers/container.hpp"
 #include "agent/discovery/containers/followed_containers.hpp"
 #include "agent/discovery/kubernetes/followed_slices.hpp"
@@ -11,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace {
@@ -39,6 +42,21 @@ void follow_slices(const kubernetes::ObjectPage& page, bool uses_node_ports) {
     fuzz::expect(followed.take_changes().size() == added.size() && followed.problems().size() == 1);
 }
 
+void follow_consul(std::string_view text) {
+    const auto read = agent::bridge::read_consul_nodes(
+        {200, "OK", {{"X-Consul-Index", "7"}}, std::string(text)}, "dc1");
+    fuzz::expect(read.value || !read.error.empty());
+    if (!read.value) return;
+    agent::bridge::BridgePlan plan("dc1");
+    plan.take_consul(*read.value);
+    const auto added = plan.take_imports();
+    fuzz::expect(plan.list_writes().size() == read.value->own_nodes.size());
+    plan.take_consul({});
+    const auto removed = plan.take_imports();
+    fuzz::expect(removed.instances.size() == added.instances.size());
+    fuzz::expect(removed.nodes.size() == added.nodes.size());
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
@@ -49,6 +67,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         if (container.value) follow_container(*container.value, is_other_way);
         if (page.value) follow_slices(*page.value, is_other_way);
     }
+    follow_consul(text);
     const auto has_result = [](const auto& read) { return read.value || !read.error.empty(); };
     fuzz::expect(has_result(containers::parse_container_list(text)));
     fuzz::expect(has_result(containers::parse_event(text)));

@@ -68,6 +68,7 @@ struct Config {
     ConnectionsConfig connections;
     ContainersConfig containers;
     KubernetesConfig kubernetes;
+    ConsulConfig consul;
     AlertsConfig alerts;
     RepairConfig repair;
     std::vector<Grant> grants;                 // [[grant]]

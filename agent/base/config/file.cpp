@@ -306,6 +306,7 @@ Config read_config(TableReader& in) {
     read_section(in, "connections", config.connections, read_connections);
     read_section(in, "containers", config.containers, read_containers);
     read_section(in, "kubernetes", config.kubernetes, read_kubernetes);
+    read_section(in, "consul", config.consul, read_consul);
     read_section(in, "alerts", config.alerts, read_alerts);
     read_grants(in, config.grants);
     ServicesFile declared;

@@ -3,6 +3,7 @@
 #include "agent/base/config/settings/sources.hpp"
 #include "agent/base/config/table_reader.hpp"
 #include "agent/base/model/service.hpp"
+#include "agent/base/net/url.hpp"
 
 #include <optional>
 #include <string>
@@ -57,6 +58,32 @@ void read_kubernetes(TableReader& in, KubernetesConfig& kubernetes) {
         in.report(R"(remove "kubeconfig" or "service_account")", "service_account");
     if (has_options && !in.has("kubeconfig") && !in.has("service_account"))
         in.report(R"([kubernetes] needs a "kubeconfig", or service_account = true)");
+    in.finish();
+}
+
+void read_consul(TableReader& in, ConsulConfig& consul) {
+    const auto path =
+        text_that("an absolute path", [](const auto& file) { return file.starts_with('/'); });
+    // The errors do not quote these two, because they may have secrets.
+    in.take("url", consul.url, text());
+    in.take("token", consul.token, text());
+    in.take("token_file", consul.token_file, path);
+    in.take("ca_file", consul.ca_file, path);
+    in.take("cert_file", consul.cert_file, path);
+    in.take("key_file", consul.key_file, path);
+    in.take("tls_server_name", consul.tls_server_name, text());
+    const auto url = net::parse_url(consul.url);
+    const bool has_tls = in.has("ca_file") || in.has("cert_file") || in.has("tls_server_name");
+    const bool is_used = in.has("url") || in.has("token") || in.has("token_file") || has_tls;
+    if (is_used && (!url || url->scheme == net::Url::Scheme::unix_socket ||
+                    consul.url.find_first_of("?#") != std::string::npos))
+        in.report(R"([consul] needs a "url" such as "http://10.0.0.1:8500")", "url");
+    else if (has_tls && url && url->scheme != net::Url::Scheme::https)
+        in.report(R"(certificates need a "url" with https)", "url");
+    if (in.has("token") && in.has("token_file"))
+        in.report(R"(remove "token" or "token_file")", "token");
+    if (in.has("cert_file") != in.has("key_file"))
+        in.report(R"("cert_file" and "key_file" need each other)");
     in.finish();
 }
 

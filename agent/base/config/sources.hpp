@@ -1,5 +1,5 @@
 #pragma once
-// Reads [containers] and [kubernetes] of roster.toml.
+// Reads [containers], [kubernetes] and [consul] of roster.toml.
 //
 // Fed by:  file.cpp.
 // Thread:  any.
@@ -12,5 +12,6 @@ namespace agent::config {
 
 void read_containers(TableReader& in, ContainersConfig& containers);
 void read_kubernetes(TableReader& in, KubernetesConfig& kubernetes);
+void read_consul(TableReader& in, ConsulConfig& consul);
 
 }  // namespace agent::config

@@ -4,6 +4,7 @@
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/discovery/bridge/consul_access.hpp"
 #include "agent/discovery/kubernetes/kubeconfig.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
 
@@ -72,6 +73,8 @@ void print_warnings(const Console& console,
         if (const auto access = kubernetes::read_api_access(config->kubernetes); !access.value)
             console.err << printable(file) << ": warning: " << printable(access.error) << "\n";
     }
+    if (const auto access = bridge::read_consul_access(config->consul); !access.value)
+        console.err << printable(file) << ": warning: " << printable(access.error) << "\n";
     const auto& coord = config->coord;
     const auto* const peers = coord.peer_tls ? &*coord.peer_tls : nullptr;
     for (const auto* files : {&coord.tls.files, &coord.connect_tls.files, peers}) {

@@ -183,8 +183,19 @@ ApiFailure ConsulClient::describe(const net::HttpFailure& failure) const {
 ApiResult ConsulClient::get(const std::string& path,
                             std::function<bool(std::string_view)> take_body) {
     auto request = base_;
-    if (has_token()) request.header.emplace_back("X-Consul-Token", token_);
     request.take_body = std::move(take_body);
+    return send(std::move(request), path);
+}
+
+ApiResult ConsulClient::put(const std::string& path, std::string body) {
+    auto request = base_;
+    request.method = "PUT";
+    request.body = std::move(body);
+    return send(std::move(request), path);
+}
+
+ApiResult ConsulClient::send(net::HttpRequest request, const std::string& path) {
+    if (has_token()) request.header.emplace_back("X-Consul-Token", token_);
     auto answer = fetch_path(std::move(request), path);
     if (const auto* failure = std::get_if<net::HttpFailure>(&answer)) return describe(*failure);
     auto& reply = std::get<net::HttpReply>(answer);

@@ -29,6 +29,8 @@ int import_consul(const Choice& choice, const ImportOptions& options) {
     return import_consul_files(choice, source, options.mode.is_dry ? "" : options.into);
 }
 
+}  // namespace
+
 // The flags and variables have the names of Consul's own.
 void add_consul_access(CLI::App& command, ConsulOptions& consul) {
     const auto add =
@@ -48,8 +50,6 @@ void add_consul_access(CLI::App& command, ConsulOptions& consul) {
         ->type_name("NAME");
     add_duration(command, "--timeout", consul.timeout, "How long Consul may be silent: 1m", "5m");
 }
-
-}  // namespace
 
 void add_import_command(CLI::App& app, Choice& choice) {
     auto* group = app.add_subcommand("import", "Take over what another system has");

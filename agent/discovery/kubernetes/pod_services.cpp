@@ -68,7 +68,10 @@ PodServices::PodServices(coord::Client& client,
       disk_(disk),
       config_(std::move(config)),
       followed_(config_),
-      node_(client, registrar, catalog, {config_.name, "kubernetes", name_scope(config_)}) {
+      node_(client,
+            registrar,
+            catalog,
+            {config_.name, "kubernetes", name_scope(config_), ": set kubernetes.name"}) {
     progress_[Resource::slices] = {};
     if (config_.uses_node_ports) progress_[Resource::services] = progress_[Resource::nodes] = {};
 }

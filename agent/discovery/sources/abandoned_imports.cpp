@@ -19,6 +19,7 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -32,7 +33,7 @@ constexpr int empty_looks_max = 3;
 
 AbandonedImports::AbandonedImports(coord::Client& client,
                                    const catalog::Catalog& catalog,
-                                   std::string imported,
+                                   std::set<std::string> imported,
                                    std::function<bool()> is_master)
     : client_(client),
       catalog_(catalog),
@@ -88,7 +89,7 @@ coord::Task<bool> AbandonedImports::try_to_leave() {
     const auto locks = co_await client_.get_children(imports_root);
     if (!locks) co_return locks.error() != coord::Errc::connection_loss;
     for (const auto& name : locks->names) {
-        if (name == escape_component(imported_)) continue;
+        if (imported_.contains(read_component(name).value_or(""))) continue;
         const auto lock = fmt::format("{}/{}", imports_root, name);
         const auto agents = co_await client_.get_children(lock);
         if (!agents && agents.error() == coord::Errc::connection_loss) co_return false;
@@ -107,6 +108,14 @@ Problems AbandonedImports::problems() const {
     Problems all;
     for (const auto& [node, looks] : empty_looks_) {
         if (looks < empty_looks_max) continue;
+        if (node == bridge_node) {
+            all.push_back({.name = "consul_abandoned",
+                           .text = "no agent bridges to Consul any more, so Consul keeps our "
+                                   "instances as they were, and we keep Consul's: start one, or "
+                                   "remove what the bridge wrote",
+                           .next = "roster bridge remove --help"});
+            continue;
+        }
         all.push_back({.name = "import_abandoned",
                        .text = "no agent follows " + node +
                                ", so its instances stay as they were: start one, or deregister "

@@ -16,16 +16,17 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 namespace agent::sources {
 
 class AbandonedImports {
 public:
-    // `imported`: the node that this agent imports; empty: none.
+    // `imported`: the nodes that this agent imports.
     AbandonedImports(coord::Client& client,
                      const catalog::Catalog& catalog,
-                     std::string imported,
+                     std::set<std::string> imported,
                      std::function<bool()> is_master);
 
     void stop() { is_stopped_ = true; }
@@ -40,7 +41,7 @@ private:
 
     coord::Client& client_;
     const catalog::Catalog& catalog_;
-    const std::string imported_;
+    const std::set<std::string> imported_;
     std::function<bool()> is_master_;
     std::map<std::string, int> empty_looks_;  // in a row, by node
     bool has_nodes_ = false;                  // those of the saved catalog, too

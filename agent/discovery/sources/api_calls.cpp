@@ -20,12 +20,14 @@
 namespace agent::sources {
 namespace {
 
-// Docker, Podman and Kubernetes all explain a refusal in `message`.
+// Docker, Podman and Kubernetes all explain a refusal in `message`, Consul in plain text.
 std::string explain_refusal(const net::HttpReply& reply) {
     constexpr std::size_t shown_max = 250;
     const auto message = decode_json<std::string>(
         reply.body, [](const JsonReader& in) { return in.text("message"); });
-    const auto text = message.value.value_or("").substr(0, shown_max);
+    const bool is_plain = reply.find("Content-Type").starts_with("text/plain");
+    const auto plain = is_plain ? reply.body.substr(0, reply.body.find('\n')) : "";
+    const auto text = message.value.value_or(plain).substr(0, shown_max);
     return fmt::format("{} {}{}{}", reply.status, reply.reason, text.empty() ? "" : ": ", text);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Reads from an API that lists with JSON and reports changes as lines of JSON.
 //
-// Fed by:  the sources for containers and Kubernetes.
+// Fed by:  the sources for containers and Kubernetes; the bridge to Consul.
 // Thread:  the one that runs `io`.
 // Holds:   a body, and a line of a stream, has at most the request's `body_bytes_max`.
 // Fails:   ApiReply::fault.

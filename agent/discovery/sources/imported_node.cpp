@@ -42,6 +42,7 @@ ImportedNode::ImportedNode(coord::Client& client,
       registrar_(registrar),
       catalog_(catalog),
       source_(std::move(given.source)),
+      advice_(std::move(given.advice)),
       resignation_(client.io()) {
     node_.name = std::move(given.node);
     node_.datacenter = registrar.node().datacenter;
@@ -99,10 +100,12 @@ void ImportedNode::begin_if_allowed() {
     waiting_.clear();
     refusals_.clear();
     if (!is_writing_) return;
-    waiting_.insert(node_path(node_.name));
-    for (const auto& [path, instance] : wanted_) waiting_.insert(path);
+    waiting_[node_path(node_.name)] = node_.name;
+    for (const auto& [name, node] : further_) waiting_[node_path(name)] = name;
+    for (const auto& [path, instance] : wanted_) waiting_[path] = instance.node;
     catalog::SavedCatalog known;
     catalog_.save(known);
+    for (const auto& node : known.nodes) note(node->record);
     for (const auto& service : known.services)
         for (const auto& instance : service->instances) note(instance);
     write_soon();
@@ -110,15 +113,29 @@ void ImportedNode::begin_if_allowed() {
 
 void ImportedNode::take(const InstanceChanges& changes) {
     for (auto [path, instance] : changes) {
-        if (is_writing_) waiting_.insert(path);
         if (!instance) {
-            wanted_.erase(path);
+            const auto gone = wanted_.extract(path);
+            if (is_writing_ && gone) waiting_[path] = gone.mapped().node;
             continue;
         }
-        instance->node = node_.name;
+        if (instance->node.empty()) instance->node = node_.name;
         if (instance->drain) instance->drain->by = source_;
         instance->service.meta[external_source_key] = source_;
+        if (is_writing_) waiting_[path] = instance->node;
         wanted_[path] = std::move(*instance);
+    }
+    write_soon();
+}
+
+void ImportedNode::take_nodes(const NodeChanges& changes) {
+    for (auto [name, node] : changes) {
+        if (is_writing_) waiting_[node_path(name)] = name;
+        further_.erase(name);
+        if (!node) continue;
+        node->datacenter = node_.datacenter;
+        node->meta.erase(import_key);
+        node->meta[imported_by_key] = node_.name;
+        further_[name] = std::move(*node);
     }
     write_soon();
 }
@@ -126,19 +143,34 @@ void ImportedNode::take(const InstanceChanges& changes) {
 void ImportedNode::publish(const catalog::Publication& publication) {
     begin_if_allowed();
     if (!is_writing_) return;
-    for (const auto& [before, after] : publication.nodes)
-        if (before && before->record.name == node_.name) waiting_.insert(node_path(node_.name));
+    for (const auto& [before, after] : publication.nodes) note((before ? before : after)->record);
     for (const auto& service : publication.services)
         for (const auto& change : catalog::changed_instances(service)) note(change.either());
     write_soon();
 }
 
+bool ImportedNode::is_own(const NodeRecord& node) const {
+    if (!node.external) return false;
+    return node.name == node_.name ? node.meta.contains(import_key)
+                                   : find_label(node.meta, imported_by_key) == node_.name;
+}
+
+void ImportedNode::note(const NodeRecord& node) {
+    if (node.name == node_.name || further_.contains(node.name) || is_own(node))
+        waiting_[node_path(node.name)] = node.name;
+}
+
 void ImportedNode::note(const catalog::InstanceView& instance) {
     const auto& record = instance.record;
-    if (record.node() != node_.name || !record.external()) return;
+    if (!record.external()) return;
+    // An earlier writer may have removed a further node, and stopped before its instances.
+    const bool may_be_own =
+        record.node() == node_.name ||
+        (instance.node ? is_own(instance.node->record) : node_.name == bridge_node);
+    if (!may_be_own) return;
     auto path = instance_path(record.service(), record.id(), record.node());
     if (wanted_.contains(path) || find_label(record.meta(), external_source_key) == source_)
-        waiting_.insert(std::move(path));
+        waiting_[std::move(path)] = record.node();
 }
 
 // Not at once: a subscriber of the catalog must not write.
@@ -149,36 +181,50 @@ void ImportedNode::write_soon() {
 }
 
 coord::Task<void> ImportedNode::write_waiting() {
-    const auto is_free = [this](const std::string& path) { return !in_flight_.contains(path); };
+    const auto is_free = [this](const auto& one) { return !in_flight_.contains(one.first); };
     for (auto next = std::ranges::find_if(waiting_, is_free); next != waiting_.end();
          next = std::ranges::find_if(waiting_, is_free)) {
-        const auto path = std::move(waiting_.extract(next).value());
+        const auto path = next->first;
+        const auto node = std::move(waiting_.extract(next).mapped());
         in_flight_.insert(path);
-        const auto refused = co_await write(path);
+        const auto refused = co_await write(path, node);
         refusals_.erase(path);
         if (refused && is_writing_) {
             refusals_[path] = refused->message;
             co_await pause_for(client_.io(), std::chrono::seconds(1));
-            if (is_writing_) waiting_.insert(path);
+            if (is_writing_) waiting_[path] = node;
         }
         in_flight_.erase(path);
     }
     --writers_;
 }
 
-coord::Task<registry::Verdict> ImportedNode::write(std::string path) {
-    const auto known = catalog_.find_node(node_.name);
-    if (known && (!known->record.external || !known->record.meta.contains(import_key)))
+coord::Task<registry::Verdict> ImportedNode::write(std::string path, std::string node) {
+    if (const auto known = catalog_.find_node(node); known && !is_own(known->record)) {
+        if (node != node_.name && !further_.contains(node)) co_return registry::Verdict();
         co_return registry::Rejection{registry::Rejection::Kind::invalid,
-                                      "a host has this name: set " + source_ + ".name"};
+                                      "another node has the name " + node + advice_};
+    }
+    if (path == node_path(node)) co_return co_await write_node(std::move(node));
     std::optional<InstanceRecord> instance;
     if (const auto found = wanted_.find(path); found != wanted_.end()) instance = found->second;
-    if (path != node_path(node_.name))
-        co_return co_await registrar_.set_external(std::move(path), std::move(instance));
+    co_return co_await registrar_.set_external(std::move(path), std::move(instance));
+}
+
+coord::Task<registry::Verdict> ImportedNode::write_node(std::string name) {
+    const std::optional<InstanceRecord> none;
+    const bool is_further = name != node_.name;
+    if (is_further && !further_.contains(name))
+        co_return co_await registrar_.set_external(node_path(name), none);
+    const auto wanted = is_further ? further_.at(name) : node_;
     // Agents may know the other system by different addresses, so the first one stays.
-    if (known && known->record.meta == node_.meta) co_return registry::Verdict();
+    if (const auto known = catalog_.find_node(name);
+        known && known->record.meta == wanted.meta &&
+        known->record.tagged_addresses == wanted.tagged_addresses &&
+        (!is_further || known->record.address == wanted.address))
+        co_return registry::Verdict();
     const std::vector<Check> no_checks;
-    co_return co_await registrar_.register_external(node_, std::move(instance), no_checks);
+    co_return co_await registrar_.register_external(wanted, none, no_checks);
 }
 
 Problems ImportedNode::problems() const {

@@ -1,5 +1,5 @@
 #pragma once
-// Keeps the instances of another system in the tree, on one node without an agent.
+// Keeps the instances of another system in the tree, on nodes without an agent.
 //
 // Fed by:  a source, with the instances that should exist; Catalog, with those that do.
 // Read by: Registrar, which writes them.
@@ -8,6 +8,7 @@
 //          source is current, and otherwise makes way for the next. The znodes are persistent, and
 //          only differences are written, so a new writer changes no answer. Whatever somebody else
 //          changes, even an earlier writer, is corrected. Instances without the source's mark stay.
+//          The node of the Import always exists. Further nodes come and go with the source's.
 // Fails:   problems(). A failed write is retried after a second.
 
 #include "agent/base/model/problem.hpp"
@@ -34,6 +35,11 @@ namespace agent::sources {
 // In the metadata of the node, with the scope of the import.
 inline constexpr const char* import_key = "roster-import";
 
+// In the metadata of its further nodes, with its name.
+inline constexpr const char* imported_by_key = "roster-imported-by";
+// The node of the bridge to Consul. It has no instances: they are on its further nodes.
+inline constexpr const char* bridge_node = "consul-bridge";
+
 inline constexpr const char* imports_root = "/roster/imports";
 
 // The lock of the agents that import this node.
@@ -42,11 +48,13 @@ inline std::string import_lock(std::string_view node) {
 }
 
 using InstanceChanges = std::map<std::string, std::optional<InstanceRecord>>;  // by path
+using NodeChanges = std::map<std::string, std::optional<NodeRecord>>;          // by name
 
 struct Import {
     std::string node;
     std::string source;  // its table in roster.toml: "kubernetes"
     std::string scope;   // which instances it takes; all agents that import the node must agree
+    std::string advice = {};  // appended if another node has its name
 };
 
 class ImportedNode {
@@ -60,7 +68,9 @@ public:
     // without knowing, so it must list again, and then call set_current().
     void start(std::function<void()> elected);
     void stop();
+    // An instance that names no node is on that of the Import.
     void take(const InstanceChanges& changes);
+    void take_nodes(const NodeChanges& changes);
     // Call it when the source has given all instances, and follows their changes. `address`: of the
     // other system.
     void set_current(std::string address);
@@ -70,15 +80,18 @@ public:
 
     // Whether it is elected, and its source has ever been current.
     [[nodiscard]] bool is_writer() const { return is_elected_ && !node_.address.empty(); }
+    [[nodiscard]] bool may_write() const;
     [[nodiscard]] Problems problems() const;
 
 private:
-    [[nodiscard]] bool may_write() const;
+    [[nodiscard]] bool is_own(const NodeRecord& node) const;
+    void note(const NodeRecord& node);
     void begin_if_allowed();
     void note(const catalog::InstanceView& instance);
     void write_soon();
     coord::Task<void> write_waiting();
-    coord::Task<registry::Verdict> write(std::string path);
+    coord::Task<registry::Verdict> write(std::string path, std::string node);
+    coord::Task<registry::Verdict> write_node(std::string name);
     void resign_soon();
 
     coord::Client& client_;
@@ -86,6 +99,7 @@ private:
     const catalog::Catalog& catalog_;
     NodeRecord node_;
     const std::string source_;
+    const std::string advice_;
     std::optional<coord::Election> election_;
     boost::asio::steady_timer resignation_;
     bool is_elected_ = false;
@@ -94,7 +108,8 @@ private:
     bool is_writing_ = false;  // everything has been compared since may_write() became true
 
     std::map<std::string, InstanceRecord> wanted_;  // by path
-    std::set<std::string> waiting_;                 // paths to compare
+    std::map<std::string, NodeRecord> further_;     // by name
+    std::map<std::string, std::string> waiting_;    // paths to compare, each with its node
     std::set<std::string> in_flight_;
     std::size_t writers_ = 0;
     std::map<std::string, std::string> refusals_;  // by path

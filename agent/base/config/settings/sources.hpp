@@ -1,5 +1,5 @@
 #pragma once
-// [containers] and [kubernetes] of roster.toml.
+// [containers], [kubernetes] and [consul] of roster.toml.
 //
 // Fed by:  sources.cpp.
 // Read by: discovery/sources; the root helper.
@@ -24,6 +24,18 @@ struct KubernetesConfig {
     bool uses_node_ports = false;     // address = "node"
 
     [[nodiscard]] bool is_on() const { return uses_service_account || !kubeconfig.empty(); }
+};
+
+struct ConsulConfig {
+    std::string url = {};  // empty: no bridge
+    std::string token = {};
+    std::string token_file = {};
+    std::string ca_file = {};
+    std::string cert_file = {};
+    std::string key_file = {};
+    std::string tls_server_name = {};
+
+    [[nodiscard]] bool is_on() const { return !url.empty(); }
 };
 
 }  // namespace agent::config

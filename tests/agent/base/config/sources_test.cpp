@@ -23,7 +23,13 @@ TEST(SourceSections, name_what_cannot_work) {
                              "[kubernetes]\nkubeconfig = '~/.kube/config'",
                              "[kubernetes]\nkubeconfig = '/k'\nservice_account = true",
                              "[kubernetes]\nkubeconfig = '/k'\nnamespace = 'a/b'",
-                             "[kubernetes]\nname = 'east'"})
+                             "[kubernetes]\nname = 'east'",
+                             "[consul]\ntoken_file = '/t'",
+                             "[consul]\nurl = '10.0.0.1:8500'",
+                             "[consul]\nurl = 'http://consul?token=t'",
+                             "[consul]\nurl = 'http://consul'\nca_file = '/ca'",
+                             "[consul]\nurl = 'https://consul'\ncert_file = '/c'",
+                             "[consul]\nurl = 'http://consul'\ntoken = 't'\ntoken_file = '/t'"})
         EXPECT_EQ(tests::wrong(text).size(), 1U) << text;
 }
 

@@ -1,0 +1,371 @@
+#!/usr/bin/python3
+"""The bridge to a real Consul: what each side shows of the other, a host with both agents, failures, and `roster bridge remove`."""
+
+import concurrent.futures
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import cases
+import consul_bridge
+from consul_bridge import Relay, healthy
+from real_consul import Consul
+from roster import BINARY, PATIENCE, free_network, free_port, wait_until
+from tls_test import Authority
+
+QUICK_GOSSIP = {"gossip_lan": {"probe_interval": "500ms", "suspicion_mult": 3}}
+
+
+def token_with(consul, rules):
+    policy = consul.put("/v1/acl/policy", {"Name": f"policy-{os.urandom(4).hex()}", "Rules": rules}).json()
+    return consul.put("/v1/acl/token", {"Policies": [{"ID": policy["ID"]}]}).json()["SecretID"]
+
+
+def entries(side, service="web"):
+    return {entry["Node"]["Node"]: entry for entry in side.get(f"/v1/health/service/{service}").json()}
+
+
+def nodes(side):
+    return sorted(node["Node"] for node in side.get("/v1/catalog/nodes").json())
+
+
+def registration(port, status="passing", **more):
+    return {"Name": "web", "Port": port, "Check": {"TTL": "1h", "Status": status}, **more}
+
+
+class Case(unittest.TestCase):
+    """A Consul with ACLs has the instance of `old`, a node without an agent. Our agent `new` has one, too, and the core. It does not bridge."""
+
+    @classmethod
+    def setUpClass(cls):
+        if not hasattr(Case, "consul"):
+            Case.consul = unittest.enterModuleContext(Consul(acls=True, config=QUICK_GOSSIP))
+            Case.token = token_with(Case.consul, consul_bridge.manual_rules())
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.agents = []
+        network = free_network()
+        self.a, self.b = f"{network}.1", f"{network}.2"
+        for name in set(nodes(self.consul)) - {self.consul.node}:
+            self.consul.request("PUT", f"/v1/agent/force-leave/{name}?prune")  # Otherwise Consul brings a failed agent back.
+            self.consul.put("/v1/catalog/deregister", {"Node": name})
+        self.external("old", 8001)
+        self.new = self.start(consul_bridge.agent(self.folder, "new", address=self.b))
+        self.enterContext(socket.create_server((self.b, 8002)))
+        self.new.put("/v1/agent/service/register", registration(8002))
+
+    def external(self, node, port, side=None, name="web", **more):
+        (side or self.consul).put("/v1/catalog/register", {"Node": node, "Address": self.a, "Service": {"ID": name, "Service": name, "Port": port, **more}})
+
+    def start(self, agent):
+        self.agents.append(agent)
+        self.addCleanup(agent.stop)
+        return agent.start()
+
+    def bridge(self, name="bridge", **keys):
+        token = {} if "token_file" in keys else {"token": self.token}
+        return self.start(consul_bridge.agent(self.folder, name, self.new, consul={"url": self.consul.url, **token, **keys}))
+
+    def roster(self, *words, **env):
+        return subprocess.run([BINARY, *words, "--http-addr", f"127.0.0.1:{self.new.http_port}"], env=os.environ | env,
+                              capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
+
+    def status(self):
+        status = json.loads(self.roster("status", "--json").stdout)
+        return [line for line in status["Wrong"] + status["Soon"] + status["Notices"] if line["Problem"]]
+
+    def await_equal(self, read, expected):
+        try:
+            wait_until(expected, lambda: read() == expected, every=0.05)
+        except AssertionError:
+            print(*(f"--- log of {agent.node} ---\n{agent.log()}" for agent in self.agents), self.status(), sep="\n", file=sys.stderr)
+            self.assertEqual(read(), expected)
+
+    def await_problem(self, name, words):
+        self.await_equal(lambda: [words in json.dumps(line) for line in self.status() if line["Problem"] == name][:1], [True])
+
+    def await_whole(self):
+        self.await_equal(lambda: healthy(self.new), [("new", 8002), ("old-consul", 8001)])
+        self.await_equal(lambda: healthy(self.consul), [("new-roster", 8002), ("old", 8001)])
+
+    def cross(self):
+        """Sends a change each way, so that the bridge has also seen all earlier ones."""
+        port = free_port()
+        self.external("there", port, name="mark")
+        self.external("here", port + 1, self.new, name="mark")
+        for side in (self.new, self.consul):
+            self.await_equal(lambda side=side: sorted(port for _, port in healthy(side, "mark")), [port, port + 1])
+
+
+class Copies(Case):
+    def test_a_service_is_whole_on_both_sides(self):
+        details = {"Tags": ["blue", "v1.2"], "Meta": {"version": "1.2"}, "Weights": {"Passing": 5, "Warning": 2},
+                   "TaggedAddresses": {"wan": {"Address": "203.0.113.1", "Port": 80}}}
+        self.external("old", 8001, **details)
+        self.external("old", 21000, name="web-proxy", Kind="connect-proxy", Proxy={"DestinationServiceName": "web"})
+        self.new.put("/v1/agent/service/register", registration(8002, **details))
+        self.bridge()
+        self.await_whole()
+        for side, node, address, source in ((self.new, "old-consul", self.a, "consul"), (self.consul, "new-roster", self.b, "roster")):
+            entry = entries(side)[node]
+            self.assertEqual({key: entry["Service"][key] for key in details}, details | {"Meta": {"version": "1.2", "external-source": source}})
+            self.assertEqual(entry["Node"]["Address"], address)
+        self.assertEqual(entries(self.consul)["new-roster"]["Node"]["Meta"], {"rack": "r1", "roster-bridge": "dc1"})
+        self.assertEqual(self.new.addresses("blue.web.service.roster.internal"), [self.a, self.b])
+        self.assertEqual(self.new.addresses("old-consul.node.roster.internal"), [self.a])
+        self.cross()
+        self.assertEqual(nodes(self.consul), ["consul-server", "here-roster", "new-roster", "old", "there"])
+        self.assertEqual(nodes(self.new), ["bridge", "consul-bridge", "here", "new", "old-consul", "there-consul"])
+        self.assertEqual(entries(self.new, "web-proxy"), {})
+        self.assertEqual(self.status(), [])
+
+        self.consul.put("/v1/catalog/register", {"Node": "old", "Address": "127.0.0.9"})
+        self.await_equal(lambda: self.new.addresses("old-consul.node.roster.internal"), ["127.0.0.9"])
+        self.consul.put("/v1/catalog/deregister", {"Node": "old"})
+        self.new.put("/v1/agent/service/deregister/web")
+        self.await_equal(lambda: [entries(self.new), entries(self.consul)], [{}, {}])
+        self.await_equal(lambda: {"old-consul", "new-roster"} & {*nodes(self.new), *nodes(self.consul)}, set())
+
+    def test_our_health_and_drains_reach_consul(self):
+        def check():
+            return [(check["Status"], check["Output"]) for check in entries(self.consul)["new-roster"]["Checks"]]
+
+        self.bridge()
+        self.await_whole()
+        for verb, status in (("warn", "warning"), ("fail", "critical")):
+            self.new.put(f"/v1/agent/check/{verb}/service:web?note=slow")
+            self.await_equal(check, [(status, "check service:web: slow")])
+        self.new.put("/v1/agent/check/pass/service:web")
+        self.await_equal(check, [("passing", "")])
+        self.assertEqual(self.roster("drain", "web", "--wait", "0s", "--force", "--reason", "update").returncode, 0)
+        self.await_equal(check, [("critical", "update")])
+        self.new.put("/v1/agent/service/maintenance/web?enable=false")
+        self.await_whole()
+        self.new.put("/v1/agent/check/register", {"Name": "disk", "TTL": "1h"})
+        self.await_equal(check, [("critical", "check of the node disk")])
+
+    def test_consuls_health_and_maintenance_reach_us(self):
+        def why():
+            return [entry["Selection"] for entry in self.new.get("/v1/health/service/web?explain").json() if entry["Node"]["Node"] == "host1-consul"]
+
+        host = self.enterContext(Consul("host1", self.a, join=self.consul))
+        host.put("/v1/agent/service/register", registration(8003))
+        self.bridge()
+        ways = (("check/fail/service:web?note=slow", "check/pass/service:web", "slow"),
+                ("service/maintenance/web?enable=true&reason=update", "service/maintenance/web?enable=false", "update"),
+                ("maintenance?enable=true&reason=reboot", "maintenance?enable=false", "reboot"))
+        self.await_equal(lambda: self.new.healthy_ports("web"), [8001, 8002, 8003])
+        for out, back, reason in ways:
+            host.put(f"/v1/agent/{out}")
+            self.await_equal(lambda: self.new.healthy_ports("web"), [8001, 8002])
+            self.assertIn(reason, str(why()))
+            host.put(f"/v1/agent/{back}")
+            self.await_equal(lambda: self.new.healthy_ports("web"), [8001, 8002, 8003])
+        host.kill()
+        self.await_equal(lambda: self.new.healthy_ports("web"), [8001, 8002])
+        self.assertIn("serfHealth", str(why()))
+
+    def test_a_host_with_both_agents_counts_once(self):
+        def await_nodes(ours, consuls):
+            self.cross()
+            for side, names in ((self.new, ours), (self.consul, consuls)):
+                self.await_equal(lambda side=side: [node for node, port in healthy(side) if port == 8002], names)
+
+        self.bridge()
+        await_nodes(["new"], ["new-roster"])
+        host = self.enterContext(Consul("new", self.b, join=self.consul))
+        host.put("/v1/agent/service/register", registration(8002, "critical"))
+        self.await_equal(lambda: "new" in entries(self.consul), True)
+        await_nodes(["new"], ["new-roster"])  # Consul has not checked it yet.
+        host.put("/v1/agent/check/pass/service:web")
+        await_nodes(["new"], ["new"])
+        self.assertEqual([sorted(entries(side)) for side in (self.new, self.consul)], [["new", "old-consul"], ["new", "old"]])
+        host.put("/v1/agent/check/fail/service:web?note=refused")
+        await_nodes(["new"], [])
+        host.put("/v1/agent/check/pass/service:web")
+
+        self.new.put("/v1/agent/service/deregister/web")
+        await_nodes(["new-consul"], ["new"])
+        self.new.put("/v1/agent/service/register", registration(8002, "critical"))
+        await_nodes(["new-consul"], ["new"])
+        self.new.put("/v1/agent/check/pass/service:web")
+        await_nodes(["new"], ["new"])
+        self.new.put("/v1/agent/service/register", registration(8002, Meta={"roster-bridge": "always"}))
+        await_nodes(["new"], ["new", "new-roster"])
+        self.new.put("/v1/agent/service/register", registration(8002))
+        host.kill()
+        await_nodes(["new"], ["new-roster"])
+
+    def test_an_external_node_on_both_sides_counts_once(self):
+        self.external("old", 8001, self.new)
+        self.bridge()
+        self.cross()
+        self.assertEqual([sorted(entries(side)) for side in (self.new, self.consul)], [["new", "old"], ["new-roster", "old"]])
+
+    def test_nodes_of_others_are_not_written(self):
+        relay = self.enterContext(Relay(self.consul))
+        self.external("new-roster", 9000, name="print")
+        self.external("old-consul", 9001, self.new, name="scan")
+        self.external("agent", 9002, self.new, name="fax")
+        for node, datacenter, checks in (("far-roster", "dc2", []), ("agent-roster", "dc1", [{"CheckID": "serfHealth", "Name": "Serf"}])):
+            self.consul.put("/v1/catalog/register", {"Node": node, "Address": self.a, "NodeMeta": {"roster-bridge": datacenter}, "Checks": checks})
+        self.bridge(url=relay.url)
+        self.await_problem("consul_left_out", "not ours")
+        self.await_problem("import_refused", "old-consul")
+        self.cross()
+        self.assertEqual({write["Node"] for write in relay.writes}, {"old-consul-roster", "here-roster"})
+        self.assertEqual(sorted(entries(self.new)), ["new"])
+
+    def test_an_instance_that_cannot_be_copied_is_named(self):
+        self.external("old", 70000, name="odd")
+        self.bridge()
+        self.await_whole()
+        self.await_problem("consul_left_out", "odd on old")
+
+    def test_copies_that_somebody_changes_are_restored(self):
+        self.bridge()
+        self.await_whole()
+        for what in ({"ServiceID": "web"}, {}):
+            self.new.put("/v1/catalog/deregister", {"Node": "old-consul", **what})
+            self.consul.put("/v1/catalog/deregister", {"Node": "new-roster", **what})
+            self.await_whole()
+
+    def test_more_services_than_consul_allows_connections(self):
+        def register(number):
+            self.external("old", 1000 + number, name=f"old-{number}")
+            self.external("other", 1000 + number, self.new, name=f"new-{number}")
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(register, range(250)))
+        self.bridge()
+        for side in (self.new, self.consul):
+            self.await_equal(lambda side=side: sum("-" in name for name in side.get("/v1/catalog/services").json()), 500)
+        self.assertEqual(self.status(), [])
+
+
+class Failures(Case):
+    def test_another_agent_takes_over_and_writes_nothing_again(self):
+        def indexes():
+            return [{node: entry["Service"]["ModifyIndex"] for node, entry in entries(side).items()} for side in (self.new, self.consul)]
+
+        first = self.bridge("first")
+        self.await_whole()
+        before = indexes()
+        relay = self.enterContext(Relay(self.consul))
+        self.bridge("second", url=relay.url)
+        self.cross()
+        self.assertEqual(relay.writes, [])
+        first.terminate()
+        self.cross()
+        self.assertEqual({write["Node"] for write in relay.writes}, {"here-roster"})
+        self.assertEqual(indexes(), before)
+
+    def test_a_consul_that_is_slow_or_confused(self):
+        relay = self.enterContext(Relay(self.consul))
+        self.bridge(url=relay.url)
+        self.await_whole()
+        faults = (({"X-Consul-Knownleader": "false"}, None, "no leader"), ({"X-Consul-Results-Filtered-By-ACLs": "true"}, None, "may not read"),
+                  ({}, b"<html>", "not a list"))
+        for port, (relay.headers, relay.garbage, words) in enumerate(faults, 9000):
+            self.external("old", port, name="other")
+            self.await_problem("consul_away", words)
+        relay.answers.clear()
+        self.await_problem("consul_away", "silent for")
+        self.await_whole()
+        relay.garbage = None
+        relay.answers.set()
+        self.await_equal(self.status, [])
+        self.assertEqual(self.new.healthy_ports("other"), [9002])
+
+    def test_a_consul_that_is_away_and_comes_back_with_a_lower_index(self):
+        self.consul = self.enterContext(Consul())
+        for port in range(7990, 8002):
+            self.external("old", port)
+        self.bridge()
+        self.await_whole()
+        self.consul.stop()
+        self.await_problem("consul_away", "Consul keeps our instances as they were")
+        self.assertEqual(self.new.healthy_ports("web"), [8001, 8002])
+        self.consul = self.enterContext(Consul(config={"ports": self.consul.ports}))
+        self.external("old", 8001)
+        self.cross()
+        self.await_whole()
+        self.await_equal(self.status, [])
+
+    def test_tokens_without_rights_remove_nothing_and_are_never_shown(self):
+        first = self.bridge("first")
+        self.await_whole()
+        first.terminate()
+        reads_nodes = 'node_prefix "" { policy = "read" }\n'
+        tokens = {"5b1c7d3e-0000-4000-8000-000000000001": "ACL not found", "": "may not read", token_with(self.consul, reads_nodes): "may not read"}
+        file = self.folder / "token"
+        bridge = self.bridge(token_file=file)
+        self.await_problem("consul_away", str(file))
+        shown = ""
+        for token, words in tokens.items():
+            file.write_text(token + "\n")
+            self.await_problem("consul_away", words)
+            self.await_whole()
+            shown += json.dumps(self.status())
+        file.write_text(token_with(self.consul, reads_nodes + 'service_prefix "" { policy = "read" }'))
+        self.new.put("/v1/agent/check/fail/service:web")
+        self.await_problem("consul_refused", "Permission denied")
+        file.write_text(self.token)
+        self.await_equal(lambda: healthy(self.consul), [("old", 8001)])
+        self.await_equal(self.status, [])
+        shown += first.log() + bridge.log() + self.bridge("third").get("/v1/agent/self").body.decode()
+        self.assertEqual([token for token in (*tokens, self.token) if token and token in shown], [])
+
+    def test_tls_with_a_client_certificate(self):
+        authority, port = Authority(self.folder), free_port()
+        (certificate, key), client = authority.issue("server"), authority.issue("client")
+        self.consul = self.enterContext(Consul(config={"ports": {"https": port}, "ca_file": str(authority.pem), "cert_file": str(certificate),
+                                                       "key_file": str(key), "verify_incoming_https": True}))
+        self.external("old", 8001)
+        keys = {"url": f"https://127.0.0.1:{port}/", "ca_file": authority.pem, "tls_server_name": "localhost"}
+        self.bridge("without", **keys)
+        self.await_problem("consul_away", "cannot bridge")
+        self.bridge("with", **keys, cert_file=client[0], key_file=client[1])
+        self.await_whole()
+
+
+class Removal(Case):
+    def remove(self, *words, token=None):
+        return self.roster("bridge", "remove", *words, CONSUL_HTTP_TOKEN=self.token if token is None else token)
+
+    def test_it_removes_all_copies_once_no_agent_bridges(self):
+        bridge = self.bridge()
+        self.await_whole()
+        refused = self.remove(self.consul.url)
+        self.assertEqual((refused.returncode, "bridge still bridges" in refused.stderr), (1, True), refused.stderr)
+        bridge.kill()  # Its session outlives the restart.
+        (self.folder / "bridge/roster.toml").write_text("")
+        bridge.start()
+        self.await_problem("consul_abandoned", "Consul keeps our instances as they were")
+        self.assertEqual(self.remove().returncode, 2)
+        self.assertIn("may not read", self.remove(self.consul.url, token="").stderr)
+        self.await_whole()
+        for count in (1, 0):
+            done = self.remove(self.consul.url)
+            self.assertEqual((done.returncode, done.stdout), (0, f"nodes removed from Consul: {count}\nnodes removed from Roster: {count}\n"), done.stderr)
+        self.assertEqual([nodes(self.new), nodes(self.consul)], [["bridge", "new"], ["consul-server", "old"]])
+        self.assertEqual([healthy(self.new), healthy(self.consul)], [[("new", 8002)], [("old", 8001)]])
+        self.await_equal(self.status, [])
+
+    def test_it_cleans_up_here_if_consul_is_gone(self):
+        bridge = self.bridge()
+        self.await_whole()
+        bridge.terminate()
+        self.assertEqual(self.remove(f"http://127.0.0.1:{free_port()}").returncode, 3)
+        self.assertEqual(self.remove("--consul-is-gone", token="").stdout, "nodes removed from Roster: 1\n")
+        self.assertEqual(nodes(self.new), ["new"])
+
+
+if __name__ == "__main__":
+    cases.main()
