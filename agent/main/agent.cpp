@@ -452,7 +452,7 @@ checks::CheckRunnerOptions Agent::runner_options() {
     options.ttl_left = [this](const auto& id) { return registrar_.ttl_left(id); };
     options.make_other_probe = [this](const auto& check) -> std::unique_ptr<checks::Probe> {
         if (check.kind == CheckKind::docker) return command_checks_.make_probe(check);
-        return std::make_unique<checks::AliasCheck>(catalog_, following_.get(), node_.name, check);
+        return std::make_unique<checks::AliasCheck>(registrar_, catalog_, following_.get(), check);
     };
     return options;
 }

@@ -161,7 +161,7 @@ coord::Task<Response> report_ttl(Api& api, const Request& request, agent::CheckS
         auto& registrar = api.stores.registrar;
         const auto check = registrar.checks().find(id);
         const bool is_news = check != registrar.checks().end() &&
-                             agent::found_health(check->second) != status.health;
+                             agent::would_flip(check->second, status.health);
         Write report = [&registrar, id, status] { return registrar.report_ttl(id, status); };
         if (!is_news) co_return co_await report();
         const auto service = service_of_check(api, id);

@@ -4,6 +4,7 @@
 import concurrent.futures
 import json
 import pathlib
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -112,6 +113,18 @@ class TwoAgents(unittest.TestCase):
         self.second.put("/v1/agent/check/deregister/service:db")
         self.await_tags("db", {"db": ["replica", "x"]})
 
+    def test_a_saved_role_is_checked_at_the_start_and_a_missing_primary_is_reported(self):
+        role = self.folder / "is-primary"
+        role.touch()
+        self.first.put("/v1/agent/service/register", {"Name": "db", "Check": {"TTL": "1h", "Tag": "primary"}})
+        self.first.put("/v1/agent/check/fail/service:db")
+        self.second.put("/v1/agent/service/register", {"ID": "old", "Name": "db", "Check": {"Args": ["test", "-e", str(role)], "Interval": "24h", "Tag": "primary"}})
+        self.await_tags("db", {"db": [], "old": ["primary"]})
+        self.second.kill()
+        role.unlink()
+        self.second.start()
+        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance has the tag primary"])
+
     def test_a_tag_that_could_have_no_effect_is_refused(self):
         for route, body in (("agent/check/register", {"Name": "disk", "TTL": "1s", "Tag": "a"}),
                             ("agent/service/register", {"Name": "db", "Check": {"TTL": "1s", "Tag": "a", "DeregisterCriticalServiceAfter": "1m"}}),
@@ -151,6 +164,12 @@ class TwoAgents(unittest.TestCase):
         pause(third.process)
         self.assertEqual(self.first.request("PUT", "/v1/catalog/register", override("open", "third", ["b"])).status, 500)
         self.assertEqual((tags_of(self.first, "fixed"), tags_of(self.first, "open")), ({"fixed": ["a"]}, {"open": ["a"]}))
+
+        third.process.send_signal(signal.SIGCONT)
+        third.put("/v1/agent/leave")
+        wait_until("it is absent", lambda: [one for one in self.first.get("/v1/agent/members").json() if one["Name"] == "third" and one["Status"] != 1])
+        self.assertEqual(self.first.request("PUT", "/v1/catalog/register", override("open", "third", ["b"])).status, 500)
+        self.assertEqual(tags_of(self.first, "open"), {})
 
 
 class JoinedHosts(BareHosts):

@@ -181,9 +181,10 @@ class CheckKinds(unittest.TestCase):
         for service in "of-there", "of-node":
             self.await_check(service, "critical")
 
-    def test_an_alias_of_the_node_does_not_wait_for_itself(self):
+    def test_aliases_of_the_node_do_not_wait_for_each_other(self):
         self.agent.put("/v1/agent/service/register", {"Name": "db"})
-        self.agent.put("/v1/agent/check/register", {"Name": "needs-db", "AliasService": "db"})
+        for name in "needs-db", "needs-it-too":
+            self.agent.put("/v1/agent/check/register", {"Name": name, "AliasService": "db"})
         wait_until("the node passes", lambda: self.agent.healthy_ports("db"))
 
     def test_files_and_flags_declare_them_and_a_restart_keeps_them(self):

@@ -42,21 +42,9 @@ void each_check_member(Definition& check, bool all, auto visit) {
     });
 }
 
-inline bool has_younger_members(const CheckDefinition& check) {
-    static const CheckDefinition blank;
-    const auto younger = [](const CheckDefinition& of) {
-        return std::tie(of.tag,
-                        of.udp,
-                        of.grpc,
-                        of.grpc_use_tls,
-                        of.h2ping,
-                        of.h2ping_use_tls,
-                        of.alias_service,
-                        of.alias_node,
-                        of.docker_container_id);
-    };
-    static_assert(boost::pfr::tuple_size_v<CheckDefinition> == 38, "add the new member above");
-    return younger(check) != younger(blank);
+auto younger_members(auto& of) {
+    static_assert(boost::pfr::tuple_size_v<CheckDefinition> == 38, "add the new member here");
+    return std::tie(of.tag, of.udp, of.grpc, of.grpc_use_tls, of.h2ping, of.h2ping_use_tls, of.alias_service, of.alias_node, of.docker_container_id);
 }
 
 class Packer {
@@ -101,7 +89,8 @@ public:
         if (!drain.by.empty()) put(drain.by);
     }
     void put(const CheckDefinition& check) {
-        const bool all = has_younger_members(check);
+        static const CheckDefinition blank;
+        const bool all = younger_members(check) != younger_members(blank);
         if (all) put_number(whole_check_mark);
         each_check_member(check, all, [this](const auto& member) { put(member); });
     }

@@ -20,11 +20,20 @@ constexpr std::string_view tag_is_withheld = "Lacks the tag";
 
 CheckStatus shown_status(const CheckDefinition& check, CheckStatus result) {
     if (check.tag.empty()) return result;
-    const bool has_not_run = result == CheckStatus();
-    if (has_not_run) return {Health::passing, {}};
     const auto verdict = result.health == Health::passing ? tag_is_given : tag_is_withheld;
     const auto* const colon = result.output.empty() ? "" : ": ";
     return {Health::passing, fmt::format("{} {}{}{}", verdict, check.tag, colon, result.output)};
+}
+
+CheckStatus first_status(const CheckDefinition& check) {
+const auto health = check.initial_status.value_or(Health::critical);
+if (check.tag.empty() || health == Health::passing) return shown_status(check, {health, {}});
+return {Health::passing, {}};
+}
+
+bool would_flip(const Check& check, Health result) {
+if (check.definition.tag.empty()) return check.status.health != result;
+return (found_health(check) == Health::passing) != (result == Health::passing);
 }
 
 CheckStatus found_status(const Check& check) {

@@ -17,7 +17,11 @@ namespace agent {
 
 // Returns the status to keep and show for this result.
 CheckStatus shown_status(const CheckDefinition& check, CheckStatus result);
-// The reverse: the last result, and its health alone.
+// Returns that of a check that has not run.
+CheckStatus first_status(const CheckDefinition& check);
+// Whether this result changes the health of the check, or gives or takes its tag.
+bool would_flip(const Check& check, Health result);
+// The last result, and its health alone.
 CheckStatus found_status(const Check& check);
 Health found_health(const Check& check);
 

@@ -277,6 +277,10 @@ std::shared_ptr<const NodeView> Catalog::find_node(std::string_view name) const 
     return state_->tree.find_node(name);
 }
 
+std::optional<InstanceView> Catalog::find_instance(std::string_view node, std::string_view id) const {
+return state_->tree.find_instance(node, id);
+}
+
 coord::Task<coord::Result<void>> Catalog::reached(coord::Zxid zxid,
                                                   std::chrono::milliseconds patience) {
     const auto state = state_;

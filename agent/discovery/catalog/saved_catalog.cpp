@@ -1,5 +1,6 @@
 #include "agent/discovery/catalog/saved_catalog.hpp"
 
+#include "agent/base/model/packer.hpp"
 #include "agent/discovery/catalog/name_list.hpp"
 #include "coord/base/freed.hpp"
 #include "coord/proto/jute.hpp"
@@ -167,8 +168,16 @@ std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceVi
 // Release 0.3.0 would refuse the whole file for these fields, and no answer needs them.
 PackedRecord for_earlier_release(const PackedRecord& packed) {
     const bool has_author = !packed.drain().value_or(Drain()).by.empty();
-    if (!packed.expect() && !packed.ephemeral() && !has_author) return packed;
-    auto record = packed.unpack();
+    Packer mark;
+mark.put_number(whole_check_mark);
+const bool may_have_new_check = packed.octets().find(mark.octets()) != std::string_view::npos;
+if (!packed.expect() && !packed.ephemeral() && !has_author && !may_have_new_check) return packed;
+auto record = packed.unpack();
+const CheckDefinition blank;
+for (auto& [check, status] : record.checks) {
+younger_members(check) = younger_members(blank);
+if (check.kind > CheckKind::systemd) check.kind = CheckKind::ttl;
+}
     record.service.expect.reset();
     record.service.ephemeral = false;
     if (record.drain) record.drain->by.clear();

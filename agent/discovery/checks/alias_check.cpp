@@ -3,10 +3,6 @@
 
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/service.hpp"
-#include "agent/discovery/catalog/catalog.hpp"
-#include "agent/discovery/catalog/instances.hpp"
-#include "agent/discovery/catalog/saved_catalog.hpp"
-#include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/checks/probe.hpp"
 #include "agent/discovery/following/following.hpp"
 #include "agent/discovery/following/subject.hpp"
@@ -14,80 +10,76 @@
 
 #include <fmt/format.h>
 
-#include <memory>
+#include <chrono>
+#include <optional>
 #include <string>
 #include <utility>
 
 namespace agent::checks {
+namespace {
 
-AliasCheck::AliasCheck(const catalog::Catalog& catalog,
-                       following::Following* following,
-                       std::string own_node,
-                       CheckDefinition check)
-    : catalog_(catalog),
-      following_(following),
-      check_(std::move(check)),
-      node_(check_.alias_node.empty() ? own_node : check_.alias_node),
-      is_here_(node_ == own_node),
-      service_(check_.alias_service) {}
+// A server looks through all its instances for that.
+constexpr std::chrono::seconds search_alias_every{5};
+
+CheckStatus judge_alias(const NodeRecord& node, const std::optional<InstanceRecord>& instance) {
+    if (!instance) return {Health::critical, "no service has this id"};
+    if (instance->drain || node.drain) return {Health::critical, "drained"};
+    CheckStatus worst{Health::passing, "all checks pass"};
+    for (const auto* checks : {&instance->checks, &node.checks}) {
+        for (const auto& [check, status] : *checks)
+            if (status.health > worst.health)
+                worst = {status.health, fmt::format("check {} is {}", check.id, format(status.health))};
+    }
+    return worst;
+}
+
+}  // namespace
 
 coord::Task<ProbeResult> AliasCheck::run() {
     const auto& id = check_.alias_service;
-    co_await follow(following::Subject::Kind::node, node_);
-    std::shared_ptr<const catalog::ServiceView> service;
-    if (!id.empty()) service = co_await find_service();
-    const auto node = catalog_.find_node(node_);
+    const auto node = check_.alias_node.empty() ? registrar_.node().name : check_.alias_node;
     ProbeResult result;
-    if (service)
-        result.status = judge(node ? &node->record : nullptr,
-                              service->instances.with_id(node_, id).front().record.unpack());
-    else if (node && id.empty())
-        result.status = judge(&node->record, {});
+    if (node == registrar_.node().name)
+        result.status = look_here();
     else
-        result.status.output = node ? "no service has this id" : "the node is not there";
-    result.status.output.insert(
-        0, fmt::format("Alias of {}{}{}: ", id, id.empty() ? "" : " on ", node_));
+        result.status = co_await look_at(node);
+    result.status.output.insert(0, fmt::format("Alias of {}{}{}: ", id, id.empty() ? "" : " on ", node));
     co_return result;
 }
 
-bool AliasCheck::has_instance(const catalog::ServiceView* service) const {
-    return !catalog::instances_of(service).with_id(node_, check_.alias_service).empty();
+CheckStatus AliasCheck::look_here() const {
+    auto node = registrar_.node();
+    std::erase_if(node.checks, [&](const Check& other) {
+        const auto& of = other.definition.alias_node;
+        return other.definition.kind == CheckKind::alias && (of.empty() || of == node.name);
+    });
+    const auto& id = check_.alias_service;
+    auto instance = id.empty() ? InstanceRecord() : registrar_.find_instance(id);
+    if (instance)
+        std::erase_if(instance->checks, [this](const Check& other) { return other.definition.id == check_.id; });
+    return judge_alias(node, instance);
 }
 
-coord::Task<std::shared_ptr<const catalog::ServiceView>> AliasCheck::find_service() {
-    if (auto service = catalog_.find_service(service_); has_instance(service.get())) {
-        co_await follow(following::Subject::Kind::service, service_);
-        co_return service;
+coord::Task<CheckStatus> AliasCheck::look_at(std::string node) {
+    using Kind = following::Subject::Kind;
+    const auto& id = check_.alias_service;
+    following::Subject subject(Kind::node, node);
+    co_await follow(subject);
+    const auto host = catalog_.find_node(node);
+    if (!host) co_return CheckStatus{Health::critical, "the node is not there"};
+    if (id.empty()) co_return judge_alias(host->record, InstanceRecord());
+    const auto found = catalog_.find_instance(node, id);
+    const auto now = std::chrono::steady_clock::now();
+    subject = found ? following::Subject(Kind::service, found->record.service()) : following::Subject(Kind::instance, id);
+    if (found || now >= next_search_) {
+        if (!found) next_search_ = now + search_alias_every;
+        co_await follow(subject);
     }
-    co_await follow(following::Subject::Kind::instance, check_.alias_service);
-    catalog::SavedCatalog known;
-    catalog_.save(known);
-    for (const auto& saved : known.services) {
-        if (!has_instance(saved.get())) continue;
-        auto service = catalog_.find_service(saved->name);  // Only here, held ones are marked.
-        if (!has_instance(service.get())) continue;
-        service_ = service->name;
-        co_return service;
-    }
-    co_return nullptr;
+    co_return judge_alias(host->record, found ? std::optional(found->record.unpack()) : std::nullopt);
 }
 
-coord::Task<void> AliasCheck::follow(following::Subject::Kind kind, std::string name) {
-    if (following_ == nullptr || is_here_) co_return;
-    const following::Subject subject(kind, name);
-    co_await following_->know(subject, following::Keep::followed);
-}
-
-CheckStatus AliasCheck::judge(const NodeRecord* node, const InstanceRecord& instance) const {
-    if (instance.drain || (node != nullptr && node->drain)) return {Health::critical, "drained"};
-    auto checks = instance.checks;
-    if (node != nullptr) checks.insert(checks.end(), node->checks.begin(), node->checks.end());
-    CheckStatus worst{Health::passing, "all checks pass"};
-    for (const auto& [other, status] : checks) {
-        if (status.health <= worst.health || (is_here_ && other.id == check_.id)) continue;
-        worst = {status.health, fmt::format("check {} is {}", other.id, format(status.health))};
-    }
-    return worst;
+coord::Task<void> AliasCheck::follow(following::Subject subject) {
+    if (following_ != nullptr) co_await following_->know(std::move(subject), following::Keep::followed);
 }
 
 }  // namespace agent::checks

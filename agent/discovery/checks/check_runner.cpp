@@ -146,8 +146,9 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     void begin(const SlotPtr& slot) {
-        if (is_polled(slot->kind))
-            run_after(slot, first_delay(slot->period, slot->state.has_run(), chance()));
+        if (is_polled(slot->kind) && slot->is_for_tag)
+run_after(slot, milliseconds(0));  // The role that was saved may be another instance's by now.
+else if (is_polled(slot->kind)) run_after(slot, first_delay(slot->period, slot->state.has_run(), chance()));
         else
             await_report(slot, options.ttl_left ? options.ttl_left(slot->id) : slot->period);
         watch_critical(slot);
@@ -183,7 +184,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     [[nodiscard]] bool has_passed(const std::string& id, Clock::time_point since) const {
         const auto found = slots.find(id);
         if (found == slots.end() || !is_polled(found->second->kind)) return true;
-        return found->second->is_for_tag || found->second->passed >= since;
+        return found->second->passed >= since;
     }
 
     bool confirm(const std::string& id, Clock::time_point since) {
@@ -272,6 +273,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         run_after(slot, next_delay(slot->period, took, chance()));
         const auto before = slot->state.status().health;
         const auto status = slot->state.decide(result.status, now);
+if (slot->is_for_tag && slot->state.status().health != Health::passing) slot->passed = slot->started;
         if (status)
             report(slot, before, *status);
         else

@@ -71,8 +71,8 @@ public:
     void reported(const std::string& check_id, CheckStatus status = {Health::passing, {}});
     // Whether the last run of the check timed out, or its reports did not come in time.
     [[nodiscard]] bool timed_out(const std::string& check_id) const;
-    // Whether a run that began at `since` or later has found the check not critical. True for checks
-    // that are not run at intervals.
+    // Whether a run that began at `since` or later has found the check not critical, or has left its
+    // instance without its tag. True for checks that are not run at intervals.
     [[nodiscard]] bool has_passed(const std::string& check_id,
                                   std::chrono::steady_clock::time_point since) const;
     // The same. If not, the check runs now, but once a second at most.

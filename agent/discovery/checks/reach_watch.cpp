@@ -2,6 +2,7 @@
 
 #include "agent/discovery/checks/reach_watch.hpp"
 
+#include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/checks/tcp_check.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/log.hpp"
@@ -385,13 +386,14 @@ coord::Task<std::string> ReachWatch::find_old_result(std::string id, Time since)
         const auto found = registrar_.checks().find(check_id);
         if (found == registrar_.checks().end()) continue;
         const auto& check = found->second.definition;
-        if (!check.tag.empty()) continue;
-        const bool is_out = found->second.status.health == Health::critical;
+        const bool is_out = found_health(found->second) == Health::critical;
         bool is_old = false;
         if (check.kind == CheckKind::ttl) {
             const auto age = check.ttl - registrar_.ttl_left(check_id);
             is_old = age > std::chrono::steady_clock::now() - since;
-        } else if (is_polled(check.kind) && !runner_.has_passed(check_id, since)) {
+        } else if (!check.tag.empty()) {
+is_old = !runner_.confirm(check_id, since);
+} else if (is_polled(check.kind) && !runner_.has_passed(check_id, since)) {
             const auto status = co_await runner_.try_once(check_id);
             is_old = status.health == Health::critical;
             if (!is_old) runner_.confirm(check_id, since);

@@ -154,7 +154,8 @@ public:
     [[nodiscard]] const NodeRecord& node() const { return node_; }
     [[nodiscard]] const Drained& drained() const { return drained_; }
     [[nodiscard]] Health service_health(const std::string& id) const;
-    // Returns the service with the tags that it has now, after an override and its checks.
+    [[nodiscard]] InstanceRecord instance(LocalService service) const;
+// Returns the service with the tags that it has now, after an override and its checks.
     [[nodiscard]] LocalService with_current_tags(LocalService service) const;
     [[nodiscard]] std::string path_of(const LocalService& service) const;
     [[nodiscard]] std::string own_path() const { return node_path(node_.name); }
@@ -187,7 +188,6 @@ private:
     void drain_node();
     void refresh_node_checks();
     [[nodiscard]] std::optional<LocalService> find_service_at(std::string_view path) const;
-    [[nodiscard]] InstanceRecord instance(LocalService service) const;
     template <class Record>
     [[nodiscard]] Record for_others(Record record) const;
     void shorten(std::string& output, std::size_t replaced) const;

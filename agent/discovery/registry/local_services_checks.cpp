@@ -53,7 +53,7 @@ void Registrations::store_check(CheckDefinition check, std::int64_t now_ms) {
     if (moves) detach(known->definition);
     if (!known || moves) attach(check);
     restart_ttl(check, now_ms);
-    auto status = shown_status(check, {check.initial_status.value_or(Health::critical), {}});
+    auto status = first_status(check);
     if (known && known->definition.tag == check.tag) status = known->status;
     output_bytes_ += status.output.size() - (known ? known->status.output.size() : 0);
     if (known && known->status != status) forget_published(id);
@@ -148,7 +148,7 @@ Registrations::StatusChange Registrations::set_status(const std::string& id, Che
     auto found = checks_.get(id);
     if (!found) return StatusChange::none;
     auto& check = *found;
-    const bool flipped = found_health(check) != status.health;
+    const bool flipped = would_flip(check, status.health);
     status = shown_status(check.definition, std::move(status));
     shorten(status.output, check.status.output.size());
     if (check.status == status) return StatusChange::none;

@@ -195,7 +195,7 @@ coord::Task<Verdict> Registrar::report_ttl(std::string id, CheckStatus status) {
     }
     auto path = state->path_of_check(id);
     status.output.resize(std::min(status.output.size(), found->second.definition.output_bytes_max));
-    const bool flips = found_health(found->second) != status.health;
+    const bool flips = would_flip(found->second, status.health);
     state->registrations.restart_ttl(id, state->options.clock_ms());
     set_check_status(id, std::move(status));
     state->apply();
@@ -369,6 +369,12 @@ Health Registrar::service_health(const std::string& id) const {
 
 LocalService Registrar::with_current_tags(LocalService service) const {
     return state_->registrations.with_current_tags(std::move(service));
+}
+
+std::optional<InstanceRecord> Registrar::find_instance(const std::string& id) const {
+auto service = services().get(id);
+if (!service || service->seen_port.has_expired) return std::nullopt;
+return state_->registrations.instance(std::move(*service));
 }
 
 bool Registrar::settled() const { return state_->reconciler.settled(); }

@@ -159,7 +159,9 @@ public:
     // The worst of the service's checks and the node's; critical while drained.
     [[nodiscard]] Health service_health(const std::string& id) const;
     [[nodiscard]] LocalService with_current_tags(LocalService service) const;  // see Registrations
-    // Whether everything registered here is in the ensemble.
+    // The instance as this agent publishes it.
+[[nodiscard]] std::optional<InstanceRecord> find_instance(const std::string& id) const;
+// Whether everything registered here is in the ensemble.
     [[nodiscard]] bool settled() const;
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
