@@ -17,9 +17,9 @@
 #include "agent/discovery/kubernetes/pod_services.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
-#include "agent/discovery/registry/tag_override.hpp"
 #include "agent/discovery/sources/abandoned_imports.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/tag_overrides.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/child_launcher.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
@@ -204,7 +204,7 @@ void Agent::list_parts() {
     parts_.add(addresses_);
     parts_.add(journal_, of_faces);
     parts_.add(registrar_);
-    parts_.make<registry::TagOverrides>(client_, registrar_);
+    parts_.make<sources::TagOverrides>(client_, registrar_);
     parts_.add(runner_);
     parts_.add(roles_);
     parts_.add(core_);

@@ -160,8 +160,8 @@ coord::Task<Response> report_ttl(Api& api, const Request& request, agent::CheckS
         if (auto refused = refuse_check(api, *deed.who, id)) co_return refused;
         auto& registrar = api.stores.registrar;
         const auto check = registrar.checks().find(id);
-        const bool is_news = check != registrar.checks().end() &&
-                             agent::would_flip(check->second, status.health);
+        const bool is_news =
+            check != registrar.checks().end() && agent::would_flip(check->second, status.health);
         Write report = [&registrar, id, status] { return registrar.report_ttl(id, status); };
         if (!is_news) co_return co_await report();
         const auto service = service_of_check(api, id);

@@ -76,11 +76,13 @@ refuse_registration(Api& api, const Principal& who, const CatalogRegistration& r
 
 // Writing it would bring a dead instance back, without its checks.
 bool is_of_absent_agent(const Api& api, const CatalogRegistration& registration) {
-const auto& service = registration.service;
-if (!service || api.catalog.find_node(registration.node.name)) return false;
-return std::ranges::any_of(api.picture.bulletins().hosts.absent, [&](const auto& host) {
-return host.node == registration.node.name && (service->enable_tag_override || std::ranges::count(host.services, service->name) > 0);
-});
+    const auto& service = registration.service;
+    if (!service || api.catalog.find_node(registration.node.name)) return false;
+    return std::ranges::any_of(api.picture.bulletins().hosts.absent, [&](const auto& host) {
+        return host.node == registration.node.name &&
+               (service->enable_tag_override ||
+                std::ranges::count(host.services, service->name) > 0);
+    });
 }
 
 bool has_check_of_node(const CatalogRegistration& registration) {
@@ -170,9 +172,12 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
     if (const auto refused = refuse_registration(api, *request.principal, registration))
         co_return reject(*refused);
     const auto& name = registration.node.name;
-if (is_of_absent_agent(api, registration))
-co_return plain(500, "the agent of " + shown(name) + " is away, so it cannot take tags for its service; to register it without an agent, run 'roster members forget' first");
-auto done = reply(request, json::value(true));
+    if (is_of_absent_agent(api, registration))
+        co_return plain(500,
+                        "the agent of " + shown(name) +
+                            " is away, so it cannot take tags for its service; to register it "
+                            "without an agent, run 'roster members forget' first");
+    auto done = reply(request, json::value(true));
     const auto known = api.catalog.find_node(name);
     if (has_check_of_node(registration)) {
         if (!known && registration.node.address.empty())

@@ -95,7 +95,8 @@ without_foreign_events(agent::consul::ConsulPublication publication,
     if (publication.events.empty()) return publication;
     std::vector<agent::consul::FilteredService> services;
     for (const auto& [id, service] : registrar.services())
-        services.push_back({service.definition.name, registrar.with_current_tags(service).definition.tags});
+        services.push_back(
+            {service.definition.name, registrar.with_current_tags(service).definition.tags});
     std::erase_if(publication.events, [&](const auto& event) {
         return !concerns(*event, registrar.node().name, services);
     });

@@ -1,9 +1,8 @@
 #include "agent/base/model/check.hpp"
 
-#include "agent/base/model/fields.hpp"
-
 #include <algorithm>
 #include <array>
+#include <tuple>
 #include <type_traits>
 
 namespace agent {
@@ -32,12 +31,13 @@ std::optional<CheckKind> parse_check_kind(std::string_view text) {
 
 CheckKind kind_of(const CheckDefinition& check) {
     auto kind = CheckKind::ttl;
-    each_field<CheckDefinition>([&](const auto& field) {
+    const auto note = [&](const auto& field) {
         const auto& value = check.*field.member;
         const bool is_given = value != std::remove_cvref_t<decltype(value)>{};
         if (kind == CheckKind::ttl && is_given && !field.rule.missing.empty())
             kind = field.rule.kind.value_or(kind);
-    });
+    };
+    std::apply([&](const auto&... field) { (note(field), ...); }, fields_of(&check));
     return kind;
 }
 

@@ -44,7 +44,15 @@ void each_check_member(Definition& check, bool all, auto visit) {
 
 auto younger_members(auto& of) {
     static_assert(boost::pfr::tuple_size_v<CheckDefinition> == 38, "add the new member here");
-    return std::tie(of.tag, of.udp, of.grpc, of.grpc_use_tls, of.h2ping, of.h2ping_use_tls, of.alias_service, of.alias_node, of.docker_container_id);
+    return std::tie(of.tag,
+                    of.udp,
+                    of.grpc,
+                    of.grpc_use_tls,
+                    of.h2ping,
+                    of.h2ping_use_tls,
+                    of.alias_service,
+                    of.alias_node,
+                    of.docker_container_id);
 }
 
 class Packer {

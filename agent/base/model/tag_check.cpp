@@ -26,14 +26,14 @@ CheckStatus shown_status(const CheckDefinition& check, CheckStatus result) {
 }
 
 CheckStatus first_status(const CheckDefinition& check) {
-const auto health = check.initial_status.value_or(Health::critical);
-if (check.tag.empty() || health == Health::passing) return shown_status(check, {health, {}});
-return {Health::passing, {}};
+    const auto health = check.initial_status.value_or(Health::critical);
+    if (check.tag.empty() || health == Health::passing) return shown_status(check, {health, {}});
+    return {Health::passing, {}};
 }
 
 bool would_flip(const Check& check, Health result) {
-if (check.definition.tag.empty()) return check.status.health != result;
-return (found_health(check) == Health::passing) != (result == Health::passing);
+    if (check.definition.tag.empty()) return check.status.health != result;
+    return (found_health(check) == Health::passing) != (result == Health::passing);
 }
 
 CheckStatus found_status(const Check& check) {

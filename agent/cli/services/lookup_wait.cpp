@@ -94,8 +94,8 @@ void await_first_results(const Console& console,
     const auto node = ask_own_node(api);
     if (!std::holds_alternative<std::string>(node)) return;
     // A UDP check of a silent server passes only at its timeout.
-const bool has_udp = std::ranges::count(checks, CheckKind::udp, &CheckDefinition::kind) > 0;
-const auto end = std::chrono::steady_clock::now() + first_result_patience * (has_udp ? 2 : 1);
+    const bool has_udp = std::ranges::count(checks, CheckKind::udp, &CheckDefinition::kind) > 0;
+    const auto end = std::chrono::steady_clock::now() + first_result_patience * (has_udp ? 2 : 1);
     std::map<std::string, std::string> critical;  // first lines of the outputs, by id
     const auto take = [&critical](const JsonReader& in) {
         const auto found = critical.find(in.text("CheckID"));

@@ -277,8 +277,9 @@ std::shared_ptr<const NodeView> Catalog::find_node(std::string_view name) const 
     return state_->tree.find_node(name);
 }
 
-std::optional<InstanceView> Catalog::find_instance(std::string_view node, std::string_view id) const {
-return state_->tree.find_instance(node, id);
+std::optional<InstanceView> Catalog::find_instance(std::string_view node,
+                                                   std::string_view id) const {
+    return state_->tree.find_instance(node, id);
 }
 
 coord::Task<coord::Result<void>> Catalog::reached(coord::Zxid zxid,

@@ -57,8 +57,9 @@ public:
     [[nodiscard]] std::shared_ptr<const ServiceView> find_service(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
     // Not a held one. It takes time for the services of the node.
-[[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node, std::string_view id) const;
-// Completes once everything up to `zxid` is published.
+    [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
+                                                            std::string_view id) const;
+    // Completes once everything up to `zxid` is published.
     coord::Task<coord::Result<void>> reached(coord::Zxid zxid, std::chrono::milliseconds patience);
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;

@@ -310,15 +310,16 @@ std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& save
     return publication;
 }
 
-std::optional<InstanceView> CatalogTree::find_instance(std::string_view node, std::string_view id) const {
-const auto names = services_of_node_.find(node);
-if (names == services_of_node_.end()) return std::nullopt;
-for (const auto* name : names->second) {
-const auto service = find_service(*name);
-const auto found = instances_of(service.get()).with_id(node, id);
-if (!found.empty()) return found.front();
-}
-return std::nullopt;
+std::optional<InstanceView> CatalogTree::find_instance(std::string_view node,
+                                                       std::string_view id) const {
+    const auto names = services_of_node_.find(node);
+    if (names == services_of_node_.end()) return std::nullopt;
+    for (const auto* name : names->second) {
+        const auto service = find_service(*name);
+        const auto found = instances_of(service.get()).with_id(node, id);
+        if (!found.empty()) return found.front();
+    }
+    return std::nullopt;
 }
 
 void CatalogTree::save(SavedCatalog& to) const {

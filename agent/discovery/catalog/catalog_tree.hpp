@@ -84,7 +84,8 @@ public:
     [[nodiscard]] std::optional<CatalogIndex> exact_at() const;
     [[nodiscard]] std::shared_ptr<const ServiceView> find_service(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
-[[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node, std::string_view id) const;
+    [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
+                                                            std::string_view id) const;
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 

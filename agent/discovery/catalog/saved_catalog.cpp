@@ -169,15 +169,16 @@ std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceVi
 PackedRecord for_earlier_release(const PackedRecord& packed) {
     const bool has_author = !packed.drain().value_or(Drain()).by.empty();
     Packer mark;
-mark.put_number(whole_check_mark);
-const bool may_have_new_check = packed.octets().find(mark.octets()) != std::string_view::npos;
-if (!packed.expect() && !packed.ephemeral() && !has_author && !may_have_new_check) return packed;
-auto record = packed.unpack();
-const CheckDefinition blank;
-for (auto& [check, status] : record.checks) {
-younger_members(check) = younger_members(blank);
-if (check.kind > CheckKind::systemd) check.kind = CheckKind::ttl;
-}
+    mark.put_number(whole_check_mark);
+    const bool may_have_new_check = packed.octets().find(mark.octets()) != std::string_view::npos;
+    if (!packed.expect() && !packed.ephemeral() && !has_author && !may_have_new_check)
+        return packed;
+    auto record = packed.unpack();
+    const CheckDefinition blank;
+    for (auto& [check, status] : record.checks) {
+        younger_members(check) = younger_members(blank);
+        if (check.kind > CheckKind::systemd) check.kind = CheckKind::ttl;
+    }
     record.service.expect.reset();
     record.service.ephemeral = false;
     if (record.drain) record.drain->by.clear();

@@ -28,7 +28,8 @@ CheckStatus judge_alias(const NodeRecord& node, const std::optional<InstanceReco
     for (const auto* checks : {&instance->checks, &node.checks}) {
         for (const auto& [check, status] : *checks)
             if (status.health > worst.health)
-                worst = {status.health, fmt::format("check {} is {}", check.id, format(status.health))};
+                worst = {status.health,
+                         fmt::format("check {} is {}", check.id, format(status.health))};
     }
     return worst;
 }
@@ -43,7 +44,8 @@ coord::Task<ProbeResult> AliasCheck::run() {
         result.status = look_here();
     else
         result.status = co_await look_at(node);
-    result.status.output.insert(0, fmt::format("Alias of {}{}{}: ", id, id.empty() ? "" : " on ", node));
+    result.status.output.insert(
+        0, fmt::format("Alias of {}{}{}: ", id, id.empty() ? "" : " on ", node));
     co_return result;
 }
 
@@ -56,7 +58,8 @@ CheckStatus AliasCheck::look_here() const {
     const auto& id = check_.alias_service;
     auto instance = id.empty() ? InstanceRecord() : registrar_.find_instance(id);
     if (instance)
-        std::erase_if(instance->checks, [this](const Check& other) { return other.definition.id == check_.id; });
+        std::erase_if(instance->checks,
+                      [this](const Check& other) { return other.definition.id == check_.id; });
     return judge_alias(node, instance);
 }
 
@@ -70,16 +73,19 @@ coord::Task<CheckStatus> AliasCheck::look_at(std::string node) {
     if (id.empty()) co_return judge_alias(host->record, InstanceRecord());
     const auto found = catalog_.find_instance(node, id);
     const auto now = std::chrono::steady_clock::now();
-    subject = found ? following::Subject(Kind::service, found->record.service()) : following::Subject(Kind::instance, id);
+    subject = found ? following::Subject(Kind::service, found->record.service())
+                    : following::Subject(Kind::instance, id);
     if (found || now >= next_search_) {
         if (!found) next_search_ = now + search_alias_every;
         co_await follow(subject);
     }
-    co_return judge_alias(host->record, found ? std::optional(found->record.unpack()) : std::nullopt);
+    co_return judge_alias(host->record,
+                          found ? std::optional(found->record.unpack()) : std::nullopt);
 }
 
 coord::Task<void> AliasCheck::follow(following::Subject subject) {
-    if (following_ != nullptr) co_await following_->know(std::move(subject), following::Keep::followed);
+    if (following_ != nullptr)
+        co_await following_->know(std::move(subject), following::Keep::followed);
 }
 
 }  // namespace agent::checks

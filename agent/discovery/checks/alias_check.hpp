@@ -25,8 +25,14 @@ namespace agent::checks {
 class AliasCheck : public Probe {
 public:
     // `following` is null if the catalog has everything.
-    AliasCheck(const registry::Registrar& registrar, const catalog::Catalog& catalog, following::Following* following, CheckDefinition check)
-        : registrar_(registrar), catalog_(catalog), following_(following), check_(std::move(check)) {}
+    AliasCheck(const registry::Registrar& registrar,
+               const catalog::Catalog& catalog,
+               following::Following* following,
+               CheckDefinition check)
+        : registrar_(registrar),
+          catalog_(catalog),
+          following_(following),
+          check_(std::move(check)) {}
 
     coord::Task<ProbeResult> run() override;
 

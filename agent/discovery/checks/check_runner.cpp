@@ -147,8 +147,11 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
 
     void begin(const SlotPtr& slot) {
         if (is_polled(slot->kind) && slot->is_for_tag)
-run_after(slot, milliseconds(0));  // The role that was saved may be another instance's by now.
-else if (is_polled(slot->kind)) run_after(slot, first_delay(slot->period, slot->state.has_run(), chance()));
+            run_after(
+                slot,
+                milliseconds(0));  // The role that was saved may be another instance's by now.
+        else if (is_polled(slot->kind))
+            run_after(slot, first_delay(slot->period, slot->state.has_run(), chance()));
         else
             await_report(slot, options.ttl_left ? options.ttl_left(slot->id) : slot->period);
         watch_critical(slot);
@@ -273,7 +276,8 @@ else if (is_polled(slot->kind)) run_after(slot, first_delay(slot->period, slot->
         run_after(slot, next_delay(slot->period, took, chance()));
         const auto before = slot->state.status().health;
         const auto status = slot->state.decide(result.status, now);
-if (slot->is_for_tag && slot->state.status().health != Health::passing) slot->passed = slot->started;
+        if (slot->is_for_tag && slot->state.status().health != Health::passing)
+            slot->passed = slot->started;
         if (status)
             report(slot, before, *status);
         else
@@ -311,7 +315,9 @@ if (slot->is_for_tag && slot->state.status().health != Health::passing) slot->pa
         if (slot->kind != CheckKind::ttl) return;
         slot->timer.expires_after(patience);
         slot->timer.async_wait([self = shared_from_this(), slot](const auto& error) {
-            if (!error && !slot->is_removed) self->expire(slot);
+            // A report may have come after the timer has fired, and before this runs.
+            if (!error && !slot->is_removed && slot->timer.expiry() <= Clock::now())
+                self->expire(slot);
         });
     }
 

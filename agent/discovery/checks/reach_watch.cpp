@@ -392,8 +392,8 @@ coord::Task<std::string> ReachWatch::find_old_result(std::string id, Time since)
             const auto age = check.ttl - registrar_.ttl_left(check_id);
             is_old = age > std::chrono::steady_clock::now() - since;
         } else if (!check.tag.empty()) {
-is_old = !runner_.confirm(check_id, since);
-} else if (is_polled(check.kind) && !runner_.has_passed(check_id, since)) {
+            is_old = !runner_.confirm(check_id, since);
+        } else if (is_polled(check.kind) && !runner_.has_passed(check_id, since)) {
             const auto status = co_await runner_.try_once(check_id);
             is_old = status.health == Health::critical;
             if (!is_old) runner_.confirm(check_id, since);

@@ -79,8 +79,10 @@ coord::Task<checks::ProbeResult> Exec::run(std::string socket, CheckDefinition c
     if (const auto overdue = overdue_.find(command_of(check)); overdue != overdue_.end()) {
         const auto state = co_await inspect_exec(&io_, overdue->second);
         if (!state.value && !state.error.starts_with("404"))
-co_return failed_exec("the command has timed out, and may still run: " + state.error, true);
-if (state.value && state.value->is_running) co_return failed_exec("the command has timed out, and still runs", true);
+            co_return failed_exec("the command has timed out, and may still run: " + state.error,
+                                  true);
+        if (state.value && state.value->is_running)
+            co_return failed_exec("the command has timed out, and still runs", true);
         overdue_.erase(command_of(check));
     }
     JsonWriter body;

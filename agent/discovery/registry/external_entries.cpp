@@ -1,6 +1,6 @@
 #include "agent/discovery/registry/external_entries.hpp"
 
-#include "agent/discovery/registry/tag_override.hpp"
+#include "agent/discovery/registry/tag_request.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/container.hpp"
 #include "coord/recipe/update_znode.hpp"

@@ -155,7 +155,7 @@ public:
     [[nodiscard]] const Drained& drained() const { return drained_; }
     [[nodiscard]] Health service_health(const std::string& id) const;
     [[nodiscard]] InstanceRecord instance(LocalService service) const;
-// Returns the service with the tags that it has now, after an override and its checks.
+    // Returns the service with the tags that it has now, after an override and its checks.
     [[nodiscard]] LocalService with_current_tags(LocalService service) const;
     [[nodiscard]] std::string path_of(const LocalService& service) const;
     [[nodiscard]] std::string own_path() const { return node_path(node_.name); }

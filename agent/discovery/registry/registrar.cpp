@@ -372,9 +372,9 @@ LocalService Registrar::with_current_tags(LocalService service) const {
 }
 
 std::optional<InstanceRecord> Registrar::find_instance(const std::string& id) const {
-auto service = services().get(id);
-if (!service || service->seen_port.has_expired) return std::nullopt;
-return state_->registrations.instance(std::move(*service));
+    auto service = services().get(id);
+    if (!service || service->seen_port.has_expired) return std::nullopt;
+    return state_->registrations.instance(std::move(*service));
 }
 
 bool Registrar::settled() const { return state_->reconciler.settled(); }

@@ -114,7 +114,7 @@ public:
     // For a source that owns such instances: see replace_external().
     coord::Task<Verdict> set_external(std::string path, std::optional<InstanceRecord> instance);
 
-    // See tag_override.hpp.
+    // See tag_request.hpp.
     coord::Task<Verdict> override_tags(std::string id, std::vector<std::string> tags);
 
     // Sets a status that has passed the thresholds. Publishes it at once if the health changed.
@@ -160,8 +160,8 @@ public:
     [[nodiscard]] Health service_health(const std::string& id) const;
     [[nodiscard]] LocalService with_current_tags(LocalService service) const;  // see Registrations
     // The instance as this agent publishes it.
-[[nodiscard]] std::optional<InstanceRecord> find_instance(const std::string& id) const;
-// Whether everything registered here is in the ensemble.
+    [[nodiscard]] std::optional<InstanceRecord> find_instance(const std::string& id) const;
+    // Whether everything registered here is in the ensemble.
     [[nodiscard]] bool settled() const;
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;

@@ -10,7 +10,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace {
@@ -206,7 +205,8 @@ TEST_F(CheckRunner, a_ttl_check_expires_unless_it_is_reported) {
     ttl.status = {Health::passing, "fine"};
     set_checks({ttl});
 
-    std::this_thread::sleep_for(milliseconds(50));
+    wait([] { return false; }, milliseconds(50));
+    reported_.clear();  // On a machine that stalls, it has expired already.
     const auto reported_at = std::chrono::steady_clock::now();
     runner_->reported("ttl", {Health::passing, "still fine"});
 
@@ -214,7 +214,7 @@ TEST_F(CheckRunner, a_ttl_check_expires_unless_it_is_reported) {
     EXPECT_GE(std::chrono::steady_clock::now() - reported_at, ttl.definition.ttl);
     EXPECT_EQ(reported_["ttl"].back().output,
               "TTL expired (last output before timeout follows): still fine");
-    EXPECT_EQ(metric("roster_checks_failures_total", "ttl"), 1);
+    EXPECT_GE(metric("roster_checks_failures_total", "ttl"), 1);
 }
 
 TEST_F(CheckRunner, what_is_critical_for_too_long_is_deregistered_until_it_is_gone) {

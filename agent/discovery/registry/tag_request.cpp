@@ -1,36 +1,27 @@
 // Tested by: tests/system/changing_tags_test.py
-#include "agent/discovery/registry/tag_override.hpp"
+#include "agent/discovery/registry/tag_request.hpp"
 
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/json_writer.hpp"
 #include "agent/base/model/service.hpp"
-#include "agent/discovery/catalog/views.hpp"
-#include "agent/discovery/registry/local_service.hpp"
 #include "agent/discovery/registry/local_services.hpp"
 #include "coord/base/async.hpp"
 #include "coord/client/client.hpp"
-#include "coord/recipe/tree_cache.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
 #include <chrono>
+#include <optional>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 namespace agent::registry {
 namespace {
 
-constexpr const char* tags_root = "/roster/tags";
 constexpr std::chrono::seconds tags_patience{4};
 constexpr std::chrono::milliseconds look_for_tags_every{10};
-
-struct TagRequest {
-    std::string node;
-    std::string id;
-    std::vector<std::string> tags;
-};
 
 }  // namespace
 
@@ -65,44 +56,12 @@ coord::Task<Verdict> ask_for_tags(coord::Client& client, InstanceRecord instance
                             "older than 0.4.0"};
 }
 
-void TagOverrides::start() {
-    for (const auto& [id, service] : registrar_.services()) watch_if_allowed(service);
-}
-
-void TagOverrides::stop() {
-    is_stopped_ = true;
-    if (requests_) requests_->stop();
-}
-
-void TagOverrides::publish(const catalog::Publication& publication) {
-    const auto& here = registrar_.node().name;
-    for (const auto& service : publication.services) {
-        if (requests_ || !service.after || service.after->instances.on_node(here).empty()) continue;
-        for (const auto& change : catalog::changed_instances(service)) {
-            const auto& record = change.either().record;
-            if (record.node() != here) continue;
-            if (const auto local = registrar_.services().get(std::string(record.id())))
-                watch_if_allowed(*local);
-        }
-    }
-}
-
-void TagOverrides::watch_if_allowed(const LocalService& service) {
-    if (requests_ || is_stopped_ || !service.definition.enable_tag_override) return;
-    const auto put = [this](const auto& znode) { coord::spawn(client_.io(), "tags", take(znode)); };
-    requests_.emplace(
-        client_, tags_root, 1, coord::TreeCacheCallbacks{put, [](auto, auto) {}, [](auto) {}});
-    requests_->start();
-}
-
-coord::Task<void> TagOverrides::take(coord::CachedZnode request) {
-    if (is_stopped_ || request.data.size() > service_bytes_max) co_return;
-    const auto read = decode_json<TagRequest>(request.data, [](const JsonReader& in) {
+std::optional<TagRequest> read_tag_request(std::string_view data) {
+    if (data.size() > service_bytes_max) return std::nullopt;
+    const auto read = [](const JsonReader& in) {
         return TagRequest{in.text("node"), in.text("id"), in.get<std::vector<std::string>>("tags")};
-    });
-    if (!read.value || read.value->node != registrar_.node().name) co_return;
-    const auto refused = co_await registrar_.override_tags(read.value->id, read.value->tags);
-    if (!refused) co_await client_.set_data(request.path, "");
+    };
+    return decode_json<TagRequest>(data, read).value;
 }
 
 }  // namespace agent::registry
