@@ -171,14 +171,15 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
         co_return std::move(*refusal);
     if (const auto refused = refuse_registration(api, *request.principal, registration))
         co_return reject(*refused);
-    const auto& name = registration.node.name;
+    const auto known = api.catalog.find_node(registration.node.name);
+    if (known && !known->record.external) registration.node.name = known->record.name;  // its case
+    const auto name = registration.node.name;
     if (is_of_absent_agent(api, registration))
         co_return plain(500,
                         "the agent of " + shown(name) +
                             " is away, so it cannot take tags for its service; to register it "
                             "without an agent, run 'roster members forget' first");
     auto done = reply(request, json::value(true));
-    const auto known = api.catalog.find_node(name);
     if (has_check_of_node(registration)) {
         if (!known && registration.node.address.empty())
             co_return plain(400,

@@ -81,6 +81,7 @@ class TwoAgents(unittest.TestCase):
         wait_until("the name has the second", lambda: self.primary_ports() == [new])
         self.assertEqual(self.redis(new, "incr", "answer"), "43")
         self.assertEqual(self.second.get("/v1/agent/service/b").json()["Tags"], ["v7", "primary"])
+        wait_until("the journal tells", lambda: "tags (+primary)" in roster(self.second, "journal").stdout)
         wait_until("all is well", lambda: roster(self.second, "status").returncode == 0)
 
         self.redis(old, "replicaof", "no", "one")
@@ -88,7 +89,7 @@ class TwoAgents(unittest.TestCase):
         self.assertNotEqual(roster(self.second, "status").returncode, 0)
         self.redis(old, "replicaof", "127.0.0.1", str(new))
         server.kill()
-        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance has the tag primary"])
+        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance on any host has the tag primary"])
 
     def test_a_reported_check_gives_its_tag_over_a_restart_and_until_it_is_removed(self):
         def register(**check):
@@ -123,7 +124,7 @@ class TwoAgents(unittest.TestCase):
         self.second.kill()
         role.unlink()
         self.second.start()
-        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance has the tag primary"])
+        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance on any host has the tag primary"])
 
     def test_a_tag_that_could_have_no_effect_is_refused(self):
         for route, body in (("agent/check/register", {"Name": "disk", "TTL": "1s", "Tag": "a"}),
@@ -132,7 +133,8 @@ class TwoAgents(unittest.TestCase):
                             ("catalog/register", {"Node": "far", "Address": "127.0.0.9", "Check": {"Name": "c", "Tag": "a"}})):
             reply = self.first.request("PUT", f"/v1/{route}", body)
             self.assertEqual((reply.status, b"Tag" in reply.body), (400, True), body)
-        self.assertEqual(roster(self.first, "register", "--name", "db", "--check-tag", "a").returncode, 2)
+        for flags in ["--check-tag", "a"], ["--check-tag", "", "--check-tcp", ":1"]:
+            self.assertEqual(roster(self.first, "register", "--name", "db", *flags).returncode, 2)
 
     def test_overridden_tags_last_until_the_service_declares_others(self):
         def declare(tags):
@@ -141,8 +143,8 @@ class TwoAgents(unittest.TestCase):
 
         declare(["replica"])
         self.await_tags("db", {"db": ["replica"]})
-        for agent, tags in (self.second, []), (self.first, ["primary", "v1"]):
-            self.assertTrue(agent.put("/v1/catalog/register", override("db", "second", tags)).json())
+        for agent, node, tags in (self.second, "second", []), (self.first, "SECOND", ["primary", "v1"]):
+            self.assertTrue(agent.put("/v1/catalog/register", override("db", node, tags)).json())
             self.assertEqual(tags_of(agent, "db"), {"db": tags})
         self.assertEqual(self.first.healthy_ports("db"), [5432])
 

@@ -215,7 +215,7 @@ class CheckKinds(unittest.TestCase):
     def test_wrong_checks_are_refused(self):
         for check, words in (({"GRPC": "nowhere/x", "Interval": "1s"}, "GRPC is not an address"), ({"GRPC": ":1"}, "Interval"),
                              ({"UDP": "127.0.0.1:99999", "Interval": "1s"}, "UDP is not"), ({"H2PING": "https://a", "Interval": "1s"}, "H2PING is not"),
-                             ({"AliasService": "a", "TTL": "1s"}, "TTL"),
+                             ({"AliasService": "a", "TTL": "1s"}, "TTL"), ({"GRPC": ":1", "TCP": ":1", "Interval": "1s"}, "two targets"),
                              ({"DockerContainerID": "a", "Args": ["true"], "Interval": "1s"}, "enable_script_checks")):
             reply = self.agent.request("PUT", "/v1/agent/service/register", {"Name": "web", "Check": check})
             self.assertEqual(reply.status, 400, check)

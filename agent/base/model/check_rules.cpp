@@ -67,10 +67,28 @@ std::string find_gap(const CheckDefinition& check) {
     std::string gap;
     each_field<CheckDefinition>([&](const auto& field) {
         const auto& value = check.*field.member;
-        if (field.rule.kind == check.kind && value == std::remove_cvref_t<decltype(value)>{})
+        if (gap.empty() && field.rule.kind == check.kind &&
+            value == std::remove_cvref_t<decltype(value)>{})
             gap = field.rule.missing;
     });
     return gap;
+}
+
+// Only the first target would be checked. Between kinds that 0.3.0 has, that stays allowed.
+std::string find_second_target(const CheckDefinition& check) {
+    std::string second;
+    each_field<CheckDefinition>([&](const auto& field) {
+        const auto& value = check.*field.member;
+        const auto kind = field.rule.kind.value_or(check.kind);
+        const bool is_own = kind == check.kind || (runs_command(kind) && runs_command(check.kind));
+        if (!is_own && !field.rule.missing.empty() &&
+            value != std::remove_cvref_t<decltype(value)>{} &&
+            std::max(kind, check.kind) > CheckKind::container)
+            second = field.keys.consul;
+    });
+    if (second.empty()) return second;
+    return "it has two targets: a " + std::string(format(check.kind)) + " check cannot have " +
+           second;
 }
 
 bool is_alphanumeric(char c) {
@@ -194,8 +212,9 @@ std::string find_fault(const CheckDefinition& check) {
         return check.kind <= CheckKind::script
                    ? "Interval must be > 0 for Script, HTTP or TCP checks"
                    : "Interval must be > 0 for " + std::string(format(check.kind)) + " checks";
-    if (check.kind == CheckKind::alias && check.ttl.count() > 0)
-        return "TTL must not be set for Alias checks";
+    if (auto fault = find_second_target(check); !fault.empty()) return fault;
+    if (check.kind == CheckKind::grpc && check.tcp_use_tls && !check.grpc_use_tls)
+        return "a grpc check gets TLS by GRPCUseTLS, not TCPUseTLS";
     if (auto fault = find_fault_of_tag(check); !fault.empty()) return fault;
     if (check.failures_before_critical > 0 &&
         check.failures_before_warning > check.failures_before_critical)

@@ -40,7 +40,7 @@ std::vector<CheckDefinition> list_probes(const ServiceFlags& flags, const CheckD
         check.*target = given.*target;
         check.tls_skip_verify = given.tls_skip_verify;
         if (target == &C::http && check.http.find("://") == std::string::npos)
-            check.http.insert(0, flags.uses_tls ? "https://" : "http://");
+            check.http.insert(0, "http://");
         if (target == &C::tcp) check.tcp_use_tls = flags.uses_tls;
         if (target == &C::grpc) check.grpc_use_tls = flags.uses_tls;
         if (target == &C::h2ping) check.h2ping_use_tls = !flags.uses_h2c;
@@ -59,6 +59,8 @@ std::string read_checks(const ServiceFlags& flags, std::vector<CheckDefinition>&
     auto wrong = read_duration("--interval", interval, common.interval);
     if (wrong.empty() && !flags.timeout.empty())
         wrong = read_duration("--timeout", flags.timeout, common.timeout);
+    if (flags.uses_tls && flags.targets.tcp.empty() && flags.targets.grpc.empty())
+        return "--check-tls needs --check-tcp or --check-grpc";
     checks = list_probes(flags, common);
     if (checks.empty() && !(flags.interval.empty() && flags.timeout.empty()))
         return "--interval and --timeout need --check-http or another check that the agent runs";
@@ -81,7 +83,11 @@ std::string read_checks(const ServiceFlags& flags, std::vector<CheckDefinition>&
 
 void add_check_flags(CLI::App& command, ServiceFlags& flags) {
     const auto add = [&](const char* flag, const char* type, std::string& to, const char* help) {
-        return command.add_option(flag, to, help)->type_name(type);
+        // An unset variable must not leave the service without its check.
+        const auto refuse_empty = [](const std::string& text) {
+            return text.empty() ? "it is empty" : "";
+        };
+        return command.add_option(flag, to, help)->type_name(type)->check(refuse_empty, "");
     };
     auto& to = flags.targets;
     add("--check-http", "URL", to.http, "Check that this URL answers 2xx: localhost:9000/health");

@@ -47,7 +47,7 @@ std::string find_role_fault(const catalog::ServiceView& service,
     }
     const auto count = holders.size();
     if (!is_reporter || count == 1 || (count == 0 && is_undecided)) return {};
-    if (count == 0) return "no instance has the tag " + tag;
+    if (count == 0) return "no instance on any host has the tag " + tag;
     holders.resize(std::min(count, named_max));
     return fmt::format("{} instances have the tag {}: {}", count, tag, fmt::join(holders, ", "));
 }

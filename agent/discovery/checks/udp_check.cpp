@@ -17,6 +17,7 @@
 #include <boost/asio/ip/udp.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <memory>
@@ -29,7 +30,7 @@ namespace {
 
 using boost::asio::ip::udp;
 
-// The kernel gives up a neighbour after 3 s.
+// The kernel gives up a neighbour after 3 s. With less patience, a dead host would pass.
 constexpr std::chrono::milliseconds udp_timeout_default{4'000};
 
 class UdpCheck : public Probe {
@@ -73,7 +74,9 @@ private:
         socket->send(boost::asio::const_buffer(), 0, failed);
         if (failed) co_return CheckStatus{Health::critical, net::sentence(failed)};
 
-        boost::asio::steady_timer deadline(io_, timeout_);
+        const auto patience =
+            to.address().is_loopback() ? timeout_ : std::max(timeout_, udp_timeout_default);
+        boost::asio::steady_timer deadline(io_, patience);
         deadline.async_wait([socket](const auto& cancelled) {
             boost::system::error_code ignored;
             if (!cancelled) socket->cancel(ignored);
@@ -83,7 +86,7 @@ private:
             co_await socket->async_receive(boost::asio::buffer(answer), coord::use_tuple);
         if (error == boost::asio::error::operation_aborted)
             co_return CheckStatus{Health::passing,
-                                  "not refused within " + net::format_duration(timeout_)};
+                                  "not refused within " + net::format_duration(patience)};
         if (error) co_return CheckStatus{Health::critical, net::sentence(error)};
         co_return CheckStatus{Health::passing, "answered"};
     }

@@ -22,6 +22,9 @@ namespace {
 
 constexpr std::array<std::string_view, 4> source_names{"api", "config", "unit", "container"};
 
+// Release 0.3.0 skips a check of this type. Otherwise it would keep it as one of health.
+constexpr std::string_view tag_type = "tag";
+
 std::string_view format(Source source) { return source_names[static_cast<std::size_t>(source)]; }
 
 // Returns null for invalid JSON; no reader accepts null.
@@ -65,7 +68,9 @@ std::string encode(const LocalService& service, const std::optional<Drain>& drai
 
 std::string encode(const SavedCheck& saved) {
     JsonWriter out;
-    put_check(out, saved.check.definition, Secrets::kept);
+    const auto& check = saved.check.definition;
+    out.put_fields(check);
+    out.put("type", check.tag.empty() ? format(check.kind) : tag_type);
     put_status(out, saved.check.status, output_bytes_published_max);
     out.put("source", format(saved.check.definition.source));
     if (saved.ttl_since_ms != 0) out.put("ttlSinceMs", saved.ttl_since_ms);
@@ -99,7 +104,10 @@ Parsed<SavedCheck> decode_check(std::string_view json) {
     const auto value = parse_line(json);
     const JsonReader in(value, error);
     auto check = read_check(in);
-    if (!parse_check_kind(in.text("type"))) in.wrong("type", "a kind of check");
+    if (in.text("type") == tag_type)
+        check.definition.kind = kind_of(check.definition);
+    else if (!parse_check_kind(in.text("type")))
+        in.wrong("type", "a kind of check");
     check.definition.source = read_source(in);  // CheckRunner applies the current rules.
     const auto ttl_since_ms = in.number("ttlSinceMs");
     if (!error.empty()) return {{}, error};

@@ -129,6 +129,21 @@ std::string find_version(const InstanceView& instance) {
     return take_version(meta);
 }
 
+// "tags (+primary -replica)". Tags may hold whole routing rules, so long changes are not spelled out.
+std::string describe_tags(const std::vector<std::string_view>& had,
+                          const std::vector<std::string_view>& has) {
+    constexpr std::size_t shown_max = 60;
+    std::string text;
+    const auto add = [&](const char* sign, const auto& tags, const auto& others) {
+        const std::set known(others.begin(), others.end());
+        for (const auto tag : tags)
+            if (!known.contains(tag)) text.append(sign).append(tag);
+    };
+    add(" +", has, had);
+    add(" -", had, has);
+    return text.empty() || text.size() > shown_max ? "tags" : "tags (" + text.substr(1) + ")";
+}
+
 std::string describe_release(const std::string& before, const std::string& after) {
     if (after.empty()) return "version " + before + " -> none";
     return "version " + (before.empty() || before == after ? "" : before + " -> ") + after;
@@ -145,7 +160,7 @@ std::string differences(const InstanceView& before, const InstanceView& after) {
     const bool is_new = !a.is_same(b);
     differs(before.address() != after.address(), "address");
     differs(is_new && a.port() != b.port(), "port");
-    differs(is_new && a.tags() != b.tags(), "tags");
+    if (is_new && a.tags() != b.tags()) differs(true, describe_tags(a.tags(), b.tags()));
     if (is_new && a.meta() != b.meta()) {
         auto had = a.meta();
         auto has = b.meta();

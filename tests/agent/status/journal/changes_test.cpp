@@ -228,7 +228,7 @@ TEST_F(ChangesTest, names_what_was_changed_but_no_outputs) {
     publish({after});
     publish({failing(after, "again")});
 
-    EXPECT_EQ(told(), Lines{"a@host1 changed: port, tags"});
+    EXPECT_EQ(told(), Lines{"a@host1 changed: port, tags (+new)"});
 }
 
 TEST_F(ChangesTest, names_the_old_and_the_new_version_also_across_a_restart) {
