@@ -17,8 +17,8 @@ import tempfile
 import threading
 import time
 
-SYSTEM = pathlib.Path(__file__).resolve().parents[1] / "system"
-sys.path[:0] = [str(SYSTEM), str(SYSTEM / "by_hand")]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system/by_hand"))
 import consul_bridge
 import consul_move
 from query_stream import question

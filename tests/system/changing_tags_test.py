@@ -119,7 +119,8 @@ class TwoAgents(unittest.TestCase):
         role.touch()
         self.first.put("/v1/agent/service/register", {"Name": "db", "Check": {"TTL": "1h", "Tag": "primary"}})
         self.first.put("/v1/agent/check/fail/service:db")
-        self.second.put("/v1/agent/service/register", {"ID": "old", "Name": "db", "Check": {"Args": ["test", "-e", str(role)], "Interval": "24h", "Tag": "primary"}})
+        check = {"Args": ["test", "-e", str(role)], "Interval": "24h", "Tag": "primary"}
+        self.second.put("/v1/agent/service/register", {"ID": "old", "Name": "db", "Check": check})
         self.await_tags("db", {"db": [], "old": ["primary"]})
         self.second.kill()
         role.unlink()

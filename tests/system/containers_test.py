@@ -208,7 +208,7 @@ class OnBothEngines:
     def test_a_check_runs_a_command_in_a_container_if_a_file_of_roots_says_so(self):
         def declare(*commands):
             self.engine.host.write("/etc/roster/services.d/inside.json", json.dumps({"services": [
-                {"name": name, "check": {"docker_container_id": container, "shell": "/bin/sh", "args": ["sh", "-c", line], "interval": "1s", "timeout": timeout}}
+                {"name": name, "check": {"docker_container_id": container, "shell": "sh", "args": ["sh", "-c", line], "interval": "1s", "timeout": timeout}}
                 for name, container, line, timeout in commands]}))
 
         def await_check(service, status, words):
