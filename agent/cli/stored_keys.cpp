@@ -13,10 +13,13 @@ std::pair<std::string, StoredKey> read_stored_key(const JsonReader& in) {
     require(in, "ModifyIndex");
     auto value = coord::from_base64(in.text("Value"));
     if (!value) in.wrong("Value", "Base64");
+    const auto* flags = in.find("Flags");
+    boost::system::error_code no_number;
     return {in.text("Key"),
             {std::move(value).value_or(""),
              static_cast<std::uint64_t>(in.number("ModifyIndex")),
-             in.text("Session")}};
+             in.text("Session"),
+             flags == nullptr ? 0 : flags->to_number<std::uint64_t>(no_number)}};
 }
 
 }  // namespace

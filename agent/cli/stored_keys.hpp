@@ -18,6 +18,7 @@ struct StoredKey {
     std::string value;
     std::uint64_t index = 0;  // its ModifyIndex
     std::string session;      // the one that has locked it; empty: none
+    std::uint64_t flags = 0;
 };
 using StoredKeys = std::map<std::string, StoredKey>;  // by key
 

@@ -285,6 +285,8 @@ coord::Task<Result<QueryVerdict>> ConsulStore::put_query(PreparedQuery query, bo
         const auto done = co_await state->commit(std::move(ops));
         error = done ? coord::Error{} : done.error();
     }
+    if (error == Errc::node_exists)
+        co_return QueryVerdict{{}, "Invalid prepared query: its ID is in use"};
     if (error) co_return error;
     co_return QueryVerdict{query.id, {}};
 }

@@ -51,6 +51,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
                              cli::service_form(item, checks)})
         fuzz::expect(cli::name_differences(form, form).empty());
     cli::name_mesh_rules(std::string(text));
+    cli::name_replaced_rule(std::string(text));
+    const auto pairing = cli::pair_items(checks, cli::list_at(item, "Roles"), cli::policy_name);
+    fuzz::expect(pairing.pairs.size() == checks.size());
     cli::name_foreign_templates(item);
     return 0;
 }

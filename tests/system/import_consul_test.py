@@ -2,6 +2,7 @@
 """`roster import consul URL`, from a real Consul. A mock stands in for later releases, and for one that misbehaves."""
 
 import base64
+import concurrent.futures
 import contextlib
 import http.server
 import json
@@ -178,6 +179,46 @@ class WithAcls(Case):
 
         self.assertFalse(self.may_write(made["token"]["SecretID"], "other"))
 
+    def test_a_new_item_with_the_old_name_of_another_gives_no_rights(self) -> None:
+        made = self.make_one_of_each()
+        self.run_import(self.consul)
+        self.consul.put(f"/v1/acl/policy/{made['policy']['ID']}", {"Name": "app-old", "Rules": APP_RULES})
+        self.consul.put(f"/v1/acl/role/{made['role']['ID']}", {"Name": "apps-old", "Policies": [{"Name": "app-old"}]})
+        self.policy("app", 'key_prefix "" { policy = "write" }')
+        self.consul.put("/v1/acl/role", {"Name": "apps", "Policies": [{"Name": "app"}]})
+        late = self.token(Roles=[{"Name": "apps"}])
+
+        self.run_import(self.consul, code=1)
+        self.assertFalse(self.may_write(late["SecretID"], "app/a"))
+        self.run_import(self.consul, "--overwrite")
+
+        self.assertNotRegex(self.run_import(self.consul), "copied|different")
+        self.assertEqual([self.may_write(token["SecretID"], key) for token in (made["token"], late) for key in ("app/a", "other")], [True, False, True, True])
+
+    def test_rules_for_one_name_that_roster_reads_otherwise_are_named(self) -> None:
+        for name, words in (("less", ("write", "read")), ("same", ("read", "write")), ("denied", ("write", "deny", "read"))):
+            self.policy(name, "\n".join(f'key_prefix "a" {{ policy = "{word}" }}' for word in words) + '\nkey "a" { policy = "read" }')
+
+        self.assertEqual([line for line in self.run_import(self.consul).splitlines() if line.startswith("policy ")],
+                         ['policy less: of its rules for key_prefix "a", Consul takes "write" and Roster the last: keep only one'])
+
+    def test_what_consul_has_deleted_is_counted_and_stays(self) -> None:
+        made = self.make_one_of_each()
+        self.consul.put("/v1/catalog/register", {"Node": "gone", "Address": "10.0.0.9"})
+        self.assertNotIn("only in Roster", self.run_import(self.consul) + self.run_import(self.consul))
+        for path in (f"acl/token/{made['token']['AccessorID']}", f"acl/role/{made['role']['ID']}", f"acl/policy/{made['policy']['ID']}",
+                     f"query/{made['query']['ID']}"):
+            self.consul.request("DELETE", f"/v1/{path}")
+        for entry in ({"Node": "gone"}, {"Node": "db1", "ServiceID": "db-1"}):
+            self.consul.put("/v1/catalog/deregister", entry)
+
+        output = self.run_import(self.consul, "--overwrite")
+
+        for kind in ("policies", "roles", "tokens", "prepared queries", "external nodes", "their services"):
+            self.assertRegex(output, f"\n{kind}: .*; 1 only in Roster\n")
+        self.assertIn(f"token {made['token']['AccessorID']} (shop): only in Roster", output)
+        self.assertTrue(self.may_write(made["token"]["SecretID"], "app/a"))
+
     def test_a_token_with_another_secret_differs(self) -> None:
         self.policy("app", APP_RULES)
         token = self.token("app")
@@ -228,8 +269,9 @@ class WithAcls(Case):
         file.write_text("two\nlines\n")
         self.assertIn("must be one line", self.run_import(self.consul, "--token-file", str(file), code=1))
         self.assertEqual(self.state(), empty)
-        file.write_text(self.consul.token + "\n")
-        self.run_import(self.consul, CONSUL_HTTP_TOKEN="wrong", CONSUL_HTTP_TOKEN_FILE=str(file))
+        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+            file.write_text(self.consul.token + "\r\n", encoding)
+            self.run_import(self.consul, CONSUL_HTTP_TOKEN="wrong", CONSUL_HTTP_TOKEN_FILE=str(file))
 
     def test_consuls_token_is_not_used_for_roster(self) -> None:
         secret = self.agent.put("/v1/acl/bootstrap").json()["SecretID"]  # From now on, Roster refuses unknown tokens.
@@ -275,6 +317,27 @@ class WithoutAcls(Case):
 
         self.assertEqual({"web", "ipp", "proxy", "local"} & set(self.agent.get("/v1/catalog/services").json()), {"ipp"})
         self.assertEqual(sorted(query["Name"] for query in self.agent.get("/v1/query").json()), ["", "far"])
+
+    def test_checks_follow_those_of_consul(self) -> None:
+        def checks() -> list[tuple[str, str, str]]:
+            return sorted((check["CheckID"], check["ServiceID"], check["Status"]) for check in self.agent.get("/v1/health/node/db1").json())
+
+        with Consul() as consul:
+            consul.put("/v1/catalog/register", DB)
+            consul.put("/v1/catalog/register", DB | {"Checks": [{"CheckID": "odd", "Name": "Odd", "Status": "unknown"}]})
+            self.assertIn("node db1: its check odd is unknown, which becomes critical", self.run_import(consul))
+            for check in ("ping", "db"):
+                consul.put("/v1/catalog/deregister", {"Node": "db1", "CheckID": check})
+
+            self.assert_says(self.run_import(consul, code=1), "node db1: different: Checks", "service db-1@db1: different: Checks")
+            self.assertEqual(len(checks()), 3)
+            self.run_import(consul, "--overwrite")
+            self.assertEqual(checks(), [("odd", "", "critical")])
+
+            for service in ("db-1", ""):
+                consul.put("/v1/catalog/register", DB | {"Checks": [{"CheckID": "odd", "Name": "Odd", "Status": "passing", "ServiceID": service}]})
+                self.run_import(consul, "--overwrite")
+                self.assertEqual(checks(), [("odd", service, "passing")])
 
     def test_what_roster_cannot_hold_is_named_and_costs_nothing_else(self) -> None:
         self.agent.wait_for_node()
@@ -379,6 +442,42 @@ class WithoutConsul(Case):
         copy = self.agent.get(f"/v1/acl/token/self?token={token['SecretID']}").json()
         self.assertEqual((copy["Policies"][0]["Name"], copy["ServiceIdentities"]), ("builtin-global-read-only", [{"ServiceName": "web"}]))
         self.assertEqual([identity["NodeName"] for identity in copy["NodeIdentities"]], ["db1", "db2"])
+
+    def import_names(self, names: dict[int, str], code: int = 0) -> list[dict[int, str]]:
+        """Imports a policy, a role and a query for each id and name, in this order. Returns what Roster then has of each kind."""
+        items = [{"ID": str(uuid.UUID(int=number)), "Name": name, "Service": {"Service": "web"}} for number, name in names.items()]
+        paths = ("/v1/acl/policies", "/v1/acl/roles", "/v1/query")
+        with mock(dict.fromkeys(paths, items) | {f"/v1/acl/policy/{item['ID']}": item for item in items}) as (url, _):
+            self.run_import(url, "--overwrite", code=code)
+        return [{uuid.UUID(item["ID"]).int: item["Name"] for item in self.agent.get(path).json() if item["ID"] != MANAGEMENT} for path in paths]
+
+    def test_names_move_between_ids_in_any_order_of_the_list(self) -> None:
+        self.import_names({11: "a", 12: "b"})
+        for names in ({13: "a", 11: "b", 12: "c"}, {12: "d", 11: "c", 13: "b", 14: "a"}):
+            self.assertEqual(self.import_names(names), [names] * 3)
+
+    def test_a_swap_of_names_fails_and_changes_nothing(self) -> None:
+        before = self.import_names({11: "a", 12: "b"})
+
+        self.assertEqual(self.import_names({11: "b", 12: "a"}, code=1), before)
+
+    def test_a_name_matches_only_an_item_that_no_id_claims(self) -> None:
+        self.import_names({11: "a"})
+
+        self.assertEqual(self.import_names({12: "a"}), [{11: "a"}] * 3)
+
+    def test_a_policy_gets_no_rights_from_another_with_its_name(self) -> None:
+        policy = {"ID": str(uuid.uuid4()), "Name": "global-management"}  # Consul's own may be renamed.
+        token = {"AccessorID": str(uuid.uuid4()), "SecretID": str(uuid.uuid4()), "Policies": [policy]}
+        with mock({"/v1/acl/policies": [policy], f"/v1/acl/policy/{policy['ID']}": policy, "/v1/acl/tokens": [token]}) as (url, _):
+            self.assertIn("tokens: 1 not copied", self.run_import(url, code=1))
+
+    def test_of_several_imports_of_a_query_at_once_one_succeeds(self) -> None:
+        query = {"ID": str(uuid.uuid4()), "Name": "a", "Service": {"Service": "web"}}
+        with concurrent.futures.ThreadPoolExecutor(16) as pool:
+            replies = list(pool.map(lambda _: self.agent.request("PUT", "/v1/query?import", query), range(16)))
+
+        self.assertEqual([reply.body for reply in replies if reply.status != 200], [b"Invalid prepared query: its ID is in use"] * 15)
 
     def test_an_imported_id_must_be_a_new_uuid(self) -> None:
         for path, body in (("acl/policy", {}), ("acl/role", {}), ("query", {"Service": {"Service": "web"}})):

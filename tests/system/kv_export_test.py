@@ -65,9 +65,33 @@ class KvExport(unittest.TestCase):
         self.assertEqual(self.export(), [entry("a", b"1"), entry("b", b"2"), entry("c", b"1", 7), entry("d", b"1")])
 
     def test_the_last_of_two_entries_wins_below_the_prefix(self) -> None:
-        for _ in range(2):
-            self.kv("import", "-", "--prefix", "copy", stdin=[entry("a", b"1"), entry("a", b"2")])
+        for prefix in ("copy", "/copy", "//copy/"):
+            self.kv("import", "-", "--prefix", prefix, stdin=[entry("a", b"1"), entry("a", b"2")])
             self.assertEqual(self.export(), [entry("copy/a", b"2")])
+
+    def test_a_byte_order_mark_the_case_of_fields_and_lines_in_base64_do_not_matter(self) -> None:
+        self.kv("import", "-", "--prefix", "/", stdin="\ufeff" + json.dumps([{"KEY": "a", "VALUE": "aGVs\r\nbG8=\n", "fLags": 3, "ModifyIndex": 9}]))
+
+        self.assertEqual(self.export(), [entry("a", b"hello", 3)])
+
+    def test_forbidden_keys_cost_no_others_unless_all_are_forbidden(self) -> None:
+        self.agent.put("/v1/acl/policy", {"Name": "app", "Rules": 'key_prefix "app/" { policy = "write" } key "app/b" { policy = "read" }'})
+        token = self.agent.put("/v1/acl/token", {"Policies": [{"Name": "app"}]}).json()["SecretID"]
+        others = [entry(f"other/{number}") for number in range(200)]
+
+        done = self.kv("import", "-", stdin=[entry("a"), entry("app/a"), entry("app/b"), *others, entry("app/c")], code=1, ROSTER_HTTP_TOKEN=token)
+
+        self.assertRegex(done.stdout, "key app/b: not copied: .*Permission denied")
+        self.assertEqual(self.export(), [entry("app/a"), entry("app/c")])
+        self.assertIn("128 not copied, 72 not reached", self.kv("import", "-", stdin=others, code=1, ROSTER_HTTP_TOKEN=token).stdout)
+        self.assertEqual(self.kv("import", "-", stdin=others, code=1, ROSTER_HTTP_TOKEN="unknown").stdout, "keys: 200 not reached\n")
+
+    def test_an_edit_keeps_the_flags(self) -> None:
+        self.kv("import", "-", stdin=[entry("a", b"blue", 2**64 - 1)])
+
+        self.kv("edit", "a", VISUAL="sed -i s/blue/red/")
+
+        self.assertEqual(self.export(), [entry("a", b"red", 2**64 - 1)])
 
     def test_a_wrong_file_is_named_with_its_line_and_changes_nothing(self) -> None:
         file, good = self.folder / "keys.json", '[{"key": "a"},\n'
@@ -75,9 +99,13 @@ class KvExport(unittest.TestCase):
                             (good + '{"key": "b", "value": "not base64"}]', "line 2: value must be Base64"),
                             (good + '{"value": ""}]', "line 2: key must be a name"), (good + '{"key": "b", "flags": -1}]', "line 2: flags must be"),
                             (good + '{"key": "b", "namespace": "team"}]', "line 2: namespace must be"), (good + '{"key" 1}]', "line 2: not JSON"),
+                            (good + '{"key": "b", "val": "YQ=="}]', 'line 2: the field "val" must be key, flags or value'),
                             (good + '{"key": "b"}]\n[]', "line 3: expected one list")):
             file.write_text(text)
             self.assertIn(f"roster kv: {file}: {cause}", self.kv("import", str(file), code=1).stderr)
+        for encoding in ("utf-16", "utf-16-le", "utf-16-be"):
+            file.write_text(json.dumps([entry("a")]), encoding)
+            self.assertIn("UTF-16", self.kv("import", str(file), code=1).stderr)
         self.assertIn("No such file", self.kv("import", f"{file}.missing", code=1).stderr)
         self.assertIn("Is a directory", self.kv("import", str(self.folder), code=1).stderr)
         self.assertIn("temporary file in /nonexistent", self.kv("import", "-", stdin=KEYS, code=1, TMPDIR="/nonexistent").stderr)
@@ -86,11 +114,11 @@ class KvExport(unittest.TestCase):
     def test_keys_that_roster_refuses_cost_no_others(self) -> None:
         session = self.agent.put("/v1/session/create", {"Checks": []}).json()["ID"]
         self.agent.put(f"/v1/kv/leader?acquire={session}", "me")
-        refused = [entry("k" * 1025), entry("large", b"x" * (512 * 1024 + 1)), entry("huge", b"x" * 8_000_000), entry("leader", b"you")]
+        refused = [entry("/a"), entry("k" * 1025), entry("large", b"x" * (512 * 1024 + 1)), entry("huge", b"x" * 8_000_000), entry("leader", b"you")]
 
         done = self.kv("import", "-", stdin=[entry("a"), *refused, entry("z")], code=1)
 
-        self.assertIn("keys: 2 copied, 4 not copied", done.stdout)
+        self.assertIn("keys: 2 copied, 5 not copied", done.stdout)
         self.assertIn("key leader: not copied: it differs, and is locked in Roster", done.stdout)
         self.assertEqual(self.export(), [entry("a"), entry("leader", b"me"), entry("z")])
 
@@ -102,7 +130,7 @@ class KvExport(unittest.TestCase):
         self.assertEqual(json.loads(self.kv("export", "app/", ROSTER_HTTP_TOKEN=token).stdout), [entry("app/\ufffd")])
         for prefix in ("", "secret"):
             self.assertIn("keys may be hidden", self.kv("export", prefix, code=1, ROSTER_HTTP_TOKEN=token).stderr)
-        self.assertIn("Permission denied", self.kv("import", "-", stdin=[entry("app/b")], code=1, ROSTER_HTTP_TOKEN=token).stderr)
+        self.assertIn("Permission denied", self.kv("import", "-", stdin=[entry("app/b")], code=1, ROSTER_HTTP_TOKEN=token).stdout)
         self.agent.put("/v1/kv/bytes%FF", "1")
         self.assertIn("is not UTF-8", self.kv("export", code=1).stderr)
 

@@ -8,6 +8,7 @@
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <map>
 #include <optional>
 #include <set>
@@ -23,18 +24,23 @@ namespace json = boost::json;
 
 // Roster accepts no token that expires within a minute.
 constexpr std::int64_t token_life_seconds_min = 90;
+constexpr std::size_t named_tokens_max = 100;  // of those that only Roster has
 
 // Roster's policies or roles, and how far the import has come with them.
 struct NamedItems {
-    std::string word;                             // "policy"
-    std::map<std::string, std::string> ids = {};  // by name
-    std::set<std::string> used_ids = {};
-    std::set<std::string> settled = {};  // the names of those that are the same on both sides
+    std::string word;  // "policy"
+    // By name: whether each of Consul's with that name is the same in Roster.
+    std::map<std::string, bool> settled = {};
 
     [[nodiscard]] std::string path(const std::string& id) const {
         return "/v1/acl/" + word + "/" + coord::percent_encode(id);
     }
 };
+
+std::string name_token(const json::value& token) {
+    const auto description = text_at(token, "Description");
+    return text_at(token, "AccessorID") + (description.empty() ? "" : " (" + description + ")");
+}
 
 class AclImport {
 public:
@@ -47,8 +53,7 @@ public:
     [[nodiscard]] bool sees_all(const json::value& token) const;
 
 private:
-    void read_present(NamedItems& items, const std::string& many);
-    bool copy_named(NamedItems& items, const std::string& id, const json::object& form);
+    bool copy_named(NamedItems& items, const Counterparts& pair, const json::object& form);
     void copy_token(const json::value& token, const json::value& present);
     void link_legacy_rules(const std::string& accessor, json::object& token);
     [[nodiscard]] bool has_secret(const std::string& accessor, const std::string& secret);
@@ -61,6 +66,7 @@ private:
     DatacenterSwap swap_;
     NamedItems policies_{"policy"};
     NamedItems roles_{"role"};
+    std::map<std::string, json::value> legacy_policies_;  // of Roster, by id
     // Of Consul, by id.
     std::set<std::string> never_denying_{std::string(management_policy_id)};
     std::map<std::string, json::array> policies_of_roles_;
@@ -94,19 +100,10 @@ void AclImport::read_settings() {
                          swap_.roster + ", which is Roster's.");
 }
 
-void AclImport::read_present(NamedItems& items, const std::string& many) {
-    for (const auto& item : run_.list(Side::roster, "/v1/acl/" + many)) {
-        items.ids[text_at(item, "Name")] = text_at(item, "ID");
-        items.used_ids.insert(text_at(item, "ID"));
-    }
-}
-
-// Roster's counterpart has the same name, or else the same id.
-bool AclImport::copy_named(NamedItems& items, const std::string& id, const json::object& form) {
+bool AclImport::copy_named(NamedItems& items, const Counterparts& pair, const json::object& form) {
     ImportItem item{text_at(form, "Name"), form, std::nullopt, find_unsettled_link(form)};
-    const auto named = items.ids.find(item.name);
-    const auto present_id = named != items.ids.end() ? named->second : id;
-    if (items.used_ids.contains(present_id)) {
+    const auto present_id = text_at(pair.roster != nullptr ? *pair.roster : *pair.consul, "ID");
+    if (pair.roster != nullptr) {
         const auto present = run_.read(Side::roster, items.path(present_id));
         item.present = &items == &roles_ ? holder_form(present, {}) : policy_form(present, {});
     }
@@ -118,7 +115,7 @@ bool AclImport::copy_named(NamedItems& items, const std::string& id, const json:
         return run_.roster.put(path, json::serialize(body));
     });
     // A role with the same links still differs if one of its policies does.
-    if (is_settled && item.obstacle.empty()) items.settled.insert(item.name);
+    items.settled.emplace(item.name, true).first->second &= is_settled && item.obstacle.empty();
     return is_settled;
 }
 
@@ -128,31 +125,45 @@ void AclImport::copy_policies() {
         return text_at(one, "ID") == management_policy_id;
     };
     listed.erase(std::remove_if(listed.begin(), listed.end(), is_built_in), listed.end());
-    policies_.settled.insert("global-management");
-    read_present(policies_, "policies");
+    policies_.settled["global-management"] = true;
+    json::array ours;
+    for (const auto& policy : run_.list(Side::roster, "/v1/acl/policies")) {
+        if (const auto id = text_at(policy, "ID"); text_at(policy, "Name") == "legacy-" + id)
+            legacy_policies_[id] = policy;
+        else if (!is_built_in(policy))
+            ours.push_back(policy);
+    }
     if (run_.has_failed()) return;
-    run_.report.begin("policy", "policies", listed.size());
-    for (const auto& each : listed) {
-        const auto id = text_at(each, "ID");
+    const auto pairing = pair_items(listed, ours, policy_name);
+    run_.report.begin("policy", "policies", listed.size(), pairing.only_in_roster);
+    for (const auto& pair : pairing.pairs) {
+        const auto id = text_at(*pair.consul, "ID");
         const auto policy = run_.read(Side::consul, policies_.path(id));
         if (run_.has_failed()) return;
         const auto rules = text_at(policy, "Rules");
         if (fold_case(rules).find("deny") == std::string::npos) never_denying_.insert(id);
         const auto form = policy_form(policy, swap_);
-        const auto mesh = name_mesh_rules(rules);
-        if (copy_named(policies_, id, form) && !mesh.empty())
+        if (!copy_named(policies_, pair, form)) continue;
+        if (const auto mesh = name_mesh_rules(rules); !mesh.empty())
             run_.report.note(text_at(form, "Name"), "its rules for " + mesh + " have no effect");
+        if (const auto rule = name_replaced_rule(rules); !rule.empty())
+            run_.report.note(text_at(form, "Name"),
+                             "of its rules for " + rule +
+                                 ", Consul takes \"write\" and Roster the last: keep only one");
     }
 }
 
 void AclImport::copy_roles() {
     const auto listed = run_.list(Side::consul, "/v1/acl/roles");
-    read_present(roles_, "roles");
+    const auto ours = run_.list(Side::roster, "/v1/acl/roles");
     if (run_.has_failed()) return;
-    run_.report.begin("role", "roles", listed.size());
-    for (const auto& role : listed) {
+    const auto pairing =
+        pair_items(listed, ours, [](const json::value& role) { return text_at(role, "Name"); });
+    run_.report.begin("role", "roles", listed.size(), pairing.only_in_roster);
+    for (const auto& pair : pairing.pairs) {
+        const auto& role = *pair.consul;
         policies_of_roles_[text_at(role, "ID")] = list_at(role, "Policies");
-        if (copy_named(roles_, text_at(role, "ID"), holder_form(role, swap_)))
+        if (copy_named(roles_, pair, holder_form(role, swap_)))
             tell_of_templates("role " + text_at(role, "Name"), role);
     }
 }
@@ -181,7 +192,14 @@ void AclImport::copy_tokens() {
                 link_legacy_rules(text_at(token, "AccessorID"), token.get_object());
         run_.report.end();
     }
-    run_.report.begin("token", "tokens", tokens.size());
+    auto only_ours = present;
+    only_ours.erase(std::string(anonymous_token_id));
+    for (const auto& token : listed) only_ours.erase(text_at(token, "AccessorID"));
+    run_.report.begin("token", "tokens", tokens.size(), only_ours.size());
+    std::size_t named = 0;
+    for (const auto& [accessor, token] : only_ours)
+        if (++named <= named_tokens_max)
+            run_.report.note(name_token(token), "only in Roster, where it stays valid");
     for (const auto& token : tokens) copy_token(token, present[text_at(token, "AccessorID")]);
     if (const auto methods = run_.list(Side::consul, "/v1/acl/auth-methods"); !methods.empty())
         run_.report.note("Auth methods and binding rules are left out: Roster has no login.");
@@ -196,7 +214,10 @@ void AclImport::link_legacy_rules(const std::string& accessor, json::object& tok
     const json::object policy{{"Name", "legacy-" + accessor},
                               {"Description", "The rules of a legacy token of Consul"},
                               {"Rules", std::get<net::HttpReply>(rules).body}};
-    copy_named(policies_, accessor, policy);
+    const json::value theirs = json::object{{"ID", accessor}};
+    const auto ours = legacy_policies_.find(accessor);
+    copy_named(
+        policies_, {&theirs, ours == legacy_policies_.end() ? nullptr : &ours->second}, policy);
     token["Policies"] = json::array{json::object{{"Name", "legacy-" + accessor}}};
 }
 
@@ -204,10 +225,7 @@ void AclImport::copy_token(const json::value& token, const json::value& present)
     const bool is_present = !present.is_null();
     const auto accessor = text_at(token, "AccessorID");
     const auto secret = text_at(token, "SecretID");
-    const auto description = text_at(token, "Description");
-    ImportItem item{accessor + (description.empty() ? "" : " (" + description + ")"),
-                    holder_form(token, swap_),
-                    std::nullopt};
+    ImportItem item{name_token(token), holder_form(token, swap_), std::nullopt};
     if (accessor.empty() || secret.empty() || secret == "<hidden>")
         return run_.skip(Imported::refused,
                          item.name,
@@ -270,7 +288,8 @@ std::string AclImport::find_unsettled_link(const json::object& form) const {
     for (const auto& [key, items] :
          {std::pair("Policies", &policies_), std::pair("Roles", &roles_)}) {
         for (const auto& link : list_at(holder, key))
-            if (const auto name = text_at(link, "Name"); !items->settled.contains(name))
+            if (const auto name = text_at(link, "Name");
+                !items->settled.contains(name) || !items->settled.at(name))
                 return "its " + items->word + " " + name + " is not the same in Roster";
     }
     return {};

@@ -1,6 +1,7 @@
 // Tested by: tests/system/import_consul_test.py
 #include "agent/cli/import/catalog_import.hpp"
 
+#include "agent/base/model/check.hpp"
 #include "agent/cli/import/consul_items.hpp"
 #include "coord/base/encoding.hpp"
 
@@ -25,15 +26,13 @@ struct CatalogNode {
     json::value node;                                                  // null: there is none
     json::object services;                                             // by id
     std::map<std::string, std::map<std::string, json::value>> checks;  // by service and id
+    std::map<std::string, std::string> service_of_check = {};
 
-    // Returns the checks of a service, or of the node for "", whose ids `like` has as well.
-    [[nodiscard]] json::array checks_of(const std::string& service, const CatalogNode& like) const {
+    // Returns the checks of a service, or of the node for "".
+    [[nodiscard]] json::array checks_of(const std::string& service) const {
         json::array out;
-        const auto ours = checks.find(service);
-        const auto theirs = like.checks.find(service);
-        if (ours == checks.end() || theirs == like.checks.end()) return out;
-        for (const auto& [id, check] : ours->second)
-            if (theirs->second.contains(id)) out.push_back(check);
+        if (const auto found = checks.find(service); found != checks.end())
+            for (const auto& [id, check] : found->second) out.push_back(check);
         return out;
     }
     [[nodiscard]] bool has_agent() const {
@@ -54,8 +53,15 @@ CatalogNode read_catalog_node(ImportRun& run, Side side, const std::string& name
     CatalogNode out{member_at(found, "Node"), {}, {}};
     if (const auto* services = member_at(found, "Services").if_object()) out.services = *services;
     if (out.node.is_null()) return out;
-    for (const auto& check : run.list(side, "/v1/health/node/" + coord::percent_encode(name)))
-        out.checks[text_at(check, "ServiceID")][text_at(check, "CheckID")] = check;
+    for (auto& check : run.list(side, "/v1/health/node/" + coord::percent_encode(name))) {
+        const auto id = text_at(check, "CheckID");
+        if (const auto status = text_at(check, "Status"); !parse_health(status)) {
+            run.report.note(name, "its check " + id + " is " + status + ", which becomes critical");
+            check.get_object()["Status"] = "critical";
+        }
+        out.service_of_check[id] = text_at(check, "ServiceID");
+        out.checks[text_at(check, "ServiceID")][id] = check;
+    }
     return out;
 }
 
@@ -66,23 +72,46 @@ bool is_of_bridge(const json::value& node) {
            });
 }
 
-std::vector<std::string> list_external_nodes(ImportRun& run) {
-    const auto nodes = run.list(Side::consul, "/v1/catalog/nodes");
+std::set<std::string> list_external_nodes(ImportRun& run, Side side) {
+    const auto nodes = run.list(side, "/v1/catalog/nodes");
     std::set<std::string> of_agents;
     const auto filter = coord::percent_encode("CheckID == serfHealth");
-    for (const auto& check : run.list(Side::consul, "/v1/health/state/any?filter=" + filter))
+    for (const auto& check : run.list(side, "/v1/health/state/any?filter=" + filter))
         if (text_at(check, "CheckID") == "serfHealth") of_agents.insert(text_at(check, "Node"));
-    std::vector<std::string> names;
+    std::set<std::string> names;
     for (const auto& node : nodes) {
         auto name = text_at(node, "Node");
-        if (!of_agents.contains(name) && !is_of_bridge(node)) names.push_back(std::move(name));
+        if (!of_agents.contains(name) && !is_of_bridge(node)) names.insert(std::move(name));
     }
     return names;
 }
 
-ApiResult register_entry(const ImportRun& run, json::object body, const json::array& checks) {
+// Returns the ids of the service's checks that only Roster has, or that it has elsewhere on the node.
+std::set<std::string> find_stale_checks(const NodePair& pair, const std::string& service) {
+    std::set<std::string> ids;
+    for (const auto& check : pair.roster.checks_of(service))
+        if (!pair.consul.service_of_check.contains(text_at(check, "CheckID")))
+            ids.insert(text_at(check, "CheckID"));
+    for (const auto& check : pair.consul.checks_of(service)) {
+        const auto ours = pair.roster.service_of_check.find(text_at(check, "CheckID"));
+        if (ours != pair.roster.service_of_check.end() && ours->second != service)
+            ids.insert(ours->first);
+    }
+    return ids;
+}
+
+// `service` is "" for the node itself.
+ApiResult register_entry(const ImportRun& run,
+                         const NodePair& pair,
+                         const std::string& service,
+                         json::object body) {
+    for (const auto& id : find_stale_checks(pair, service)) {
+        const json::object entry{{"Node", pair.name}, {"CheckID", id}};
+        auto removed = run.roster.put("/v1/catalog/deregister", json::serialize(entry));
+        if (std::holds_alternative<ApiFailure>(removed)) return removed;
+    }
     auto& written = body["Checks"].emplace_array();
-    for (const auto& check : checks)
+    for (const auto& check : pair.consul.checks_of(service))
         written.push_back(pick_members(
             check, {"CheckID", "Name", "Notes", "Status", "Output", "ServiceID", "Definition"}));
     return run.roster.put("/v1/catalog/register", json::serialize(body));
@@ -98,23 +127,21 @@ bool copy_external_node(ImportRun& run, const NodePair& pair) {
         run.skip(Imported::refused, name, "a Roster agent has this name");
         return false;
     }
-    const auto checks = consul.checks_of("", consul);
-    ImportItem item{name, node_form(consul.node, checks), std::nullopt};
-    if (!roster.node.is_null()) item.present = node_form(roster.node, roster.checks_of("", consul));
+    ImportItem item{name, node_form(consul.node, consul.checks_of("")), std::nullopt};
+    if (!roster.node.is_null()) item.present = node_form(roster.node, roster.checks_of(""));
     auto body = pick_members(consul.node, {"ID", "Node", "Address", "TaggedAddresses"});
     body["NodeMeta"] = member_at(consul.node, "Meta");
-    return run.settle(item, [&] { return register_entry(run, body, checks); });
+    return run.settle(item, [&] { return register_entry(run, pair, "", body); });
 }
 
 void copy_external_service(ImportRun& run, const NodePair& pair, const std::string& id) {
     const auto& service = pair.consul.services.at(id);
-    const auto checks = pair.consul.checks_of(id, pair.consul);
+    const auto checks = pair.consul.checks_of(id);
     ImportItem item{id + "@" + pair.name, service_form(service, checks), std::nullopt};
     if (const auto kind = text_at(service, "Kind"); !kind.empty() && kind != "typical")
         return run.skip(Imported::left_out, item.name, "a " + kind + " is part of the mesh");
     const auto* present = pair.roster.services.if_contains(id);
-    if (present != nullptr)
-        item.present = service_form(*present, pair.roster.checks_of(id, pair.consul));
+    if (present != nullptr) item.present = service_form(*present, pair.roster.checks_of(id));
     if (!pair.is_settled) item.obstacle = "its node is not the same in Roster";
     run.settle(item, [&] {
         // Under another name, it would be a second instance.
@@ -126,18 +153,21 @@ void copy_external_service(ImportRun& run, const NodePair& pair, const std::stri
         auto body = pick_members(pair.consul.node, {"Node", "Address"});
         body["SkipNodeUpdate"] = true;
         body["Service"] = service;  // Roster ignores the fields that it lacks.
-        return register_entry(run, std::move(body), checks);
+        return register_entry(run, pair, id, std::move(body));
     });
 }
 
 }  // namespace
 
 void import_external_nodes(ImportRun& run) {
-    const auto names = list_external_nodes(run);
+    const auto names = list_external_nodes(run, Side::consul);
+    auto only_ours = list_external_nodes(run, Side::roster);
+    for (const auto& name : names) only_ours.erase(name);
     if (run.has_failed()) return;
-    run.report.begin("node", "external nodes", names.size());
+    run.report.begin("node", "external nodes", names.size(), only_ours.size());
     std::vector<NodePair> pairs;
     std::size_t services = 0;
+    std::size_t services_only_ours = 0;
     for (const auto& name : names) {
         NodePair pair{name,
                       read_catalog_node(run, Side::consul, name),
@@ -147,11 +177,14 @@ void import_external_nodes(ImportRun& run) {
         else
             pair.is_settled = copy_external_node(run, pair);
         services += pair.consul.services.size();
+        for (const auto& service : pair.roster.services)
+            if (!pair.roster.has_agent() && !pair.consul.services.contains(service.key()))
+                ++services_only_ours;
         pairs.push_back(std::move(pair));
     }
     if (run.has_failed()) return;
     run.report.end();
-    run.report.begin("service", "their services", services);
+    run.report.begin("service", "their services", services, services_only_ours);
     for (const auto& pair : pairs)
         for (const auto& service : pair.consul.services)
             copy_external_service(run, pair, service.key());

@@ -59,7 +59,7 @@ bool tell_of_lock(ImportRun& run, const ListedKey& entry, const json::value& ses
 // Keys arrive as they would be if their sessions had ended. Returns the number of locks.
 std::size_t import_keys(ImportRun& run) {
     if (run.has_failed()) return 0;
-    KeySpool spool;
+    KeySpool spool(KeySource::api);
     const auto result = run.consul.get("/v1/kv/?recurse&consistent",
                                        [&](std::string_view piece) { return spool.add(piece); });
     const auto* failure = std::get_if<ApiFailure>(&result);
@@ -111,18 +111,22 @@ ApiResult write_query(const ImportRun& run, json::object body, const std::string
     return result;
 }
 
+// The template without a name answers for all names, and there is only one.
+std::string query_match_name(const json::value& query) {
+    const auto name = fold_case(text_at(query, "Name"));
+    const bool is_template = !text_at(member_at(query, "Template"), "Type").empty();
+    const bool has_name = is_template || !name.empty();
+    return has_name && text_at(query, "Session").empty() ? "name " + name : "";
+}
+
 void import_queries(ImportRun& run) {
     const auto queries = run.list(Side::consul, "/v1/query");
     const auto ours = run.list(Side::roster, "/v1/query");
     if (run.has_failed()) return;
-    std::map<std::string, const json::value*> present;  // by id, and by "name " and the name
-    for (const auto& query : ours) {
-        present[text_at(query, "ID")] = &query;
-        if (text_at(query, "Session").empty())
-            present["name " + fold_case(text_at(query, "Name"))] = &query;
-    }
-    run.report.begin("query", "prepared queries", queries.size());
-    for (const auto& query : queries) {
+    const auto pairing = pair_items(queries, ours, query_match_name);
+    run.report.begin("query", "prepared queries", queries.size(), pairing.only_in_roster);
+    for (const auto& pair : pairing.pairs) {
+        const auto& query = *pair.consul;
         const auto name = text_at(query, "Name");
         auto id = text_at(query, "ID");
         ImportItem item{name.empty() ? id : name, query_form(query), std::nullopt};
@@ -130,11 +134,9 @@ void import_queries(ImportRun& run) {
             run.skip(Imported::left_out, item.name, obstacle);
             continue;
         }
-        auto found = present.find("name " + fold_case(name));
-        if (found == present.end()) found = present.find(id);
-        if (found != present.end()) {
-            item.present = query_form(*found->second);
-            id = text_at(*found->second, "ID");
+        if (pair.roster != nullptr) {
+            item.present = query_form(*pair.roster);
+            id = text_at(*pair.roster, "ID");
         }
         if (!run.settle(item, [&] { return write_query(run, item.wanted, id, !item.present); }))
             continue;

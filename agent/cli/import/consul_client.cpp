@@ -1,6 +1,7 @@
 // Tested by: tests/system/import_consul_test.py
 #include "agent/cli/import/consul_client.hpp"
 
+#include "agent/base/config/texts.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/base/net/tls_client.hpp"
 #include "agent/base/net/url.hpp"
@@ -51,7 +52,7 @@ coord::Parsed<std::string> read_consul_token(const std::string& file) {
             return {{}, "cannot read " + file + ": " + std::strerror(errno)};
         text.resize(static_cast<std::size_t>(in.gcount()));
     }
-    auto token = without_blanks(text);
+    auto token = without_blanks(config::to_utf8(text).value_or(text));
     if (text.size() > consul_token_bytes_max || coord::printable(token) != token ||
         (token.empty() && !file.empty()))
         return {{}, (file.empty() ? "CONSUL_HTTP_TOKEN" : file) + " must be one line: the token"};

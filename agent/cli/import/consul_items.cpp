@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <utility>
 #include <variant>
@@ -45,14 +46,6 @@ void swap_datacenters(json::object& item, const DatacenterSwap& swap) {
     auto* list = item.if_contains("Datacenters");
     if (list == nullptr || !list->is_array()) return;
     for (auto& name : list->get_array()) change(name);
-}
-
-// Roster allows no slash, as in "builtin/global-read-only".
-std::string policy_name(const json::value& policy) {
-    if (text_at(policy, "ID") == management_policy_id) return "global-management";
-    auto name = text_at(policy, "Name");
-    std::replace(name.begin(), name.end(), '/', '-');
-    return name;
 }
 
 json::array link_forms(const json::array& links) {
@@ -130,6 +123,33 @@ void find_intentions(const config::WrittenValue& value, std::set<std::string>& f
     }
 }
 
+// Empty if they are not valid.
+config::WrittenValue::Members read_rules(const std::string& rules) {
+    const auto begin = rules.find_first_not_of(" \t\r\n");
+    const bool is_json = begin != std::string::npos && rules[begin] == '{';
+    const auto read = is_json ? config::parse_json(rules, "") : config::parse_hcl(rules, "");
+    const auto* value = std::get_if<config::WrittenValue>(&read);
+    const auto* members =
+        value == nullptr ? nullptr : value->get_if<config::WrittenValue::Members>();
+    return members == nullptr ? config::WrittenValue::Members() : *members;
+}
+
+// The words of one resource's rules, by name and in their order.
+using RuleWords = std::map<std::string_view, std::vector<std::string>>;
+
+void find_rule_words(const config::WrittenValue& value, std::string_view name, RuleWords& found) {
+    if (const auto* list = value.get_if<config::WrittenValue::List>())
+        for (const auto& each : *list) find_rule_words(each, name, found);
+    const auto* members = value.get_if<config::WrittenValue::Members>();
+    if (members == nullptr) return;
+    for (const auto& member : *members) {
+        const auto* word = member.value.get_if<std::string>();
+        if (word != nullptr && fold_case(member.key) == "policy")
+            found[name].push_back(fold_case(*word));
+        find_rule_words(member.value, member.key, found);
+    }
+}
+
 }  // namespace
 
 const json::value& member_at(const json::value& item, std::string_view key) {
@@ -166,6 +186,41 @@ std::string name_differences(const json::object& a, const json::object& b) {
         }
     }
     return join_names(names);
+}
+
+Pairing pair_items(const json::array& of_consul,
+                   const json::array& of_roster,
+                   std::string (*name_of)(const json::value&)) {
+    std::map<std::string, const json::value*> by_id;
+    std::map<std::string, const json::value*> by_name;
+    for (const auto& ours : of_roster) by_id[text_at(ours, "ID")] = by_name[name_of(ours)] = &ours;
+    by_name[""] = nullptr;
+    std::map<const json::value*, const json::value*> claims;   // Consul's, by Roster's
+    std::map<const json::value*, const json::value*> waiting;  // Roster's, by Consul's
+    const auto claim = [&](const json::value& theirs, const json::value* ours) {
+        if (waiting[&theirs] == nullptr && ours != nullptr && claims.emplace(ours, &theirs).second)
+            waiting[&theirs] = ours;
+    };
+    for (const auto& theirs : of_consul) claim(theirs, by_id[text_at(theirs, "ID")]);
+    for (const auto& theirs : of_consul) claim(theirs, by_name[name_of(theirs)]);
+
+    Pairing out{{}, of_roster.size() - claims.size()};
+    for (const auto& theirs : of_consul) {
+        // Each is followed by the one whose counterpart still has its name.
+        std::vector<Counterparts> chain;
+        for (const auto* at = &theirs; waiting.contains(at); at = claims[by_name[name_of(*at)]])
+            chain.push_back({at, waiting.extract(at).mapped()});
+        out.pairs.insert(out.pairs.end(), chain.rbegin(), chain.rend());
+    }
+    return out;
+}
+
+// Roster allows no slash, as in "builtin/global-read-only".
+std::string policy_name(const json::value& policy) {
+    if (text_at(policy, "ID") == management_policy_id) return "global-management";
+    auto name = text_at(policy, "Name");
+    std::replace(name.begin(), name.end(), '/', '-');
+    return name;
 }
 
 json::object policy_form(const json::value& policy, const DatacenterSwap& swap) {
@@ -241,19 +296,28 @@ json::object service_form(const json::value& service, const json::array& checks)
 }
 
 std::string name_mesh_rules(const std::string& rules) {
-    const auto begin = rules.find_first_not_of(" \t\r\n");
-    const bool is_json = begin != std::string::npos && rules[begin] == '{';
-    const auto read = is_json ? config::parse_json(rules, "") : config::parse_hcl(rules, "");
-    const auto* value = std::get_if<config::WrittenValue>(&read);
-    const auto* members =
-        value == nullptr ? nullptr : value->get_if<config::WrittenValue::Members>();
-    if (members == nullptr) return {};
     std::set<std::string> found;
-    for (const auto& member : *members)
+    for (const auto& member : read_rules(rules)) {
         for (const auto* name : {"keyring", "mesh", "peering", "identity", "identity_prefix"})
             if (member.key == name) found.insert(name);
-    find_intentions(*value, found);
+        find_intentions(member.value, found);
+    }
     return join_names(found);
+}
+
+// On both sides "deny" wins, and Roster takes "list" for "read".
+std::string name_replaced_rule(const std::string& rules) {
+    const auto members = read_rules(rules);
+    std::map<std::string, RuleWords> by_resource;
+    for (const auto& member : members)
+        find_rule_words(member.value, "", by_resource[fold_case(member.key)]);
+    for (const auto& [resource, by_name] : by_resource) {
+        for (const auto& [name, words] : by_name)
+            if (words.back() != "write" && std::ranges::count(words, "write") > 0 &&
+                std::ranges::count(words, "deny") == 0)
+                return resource + " \"" + std::string(name) + "\"";
+    }
+    return {};
 }
 
 std::string name_foreign_templates(const json::value& holder) {

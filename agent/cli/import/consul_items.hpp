@@ -7,6 +7,7 @@
 
 #include <boost/json.hpp>
 
+#include <cstddef>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -28,6 +29,24 @@ boost::json::object pick_members(const boost::json::value& item,
 // Names the members that differ: "Rules, Description". Empty: none does.
 std::string name_differences(const boost::json::object& a, const boost::json::object& b);
 
+struct Counterparts {
+    const boost::json::value* consul = nullptr;
+    const boost::json::value* roster = nullptr;  // null: it has none
+};
+struct Pairing {
+    // One for each of Consul's items. One that gives up a name precedes the one that takes it.
+    std::vector<Counterparts> pairs;
+    std::size_t only_in_roster = 0;
+};
+// Roster's counterpart has the same id; or else the same name, and an id that Consul lacks. None is
+// used twice. An empty name equals no other.
+Pairing pair_items(const boost::json::array& of_consul,
+                   const boost::json::array& of_roster,
+                   std::string (*name_of)(const boost::json::value&));
+
+// The name that a policy or role has in Roster.
+std::string policy_name(const boost::json::value& policy);
+
 // Rights for Consul's datacenter become rights for Roster's, and the reverse. Both are empty to
 // change nothing.
 struct DatacenterSwap {
@@ -48,6 +67,8 @@ boost::json::object service_form(const boost::json::value& service,
 
 // Names what Roster ignores in the rules of a policy: "intentions, mesh".
 std::string name_mesh_rules(const std::string& rules);
+// Names a rule that allows writing in Consul, but that a later one replaces in Roster: key "a".
+std::string name_replaced_rule(const std::string& rules);
 // Names the templated policies of a role or token that Roster has no counterpart of.
 std::string name_foreign_templates(const boost::json::value& holder);
 

@@ -23,10 +23,14 @@ std::string_view word_for(Imported outcome, bool is_dry) {
 
 }  // namespace
 
-void ImportReport::begin(std::string one, std::string many, std::size_t total) {
+void ImportReport::begin(std::string one,
+                         std::string many,
+                         std::size_t total,
+                         std::size_t only_in_roster) {
     one_ = std::move(one);
     many_ = std::move(many);
     total_ = total;
+    only_in_roster_ = only_in_roster;
     done_ = 0;
     counts_ = {};
 }
@@ -55,7 +59,9 @@ void ImportReport::end() {
     }
     if (done_ < total_)
         numbers += (numbers.empty() ? "" : ", ") + std::to_string(total_ - done_) + " not reached";
-    note(std::exchange(many_, {}) + ": " + (numbers.empty() ? "none" : numbers));
+    if (numbers.empty()) numbers = "none";
+    if (only_in_roster_ > 0) numbers += "; " + std::to_string(only_in_roster_) + " only in Roster";
+    note(std::exchange(many_, {}) + ": " + numbers);
 }
 
 void ImportReport::note(const std::string& text) {

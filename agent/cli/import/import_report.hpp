@@ -39,7 +39,8 @@ public:
     [[nodiscard]] const ImportMode& mode() const { return mode_; }
 
     // Begins a kind of items: "policy", "policies".
-    void begin(std::string one, std::string many, std::size_t total);
+    void
+    begin(std::string one, std::string many, std::size_t total, std::size_t only_in_roster = 0);
     void count(Imported outcome, const std::string& name, const std::string& why = "");
     // Prints the numbers of the kind.
     void end();
@@ -62,6 +63,7 @@ private:
     std::string one_;
     std::string many_;
     std::size_t total_ = 0;
+    std::size_t only_in_roster_ = 0;
     std::size_t done_ = 0;
     std::array<std::size_t, 6> counts_{};  // by Imported
     bool has_progress_ = false;            // on the terminal's last line

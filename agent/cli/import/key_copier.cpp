@@ -80,8 +80,12 @@ void KeyCopier::flush() {
 void KeyCopier::copy(std::span<const ListedKey> keys) {
     if (keys.empty() || failure_) return;
     auto failure = copy_at_once(keys);
+    has_accepted_ = has_accepted_ || !failure;
     if (!failure) return;
-    if (!is_about_item(*failure)) {
+    // An unknown token gets 403 too.
+    const bool is_forbidden =
+        failure->status == 403 && failure->message.find("Permission denied") != std::string::npos;
+    if (!is_forbidden && !is_about_item(*failure)) {
         failure_ = std::move(failure);
     } else if (keys.size() > 1) {
         copy(keys.first(keys.size() / 2));
@@ -90,6 +94,10 @@ void KeyCopier::copy(std::span<const ListedKey> keys) {
         const auto why =
             failure->status == 409 ? "it changed in Roster meanwhile" : failure->message;
         report_.count(Imported::refused, keys.front().key, why);
+        if (is_forbidden && !has_accepted_ && ++forbidden_ == batch_keys_max)
+            failure_ = {exit_failed,
+                        "stopped: you may write none of the first " + std::to_string(forbidden_) +
+                            " keys"};
     }
 }
 

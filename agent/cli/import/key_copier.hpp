@@ -5,7 +5,8 @@
 // Thread:  main's.
 // Holds:   a key is written only if it has not changed since it was compared, and never if it is
 //          locked in Roster. One batch is in memory. A key that the agent refuses costs no other.
-// Fails:   after a failure that is not about one key, it does nothing more.
+// Fails:   after a failure that is not about one key, it does nothing more. Nor does it if a
+//          whole batch of keys is forbidden before one is accepted.
 
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/import/import_report.hpp"
@@ -38,6 +39,8 @@ private:
     std::vector<ListedKey> batch_;
     std::set<std::string> names_;  // in the batch
     std::size_t bytes_ = 0;        // of the batch
+    std::size_t forbidden_ = 0;
+    bool has_accepted_ = false;  // any key
     std::optional<ApiFailure> failure_;
 };
 

@@ -1,34 +1,60 @@
 #include "agent/cli/import/key_list.hpp"
 
 #include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/service.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <boost/json.hpp>
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 namespace agent::cli {
 namespace {
 
-ListedKey read_listed_key(const JsonReader& in) {
-    // The API's names begin with a capital.
-    const auto name = [&](const char* of_file, const char* of_api) {
-        return in.has(of_api) ? of_api : of_file;
-    };
-    ListedKey entry{in.text(name("key", "Key")), "", 0, in.text("Session")};
+constexpr std::array<std::string_view, 9> listed_key_fields{"key",
+                                                            "value",
+                                                            "flags",
+                                                            "namespace",
+                                                            "partition",
+                                                            "session",
+                                                            "lockindex",
+                                                            "createindex",
+                                                            "modifyindex"};
+
+// As for Consul, names have no case.
+boost::json::value fold_key_fields(const JsonReader& in, KeySource source) {
+    boost::json::object folded;
+    for (const auto& name : in.keys()) {
+        if (source == KeySource::file &&
+            std::ranges::count(listed_key_fields, fold_case(name)) == 0)
+            in.wrong("the field \"" + name.substr(0, 64) + "\"", "key, flags or value");
+        else if (const auto* value = in.find(name))
+            folded[fold_case(name)] = *value;
+    }
+    return folded;
+}
+
+ListedKey read_listed_key(const JsonReader& given, KeySource source) {
+    const auto folded = fold_key_fields(given, source);
+    const JsonReader in(folded, given.error());
+    ListedKey entry{in.text("key"), "", 0, in.text("session")};
     if (entry.key.empty()) in.wrong("key", "a name");
-    auto value = coord::from_base64(in.text(name("value", "Value")));
+    auto encoded = in.text("value");
+    std::erase_if(encoded, [](char c) { return c == '\r' || c == '\n'; });
+    auto value = coord::from_base64(encoded);
     if (!value) in.wrong("value", "Base64");
     entry.value = std::move(value).value_or("");
-    if (const auto* flags = in.find(name("flags", "Flags"))) {
+    if (const auto* flags = in.find("flags")) {
         boost::system::error_code wrong;
         entry.flags = flags->to_number<std::uint64_t>(wrong);
         if (wrong) in.wrong("flags", "a whole number of 64 bits");
     }
     for (const auto* scope : {"namespace", "partition"}) {
-        const auto given = in.text(scope);
-        if (!given.empty() && given != "default") in.wrong(scope, "\"default\"");
+        const auto name = in.text(scope);
+        if (!name.empty() && name != "default") in.wrong(scope, "\"default\"");
     }
     return entry;
 }
@@ -44,11 +70,17 @@ std::string format_listed_key(const ListedKey& entry) {
 void KeyListReader::read(std::string_view piece, const Take& take) {
     for (const char c : piece) {
         if (!error_.empty()) return;
+        const bool is_mark = mark_.starts_with(c);
+        mark_.remove_prefix(is_mark ? 1 : mark_.size());
+        if (is_mark) continue;
         if (c == '\n') ++line_;
         if (place_ != Place::in_entry) read_between(c);
         if (place_ != Place::in_entry || !read_within(c)) continue;
         place_ = Place::after_entry;
-        auto entry = decode_json<ListedKey>(std::exchange(entry_, {}), read_listed_key);
+        auto entry =
+            decode_json<ListedKey>(std::exchange(entry_, {}), [this](const JsonReader& in) {
+                return read_listed_key(in, source_);
+            });
         if (entry.value)
             take(std::move(*entry.value));
         else
@@ -72,6 +104,8 @@ void KeyListReader::read_between(char c) {
         place_ = Place::at_next;
     } else if (c == ']' && (place_ == Place::at_first || place_ == Place::after_entry)) {
         place_ = Place::after_list;
+    } else if (place_ <= Place::at_first && (c == '\xff' || c == '\xfe' || c == '\0')) {
+        fail(line_, "it seems to be UTF-16: save it as UTF-8");
     } else {
         fail(line_, R"(expected one list of keys: [{"key": "a", "flags": 0, "value": "Yg=="}])");
     }

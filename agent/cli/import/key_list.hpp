@@ -28,8 +28,13 @@ struct ListedKey {
 // One element of the list, indented as by Consul, without a comma.
 std::string format_listed_key(const ListedKey& entry);
 
+// In a file, an unknown field is an error. The API may get new ones.
+enum class KeySource { file, api };
+
 class KeyListReader {
 public:
+    explicit KeyListReader(KeySource source = KeySource::file) : source_(source) {}
+
     using Take = std::function<void(ListedKey)>;
 
     // Passes on the entries that end in this piece. Does nothing after an error.
@@ -47,6 +52,8 @@ private:
     bool read_within(char c);
     void fail(std::size_t line, const std::string& cause);
 
+    KeySource source_;
+    std::string_view mark_ = "\xef\xbb\xbf";  // what may still come of a byte order mark
     Place place_ = Place::before_list;
     std::string entry_;
     std::size_t depth_ = 0;

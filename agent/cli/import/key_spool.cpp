@@ -50,7 +50,7 @@ void KeySpool::finish() {
 void KeySpool::replay(const KeyListReader::Take& take) {
     if (!file_) return;
     std::rewind(file_.get());
-    KeyListReader reader;
+    KeyListReader reader(KeySource::api);  // The fields are checked already.
     std::array<char, 65536> piece{};
     while (const auto got = std::fread(piece.data(), 1, piece.size(), file_.get()))
         reader.read({piece.data(), got}, take);

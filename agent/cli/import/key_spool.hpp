@@ -20,6 +20,8 @@ namespace agent::cli {
 
 class KeySpool {
 public:
+    explicit KeySpool(KeySource source) : reader_(source) {}
+
     // Returns false after an error.
     bool add(std::string_view piece);
     // Call it after the last piece.

@@ -177,7 +177,7 @@ int export_keys(const Console& console, const KvOptions& options) {
     const ApiClient api(options.http_addr);
     // As for Consul, "/" means all keys.
     const auto prefix = options.key.substr(options.key.starts_with('/') ? 1 : 0);
-    KeySpool spool;
+    KeySpool spool(KeySource::api);
     const auto result = api.download(path_of_key(prefix) + "?recurse",
                                      [&](std::string_view piece) { return spool.add(piece); });
     const auto* failure = std::get_if<ApiFailure>(&result);
@@ -221,7 +221,7 @@ std::string spool_file(const std::string& name, KeySpool& spool) {
 
 int import_key_file(const Console& console, const KvOptions& options) {
     const auto name = options.file.substr(options.file.starts_with('@') ? 1 : 0);
-    KeySpool spool;
+    KeySpool spool(KeySource::file);
     if (const auto fault = spool_file(name, spool); !fault.empty())
         return complain(
             console, "kv", {exit_failed, (name == "-" ? "standard input" : name) + ": " + fault});
@@ -230,9 +230,11 @@ int import_key_file(const Console& console, const KvOptions& options) {
     ImportReport report(console, "kv", {.overwrites = true});
     report.begin("key", "keys", spool.size());
     KeyCopier copier(api, report);
-    const auto prefix =
-        options.key + (options.key.empty() || options.key.ends_with('/') ? "" : "/");
+    auto prefix = options.key + (options.key.ends_with('/') ? "" : "/");
+    prefix.erase(0, prefix.find_first_not_of('/'));
     spool.replay([&](ListedKey entry) {
+        if (entry.key.starts_with('/'))
+            return report.count(Imported::refused, entry.key, "a key must not begin with /");
         entry.key.insert(0, prefix);
         copier.add(std::move(entry));
     });
@@ -267,7 +269,7 @@ int edit_key(const Console& console, const KvOptions& options) {
     const auto found = read_key(options);
     if (const auto* failure = std::get_if<ApiFailure>(&found))
         return complain(console, "kv", *failure);
-    const auto& [before, index, session] = std::get<StoredKey>(found);
+    const auto& [before, index, session, flags] = std::get<StoredKey>(found);
 
     auto name = (std::filesystem::temp_directory_path() / "roster-kv-XXXXXX").native();
     const int descriptor = ::mkstemp(name.data());
@@ -291,7 +293,8 @@ int edit_key(const Console& console, const KvOptions& options) {
     } else {
         changed.cas = index;
         const ApiClient api(options.http_addr);
-        code = judge_write(console, changed, api.put(with_cas(changed), changed.value));
+        const auto path = with_cas(changed) + (flags == 0 ? "" : "&flags=" + std::to_string(flags));
+        code = judge_write(console, changed, api.put(path, changed.value));
         if (code != exit_ok) console.err << "Your text is in " << name << ".\n";
     }
     if (code == exit_ok || !is_edited) std::filesystem::remove(name);
