@@ -5,13 +5,14 @@ import json
 import re
 import shlex
 import subprocess
+import sys
 import tomllib
 
 import cases
 import machines
 import needs
 from bare_hosts import BareHosts
-from roster import BINARY, DIG, wait_until
+from roster import BINARY, DIG, ROOT, wait_until
 
 SECRET = "c2VjcmV0LXNlY3JldC0xMg=="
 AGENT = """
@@ -175,18 +176,73 @@ class Importing(BareHosts):
 
     def test_nobody_gets_a_right_that_consul_refused(self):
         tls = {"ports": {"http": -1, "https": 8501}, "cert_file": "/none", "key_file": "/none"}
+        client, owner = {"server": False}, [{"user": "*", "may": ["operate"]}]
         some, nothing = ["read", "register *", "kv"], [{"user": "*", "may": []}]
         for config, code, grants in [
                 ({"acl": {"enabled": True, "default_policy": "deny"}}, 0, nothing),
                 ({"acl_datacenter": "dc1", "acl_default_policy": "deny"}, 0, nothing),
                 ({**tls, "tls": {"defaults": {"verify_incoming": True}}}, 1, nothing),
                 ({"http_config": {"block_endpoints": ["/v1/kv"]}}, 1, nothing),
-                ({"client_addr": "127.0.0.1"}, 0, [{"user": "*", "may": ["operate"]}]),
+                ({**tls, "verify_incoming": True, "verify_incoming_https": False}, 1, nothing),
+                ({**tls, "verify_incoming": False, "verify_incoming_https": True}, 1, nothing),
+                ({"ports": {"http": -1}}, 0, nothing),
+                ({"addresses": {"http": "unix:///run/consul.sock"}}, 0, nothing),
+                (client, 0, nothing),
+                ({**client, "acl": {"enabled": True}}, 0, nothing),
+                ({**client, "acl": {"default_policy": "deny"}}, 0, nothing),
+                ({**client, "acl": {"default_policy": "allow"}}, 0,
+                 [{"user": "*", "may": some}, {"address": "0.0.0.0/0", "may": some}, {"address": "::/0", "may": some}]),
+                ({"client_addr": "127.0.0.1"}, 0, owner),
                 ({"acl": {"enabled": True}, "http_config": {"allow_write_http_from": ["10.1.0.0/16"]}}, 0,
                  [{"user": "*", "may": ["read"]}, {"address": "10.1.0.0/16", "may": some}])]:
             with self.subTest(config):
-                ours, _ = self.settings({"client_addr": "0.0.0.0", **config}, code)
-                self.assertEqual((ours["grant"], "allow" in ours["http"]), (grants, len(grants) > 1))
+                ours, _ = self.settings({"server": True, "client_addr": "0.0.0.0", **config}, code)
+                self.assertEqual((ours["grant"], "allow" in ours.get("http", {})), (grants, len(grants) > 1))
+        self.assertRegex(self.settings({})[1], "servers decide.*default_policy")
+
+        ours, listed = self.settings({**tls, "server": True, "verify_incoming": True, "ports": {"https": 8501},
+                                      "addresses": {"http": "127.0.0.1 172.17.0.1", "https": "0.0.0.0"}}, 1)
+
+        self.assertEqual((ours["grant"], "allow" in ours["http"]), (owner, False))
+        self.assertIn("verify_incoming: NOT CONVERTED", listed)
+
+    def test_a_full_disk_leaves_nothing(self):
+        self.convert({"a.json": {"service": {"name": "web"}}})
+        self.ours.mkdir()
+        script = 'mount -t tmpfs -o size=$(getconf PAGESIZE) none "$1" && { "$0" import consul "$2" --into "$1/a/b/"; echo $?; ls -A "$1"; }'
+
+        ran = self.host.run("unshare", "-m", "sh", "-c", script, BINARY, self.ours, self.theirs)
+
+        self.assertEqual(ran.stdout, "1\n")
+        self.assertRegex(ran.stderr, "a.toml.*No space left")
+
+    def test_the_name_of_an_earlier_start_can_be_forgotten(self):
+        self.host.start()
+        listing = "from kazoo.client import *; c = KazooClient('127.0.0.1:2181'); c.start(); print(c.get_children('/roster/hosts'))"
+        wait_until("the first name is stored", lambda: self.host.name in self.host.run(sys.executable, "-c", listing).stdout)
+        self.host.stop()
+        self.convert({"a.json": {"node_name": "old-1", "node_id": "11111111-2222-3333-4444-555555555555"}})
+        self.start_roster()
+        wait_until("the new name is there", lambda: self.host.members() == ["old-1"])
+        wait_until("the old one is absent", lambda: self.host.name in self.host.roster("members").stdout, 30)
+
+        wait_until("it is forgotten", lambda: self.host.roster("members", "forget", self.host.name, fails=None).returncode == 0, 30)
+
+        wait_until("all is well", lambda: self.host.roster("status", fails=None).returncode == 0, 30)
+        self.assertNotIn(self.host.name, self.host.roster("members").stdout)
+
+    def test_the_pages_commands_let_the_group_read_whatever_the_umask(self):
+        self.convert({"a.json": {"service": {"name": "web"}}})
+        commands = re.search(r"(?ms)^roster import consul \S+ --into.*?(?=^roster validate)", (ROOT / "docs/import.md").read_text())[0]
+        for theirs, ours in {"roster import": f"{BINARY} import", "/etc/consul.d": self.theirs, "/root/new": self.directory / "new",
+                             "/etc/roster": self.ours, "root:roster": "root:root"}.items():
+            commands = commands.replace(theirs, str(ours))
+        self.ours.mkdir()
+
+        self.host.run("sh", "-ec", f"umask 077; {commands}", check=True)
+
+        self.assertEqual({path.name: path.stat().st_mode & 0o777 for path in self.ours.rglob("*")},
+                         {"roster.toml": 0o640, "services.d": 0o750, "a.toml": 0o640})
 
     def test_with_deny_https_answers_only_to_a_token(self):
         key, certificate = self.directory / "key", self.directory / "certificate"

@@ -96,6 +96,7 @@ ImportErrors find_import_faults(const Choice& choice, const Conversion& conversi
 
 // Checks may have passwords, so others cannot read the files.
 bool write_imported(const Console& console, const Conversion& conversion, const fs::path& into) {
+    std::vector<fs::path> created;
     try {
         for (const auto& [name, text] : conversion.files) {
             if (!fs::exists(fs::symlink_status(into / name))) continue;
@@ -105,16 +106,24 @@ bool write_imported(const Console& console, const Conversion& conversion, const 
         }
         for (const auto& [name, text] : conversion.files) {
             const auto path = into / name;
-            fs::create_directories(path.parent_path());
-            coord::File(path, coord::File::Mode::create).write_at(0, text);
+            fs::path folder;
+            for (const auto& part : path.parent_path())
+                if (fs::create_directory(folder /= part)) created.push_back(folder);
+            coord::File file(path, coord::File::Mode::create);
+            created.push_back(path);
+            file.write_at(0, text);
             fs::permissions(path,
                             fs::perms::owner_read | fs::perms::owner_write | fs::perms::group_read);
-            console.out << printable(path.string()) << "\n";
         }
     } catch (const std::system_error& unwritable) {
-        console.err << "roster import: " << printable(unwritable.what()) << "\n";
+        for (std::error_code ignored; !created.empty(); created.pop_back())
+            fs::remove(created.back(), ignored);
+        console.err << "roster import: " << printable(unwritable.what())
+                    << ", so nothing is written\n";
         return false;
     }
+    for (const auto& [name, text] : conversion.files)
+        console.out << printable((into / name).string()) << "\n";
     return true;
 }
 

@@ -160,6 +160,11 @@ const ConsulKey* ConsulKeys::take(std::string_view keys) {
     return first;
 }
 
+const ConsulKey* ConsulKeys::find(std::string_view key) const {
+    const auto found = keys_.find(key);
+    return found == keys_.end() ? nullptr : &found->second;
+}
+
 std::map<std::string, const ConsulKey*> ConsulKeys::take_below(const std::string& block) {
     std::map<std::string, const ConsulKey*> below;
     for (auto& [key, given] : keys_) {

@@ -37,6 +37,8 @@ public:
 
     // Returns the first that is given of these keys, which commas separate; null if none is.
     const ConsulKey* take(std::string_view keys);
+    // Returns one key without taking it; null if it is not given.
+    [[nodiscard]] const ConsulKey* find(std::string_view key) const;
     // Returns the keys of a block such as "node_meta", by their names in it.
     std::map<std::string, const ConsulKey*> take_below(const std::string& block);
     [[nodiscard]] const std::vector<ConsulKey>& watches() const { return watches_; }

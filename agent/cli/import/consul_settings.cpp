@@ -268,20 +268,33 @@ private:
         else
             set("http", "listen", as_written_list(plain.all), plain.from);
         const auto secure = convert_https();
-        const auto* verifies = secure.empty()
-                                   ? nullptr
-                                   : keys_.take("tls.https.verify_incoming,verify_incoming_https,"
-                                                "tls.defaults.verify_incoming,verify_incoming");
-        const bool needs_certificate = has_given_value(verifies, true);
-        if (needs_certificate)
+        const auto* verifies = secure.empty() ? nullptr : find_demand_for_certificates();
+        if (verifies != nullptr)
             out_.note(verifies->origin,
                       "the API asks for no client certificate: give its clients a token");
         const bool is_plain_open = std::ranges::any_of(plain.all, reaches_other_hosts);
         const bool is_secure_open = std::ranges::any_of(secure, reaches_other_hosts);
         // Consul answers under any name.
         if (is_plain_open || is_secure_open) set("http", "names", as_written_list({"*"}), nullptr);
-        convert_rights(!plain.all.empty() || !needs_certificate,
-                       is_plain_open || (is_secure_open && !needs_certificate));
+        // A unix socket is guarded by the mode of its file.
+        const auto is_port = [](const std::string& listen) { return !listen.starts_with("unix:"); };
+        convert_rights(std::ranges::any_of(plain.all, is_port) ||
+                           (verifies == nullptr && std::ranges::any_of(secure, is_port)),
+                       is_plain_open || (is_secure_open && verifies == nullptr),
+                       is_secure_open ? verifies : nullptr);
+    }
+
+    // Only the first key can switch off what another one demands.
+    const ConsulKey* find_demand_for_certificates() {
+        if (const auto* own = keys_.take("tls.https.verify_incoming"))
+            return has_given_value(own, false) ? nullptr : own;
+        const ConsulKey* found = nullptr;
+        for (const auto* name :
+             {"verify_incoming", "tls.defaults.verify_incoming", "verify_incoming_https"}) {
+            const auto* given = keys_.take(name);
+            if (given != nullptr && !has_given_value(given, false)) found = given;
+        }
+        return found;
     }
 
     SettingTexts convert_https() {
@@ -306,12 +319,16 @@ private:
                         {"may = " + write_toml_value(as_written_list(rights))}});
     }
 
-    // The arguments say whether this host's users, and other hosts, reach the API unchecked.
-    void convert_rights(bool for_users, bool for_others) {
+    // The arguments say whether this host's users, and other hosts, reach the API unchecked, and
+    // which key demands a certificate from other hosts.
+    void convert_rights(bool for_users, bool for_others, const ConsulKey* verifies) {
         const auto* enabled = keys_.take("acl.enabled");
         if (enabled == nullptr) enabled = keys_.take("acl_datacenter");
-        const bool has_acls = enabled != nullptr && !has_given_value(enabled, false) &&
-                              !has_given_value(enabled, std::string());
+        // The servers enforce ACLs, whatever the files of a client say.
+        const bool is_client = !has_given_value(keys_.find("server"), true);
+        const bool has_acls =
+            is_client || (enabled != nullptr && !has_given_value(enabled, false) &&
+                          !has_given_value(enabled, std::string()));
         const auto* policy = keys_.take("acl.default_policy,acl_default_policy");
         if (!for_users ||
             (has_acls && policy != nullptr && !has_given_value(policy, std::string("allow")))) {
@@ -325,6 +342,22 @@ private:
             return out_.lose(blocked->origin,
                              "rights are not by route, so only root has any: add a [[grant]]");
         }
+        if (is_client && policy == nullptr) {
+            grant("user", "*", {});
+            return out_.note(
+                origin_of(enabled, "acl"),
+                "Consul's servers decide about rights, so all but root need a token or a "
+                "[[grant]]; if they allow everything, add acl { default_policy = \"allow\" } to "
+                "these files, and import again");
+        }
+        if (for_others && verifies != nullptr)
+            out_.lose(verifies->origin,
+                      "a grant holds for HTTP and HTTPS alike, so other hosts get none: add a "
+                      "[[grant]] for the networks that use HTTP");
+        grant_to_all(enabled, has_acls, for_others && verifies == nullptr);
+    }
+
+    void grant_to_all(const ConsulKey* enabled, bool has_acls, bool for_others) {
         // With ACLs, Consul lets nobody manage tokens by default, but "operate" would.
         const auto rights =
             has_acls ? SettingTexts{"read", "register *", "kv"} : SettingTexts{"operate"};
