@@ -153,7 +153,9 @@ private:
     const std::string session_of_;  // the node and the ensemble
     coord::Client client_{io_, client_options()};
     coord::EnsembleClock clock_{client_, "/roster/clock", wall_clock_ms, warn_of_clock};
-    catalog::Catalog catalog_{client_, {.guard = config_.guard, .follows_all = follows_all()}};
+    catalog::Catalog catalog_{
+        client_,
+        {.guard = config_.guard, .follows_all = follows_all(), .own_api = find_own_api(config_)}};
     std::unique_ptr<following::Following> following_ = make_following();  // null: follows all
     keys::KvStore kv_{client_};
     rights::AclStore acl_{client_, config_.datacenter};

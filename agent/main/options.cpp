@@ -1,6 +1,7 @@
 #include "agent/main/options.hpp"
 
 #include "agent/base/net/endpoint.hpp"
+#include "agent/base/net/interfaces.hpp"
 #include "agent/cli/version.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "coord/base/log.hpp"
@@ -26,19 +27,29 @@ std::optional<coord::PeerLinksOptions> peer_options(const config::CoordConfig& c
     return options;
 }
 
+// Returns the IP addresses of these listeners, those on loopback last.
+std::vector<std::string> list_addresses(const std::vector<std::string>& listeners) {
+    std::vector<std::string> found;
+    for (const auto& listen : listeners) {
+        const auto endpoint = net::parse_host_port(listen);
+        if (endpoint && net::is_ip_address(endpoint->host)) found.push_back(endpoint->host);
+    }
+    std::ranges::stable_sort(found, {}, net::is_loopback_host);
+    return found;
+}
+
+std::vector<std::string> list_api_addresses(const config::HttpConfig& http) {
+    const auto plain = list_addresses(http.listen);
+    return plain.empty() ? list_addresses(http.tls_listen) : plain;
+}
+
 // Returns the address of the API; empty if it listens on the host's own.
 std::string find_other_api_address(const config::Config& config) {
-    auto all = config.http.listen;
-    all.insert(all.end(), config.http.tls_listen.begin(), config.http.tls_listen.end());
-    std::string other;
-    for (const auto& listen : all) {
-        const auto endpoint = net::parse_host_port(listen);
-        if (!endpoint || !net::is_ip_address(endpoint->host)) continue;
-        const auto& host = endpoint->host;
-        if (host == config.address || host == "0.0.0.0" || host == "::") return {};
-        if (other.empty()) other = host;
-    }
-    return other;
+    const auto all = list_api_addresses(config.http);
+    const auto is_own = [&](const std::string& host) {
+        return host == config.address || host == "0.0.0.0" || host == "::";
+    };
+    return all.empty() || std::ranges::any_of(all, is_own) ? "" : all.front();
 }
 
 }  // namespace
@@ -77,6 +88,24 @@ NodeRecord node_record(const config::Config& config, const std::string& id) {
         node.tagged_addresses.emplace(catalog::api_address_tag, std::move(api));
     if (config.connections.is_virtual) node.virtual_range = net::format(config.connections.range);
     return node;
+}
+
+std::string find_own_api(const config::Config& config) {
+    if (!config.dns.transfers.empty()) return {};
+    auto listeners = config.dns.listen;
+    for (const auto* more : {&config.dns.one_listen, &config.dns.tls_listen})
+        listeners.insert(listeners.end(), more->begin(), more->end());
+    const auto of_dns = list_addresses(listeners);
+    for (auto api : list_api_addresses(config.http)) {
+        if (api == "0.0.0.0" || api == "::") api = api == "::" ? "::1" : "127.0.0.1";
+        const auto reaches_it = [&](const std::string& asked_at) {
+            return net::is_loopback_host(asked_at) || asked_at == api;
+        };
+        // At the host's address, other hosts ask too, and they may want the servers.
+        const bool is_for_all = api == config.address && !net::is_loopback_host(api);
+        if (!is_for_all && std::ranges::all_of(of_dns, reaches_it)) return api;
+    }
+    return {};
 }
 
 coord::ServerOptions core_options(const config::Config& config) {

@@ -31,6 +31,8 @@ void warn_of_clock(std::chrono::milliseconds ahead);
 
 authority::HostMembership::Options membership_options(bool is_lasting);
 NodeRecord node_record(const config::Config& config, const std::string& id);
+// Returns an address of this agent's API that all who get its DNS answers can reach; or nothing.
+std::string find_own_api(const config::Config& config);
 
 coord::ServerOptions core_options(const config::Config& config);
 // Returns nothing without [coord.backup].

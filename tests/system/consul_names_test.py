@@ -139,6 +139,41 @@ class NameOfTheApi(BareHosts):
         self.assertEqual(sorted(client.run(*DIG, "@127.0.0.1", "-p", "8600", "+short", "consul.service.roster.internal", "SRV").stdout.splitlines()),
                          [f"1 1 2888 {host.name}.node.dc1.roster.internal." for host in (closed, opened)])
 
+    def test_nobody_gets_an_address_that_is_out_of_reach(self):
+        host = self.hosts[0]
+        for command in "link add docker0 up type bridge", "addr add 172.17.0.1/16 dev docker0":
+            host.run("ip", *command.split(), check=True)
+        own, bridge, local = host.address, "172.17.0.1", "127.0.0.1"
+        for api, dns, more, answer in [
+                ([local], [local], "", local),
+                ([local], ["0.0.0.0"], "", own),
+                ([local], [local], f'one_listen = ["{own}:8601"]', own),
+                ([local], [local], '[[dns.transfer]]\nto = ["10.0.0.2/32"]', own),
+                ([local], [local, bridge], "", own),
+                ([local, bridge], [local, bridge], "", bridge),
+                ([local, bridge], ["0.0.0.0"], "", own)]:
+            with self.subTest(api=api, dns=dns, more=more):
+                host.configure(f'address = "{own}"\n[http]\nlisten = {[f"{one}:8500" for one in api]}\n'
+                               f'[dns]\nlisten = {[f"{one}:8600" for one in dns]}\n{more}\n')
+                host.stop()
+                host.start()
+
+                self.assertEqual(wait_until("it is answered", lambda: host.addresses("consul")), [answer])
+                if answer != own:
+                    self.assertEqual(self.fetch(host), {answer: "200"})
+
+    def test_a_saved_catalog_follows_new_settings(self):
+        server, client = (host.start() for host in self.hosts[:2])
+        client.roster("join", server.invite())
+        wait_until("it answers with loopback", lambda: client.members() == [server.name, client.name] and client.addresses("consul") == ["127.0.0.1"])
+        client.stop()
+        server.kill()
+
+        client.configure('[dns]\nlisten = ["0.0.0.0:8600"]\n')
+        client.launch()
+
+        wait_until("it answers with the server", lambda: client.addresses("consul") == [server.address])
+
 
 if __name__ == "__main__":
     machines.enter()

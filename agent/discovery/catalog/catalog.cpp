@@ -41,7 +41,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     using Clock = std::chrono::steady_clock;
     using Following = coord::Following;
 
-    State(coord::Client& of_agent, CatalogOptions options)
+    State(coord::Client& of_agent, const CatalogOptions& options)
         : client(of_agent),
           io(client.io()),
           tree(options),
@@ -220,7 +220,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     std::minstd_rand random{std::random_device{}()};
 };
 
-Catalog::Catalog(coord::Client& client, CatalogOptions options)
+Catalog::Catalog(coord::Client& client, const CatalogOptions& options)
     : state_(std::make_shared<State>(client, options)) {}
 
 Catalog::~Catalog() { stop(); }

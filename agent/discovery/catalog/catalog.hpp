@@ -31,7 +31,7 @@ class Catalog {
 public:
     static constexpr bool raises_faults = true;
 
-    explicit Catalog(coord::Client& client, CatalogOptions options = {});
+    explicit Catalog(coord::Client& client, const CatalogOptions& options = {});
     ~Catalog();
     Catalog(const Catalog&) = delete;
     Catalog& operator=(const Catalog&) = delete;

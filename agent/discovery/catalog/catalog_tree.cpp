@@ -21,21 +21,33 @@ bool is_server(const NodeView* node) {
 }
 
 // Returns the core's server on this node as an instance.
-PackedRecord server_record(const NodeRecord& node, std::string_view znode) {
+PackedRecord
+server_record(const NodeRecord& node, std::string_view znode, const std::string& own_api) {
     const auto address = net::parse_host_port(node.raft_address);
     InstanceRecord server;
     server.service.id = server.service.name = servers_service;
     server.service.port = address ? address->port : std::uint16_t{0};
-    // DNS then answers with this address. With loopback, that is the agent of whoever asks.
-    const auto api = node.tagged_addresses.find(std::string(api_address_tag));
-    if (api != node.tagged_addresses.end()) {
-        const bool is_v6 = api->second.find(':') != std::string::npos;
-        server.service.tagged_addresses[is_v6 ? "lan_ipv6" : "lan_ipv4"].address = api->second;
+    if (!own_api.empty() && node.tagged_addresses.contains(std::string(api_address_tag))) {
+        const bool is_v6 = own_api.find(':') != std::string::npos;
+        server.service.tagged_addresses[is_v6 ? "lan_ipv6" : "lan_ipv4"].address = own_api;
     }
     server.node = node.name;
     server.node_address = node.address;
     server.datacenter = node.datacenter;
     return {server, znode};
+}
+
+// The saved records of the servers may be from other settings.
+std::shared_ptr<const ServiceView> with_own_api(std::shared_ptr<const ServiceView> view,
+                                                const std::string& own_api) {
+    if (view->name != servers_service) return view;
+    auto instances = view->instances.to_vector();
+    for (auto& one : instances) {
+        if (is_server(one.node.get()) && one.record.znode().starts_with('@'))
+            one.record = server_record(one.node->record, one.record.znode(), own_api);
+    }
+    return std::make_shared<const ServiceView>(
+        ServiceView{view->name, view->index, std::move(instances)});
 }
 
 bool has_agent(const NodeView* node) { return node != nullptr && !node->record.external; }
@@ -87,11 +99,11 @@ Parsed<NodeView> read_node_view(const std::string& name, const coord::CachedZnod
 }  // namespace
 
 CatalogTree::CatalogTree(CatalogOptions options)
-    : options_(options),
-      guard_(options.guard),
+    : options_(std::move(options)),
+      guard_(options_.guard),
       nodes_({.read = read_node_view,
               .malformed = skipped_,
-              .entries_max = options.nodes_max,
+              .entries_max = options_.nodes_max,
               .over_limit = over_limit_}) {}
 
 // ---- watch events
@@ -248,7 +260,7 @@ void CatalogTree::list_server(const Change<NodeView>& node, CatalogIndex at) {
     const auto name = "@" + node.either().record.name;  // Names of znodes start with an id.
     auto& change = service.changes[name];
     if (!is_server(node.after.get())) return change.reset();
-    change = InstanceView{.record = server_record(node.after->record, name),
+    change = InstanceView{.record = server_record(node.after->record, name, options_.own_api),
                           .create_index = node.after->create_index,
                           .modify_index = node.after->modify_index,
                           .since_ms = node.after->modified_ms};
@@ -285,7 +297,8 @@ std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& save
         nodes_.restore(node->record.name, node);
         publication->nodes.push_back({nullptr, node});
     }
-    for (const auto& view : saved.services) {
+    for (const auto& as_saved : saved.services) {
+        const auto view = with_own_api(as_saved, options_.own_api);
         const auto service = services_.emplace_hint(services_.end(), view->name, Service{});
         service->second.view = view;
         service->second.is_registered = true;

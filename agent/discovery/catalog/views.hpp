@@ -72,7 +72,8 @@ struct CatalogOptions {
     std::size_t services_max = 200'000;
     std::size_t nodes_max = 100'000;
     config::GuardConfig guard = {};
-    bool follows_all = true;  // false: only the services and nodes that are chosen
+    bool follows_all = true;   // false: only the services and nodes that are chosen
+    std::string own_api = {};  // an IP address; it stands for servers that have api_address_tag
 };
 
 }  // namespace agent::catalog
