@@ -114,7 +114,8 @@ class Editing(unittest.TestCase):
         self.edit()
         browser.type("textarea", ", mine")
 
-        browser.press(ESCAPE)
+        for _ in range(3):
+            browser.press(ESCAPE)
         self.agent.kill()
         browser.click("dialog .primary")
 

@@ -27,6 +27,9 @@ export function ask(heading, submit, content) {
   return paint;
 }
 
+// A browser lets a page refuse only the first Escape in `oncancel`, so that is asked at the key already. The focus may be anywhere.
+document.addEventListener('keydown', event => event.key === 'Escape' && dialog.open && dialog.oncancel?.(event));
+
 // Also removes what was typed.
 dialog.onclose = () => dialog.open || show(dialog);
 
