@@ -11,10 +11,12 @@ import tempfile
 import unittest
 
 import cases
+import machines
+from bare_hosts import BareHosts
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl, make_digest_acl
-from roster import PATIENCE, ROOT, Agent, zookeeper
+from roster import PATIENCE, QUICK_JAVA, ROOT, Agent, wait_until, zookeeper
 
 PAGE = (ROOT / "docs/zookeeper.md").read_text()
 OWNER = "app:secret"
@@ -85,6 +87,12 @@ class Move(unittest.TestCase):
             self.assertEqual(tree(back), after)
             self.assertEqual(back.create("/app/queue/item-", sequence=True), "/app/queue/item-0000000151")
 
+    def test_a_child_goes_back_without_its_parent(self):
+        with connected(self.new) as new:
+            new.create("/services/pay", b"1", makepath=True)
+
+        self.assertEqual(copy(self.new, self.old, "/services/pay").stdout, "copied /services/pay\n")
+
     def test_it_stops_at_an_acl_that_it_cannot_copy(self):
         with connected(self.old) as old:
             old.create("/hidden", acl=[make_digest_acl(*OWNER.split(":"), all=True), make_acl("world", "anyone", read=True)])
@@ -95,5 +103,49 @@ class Move(unittest.TestCase):
         self.assertIn("needs ADMIN", done.stderr)
 
 
+class SharedHosts(BareHosts):
+    count = 2
+
+    def start_ensemble(self, port):
+        """Starts ZooKeeper on each host, without data, and with this quorum port."""
+        members = "".join(f"server.{number}={host.address}:{port}:3888\n" for number, host in enumerate(self.hosts, 1))
+        servers = []
+        for number, host in enumerate(self.hosts, 1):
+            folder = host.directory / str(port)
+            folder.mkdir()
+            (folder / "myid").write_text(str(number))
+            (folder / "zoo.cfg").write_text(f"dataDir={folder}\nclientPort=2181\ninitLimit=10\nsyncLimit=5\nadmin.enableServer=false\n{members}")
+            servers.append(subprocess.Popen([*host.inside, "java", "-Xmx256m", *QUICK_JAVA, "-cp", "/usr/share/java/*",
+                                             "org.apache.zookeeper.server.quorum.QuorumPeerMain", folder / "zoo.cfg"],
+                                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+            self.addCleanup(servers[-1].wait)
+            self.addCleanup(servers[-1].kill)
+        wait_until("ZooKeeper serves", lambda: all(self.kazoo(host, 2181, "exists('/')") for host in self.hosts), 40)
+        return servers
+
+    def kazoo(self, host, port, call):
+        return host.run(sys.executable, "-c", f"from kazoo.client import *; c = KazooClient('127.0.0.1:{port}'); c.start(); print(c.{call})").stdout
+
+    def test_the_servers_join_once_zookeeper_has_stopped(self):
+        first, second = self.hosts
+        ensemble = self.start_ensemble(2888)
+        self.kazoo(first, 2181, "create('/app', b'1')")
+        for host in self.hosts:
+            host.configure(block("toml"))
+            host.start()
+        first.run(sys.executable, "-c", block("python"), "127.0.0.1:2181", "127.0.0.1:2182", "/app", check=True)
+        for server in ensemble:
+            server.kill()
+            server.wait()
+
+        second.roster("join", first.invite("--server"))
+
+        wait_until("the second has the copy", lambda: self.kazoo(second, 2182, "get('/app')[0]") == "b'1'\n", 30)
+        self.start_ensemble(2889)
+        second.run(sys.executable, "-c", block("python"), "127.0.0.1:2182", "127.0.0.1:2181", "/app", check=True)
+        self.assertEqual(self.kazoo(second, 2181, "get('/app')[0]"), "b'1'\n")
+
+
 if __name__ == "__main__":
+    machines.enter("zookeeper")
     cases.main()
