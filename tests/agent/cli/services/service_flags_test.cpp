@@ -8,8 +8,8 @@ TEST(ServiceFlags, each_check_flag_adds_a_check) {
     agent::cli::ServiceFlags flags;
     flags.definition.name = "web";
     flags.meta = {"k=v=w"};
-    flags.check_http = "localhost/health";
-    flags.check_tcp = "localhost:80";
+    flags.targets.http = "localhost/health";
+    flags.targets.tcp = "localhost:80";
     flags.interval = "2s";
 
     const auto read = agent::cli::read_service(flags);
