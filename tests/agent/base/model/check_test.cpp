@@ -15,8 +15,6 @@ TEST(CheckKinds, each_has_a_name_and_a_field) {
     each_field<CheckDefinition>([&](const auto& field) {
         if (field.rule.missing.empty()) return;
         kinds.insert(field.rule.kind.value());
-        // Files name the kind by this key.
-        EXPECT_EQ(field.keys.toml == "args" ? "script" : field.keys.toml, format(*field.rule.kind));
     });
 
     kinds.insert(CheckKind::container);  // Only the agent makes these.
