@@ -13,6 +13,7 @@ import unittest
 
 import cases
 import consul_bridge
+import needs
 from consul_bridge import Relay, healthy
 from real_consul import Consul
 from roster import BINARY, PATIENCE, free_network, free_port, wait_until
@@ -76,19 +77,24 @@ class Case(unittest.TestCase):
         return subprocess.run([BINARY, *words, "--http-addr", f"127.0.0.1:{self.new.http_port}"], env=os.environ | env,
                               capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
 
+    def run_import(self, *words):
+        done = self.roster("import", "consul", self.consul.url, *words, CONSUL_HTTP_TOKEN=self.consul.token)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
     def status(self):
         status = json.loads(self.roster("status", "--json").stdout)
         return [line for line in status["Wrong"] + status["Soon"] + status["Notices"] if line["Problem"]]
 
-    def await_equal(self, read, expected):
+    def await_equal(self, read, expected, seconds=15):
         try:
-            wait_until(expected, lambda: read() == expected, every=0.05)
+            wait_until(expected, lambda: read() == expected, seconds, every=0.05)
         except AssertionError:
             print(*(f"--- log of {agent.node} ---\n{agent.log()}" for agent in self.agents), self.status(), sep="\n", file=sys.stderr)
             self.assertEqual(read(), expected)
 
-    def await_problem(self, name, words):
-        self.await_equal(lambda: [words in json.dumps(line) for line in self.status() if line["Problem"] == name][:1], [True])
+    def await_problem(self, name, words, seconds=15):
+        self.await_equal(lambda: any(words in json.dumps(line) for line in self.status() if line["Problem"] == name), True, seconds)
 
     def await_whole(self):
         self.await_equal(lambda: healthy(self.new), [("new", 8002), ("old-consul", 8001)])
@@ -186,9 +192,12 @@ class Copies(Case):
         host.put("/v1/agent/check/pass/service:web")
         await_nodes(["new"], ["new"])
         self.assertEqual([sorted(entries(side)) for side in (self.new, self.consul)], [["new", "old-consul"], ["new", "old"]])
-        host.put("/v1/agent/check/fail/service:web?note=refused")
-        await_nodes(["new"], [])
-        host.put("/v1/agent/check/pass/service:web")
+        for note in ("refused", ""):
+            host.put(f"/v1/agent/check/fail/service:web?note={note}")
+            self.await_equal(lambda: entries(self.consul)["new"]["Checks"][-1]["Status"], "critical")
+            await_nodes(["new"], [])
+            host.put("/v1/agent/check/pass/service:web")
+            await_nodes(["new"], ["new"])
 
         self.new.put("/v1/agent/service/deregister/web")
         await_nodes(["new-consul"], ["new"])
@@ -208,6 +217,39 @@ class Copies(Case):
         self.cross()
         self.assertEqual([sorted(entries(side)) for side in (self.new, self.consul)], [["new", "old"], ["new-roster", "old"]])
 
+    def test_a_node_that_the_import_copied_never_goes_back(self):
+        self.run_import("--only-nodes")
+        self.bridge()
+        self.cross()
+        self.assertEqual((sorted(entries(self.new)), self.status()), (["new", "old"], []))
+        for status in ("critical", "passing"):
+            self.consul.put("/v1/catalog/register", {"Node": "old", "Address": self.a, "Check": {"Name": "ping", "Status": status, "Output": "."}})
+            self.await_equal(lambda: ["web on old: the import" in json.dumps(line) for line in self.status()], [True] if status == "critical" else [])
+        self.consul.put("/v1/catalog/deregister", {"Node": "old"})
+        self.await_problem("consul_left_out", "web on old: the import")
+        self.cross()
+        self.assertEqual(healthy(self.consul), [("new-roster", 8002)])
+        self.new.put("/v1/catalog/deregister", {"Node": "old"})
+        self.await_equal(self.status, [])
+
+    def test_of_several_ports_the_default_one_is_copied(self):
+        relay = self.enterContext(Relay(self.consul))
+        listed = self.consul.get("/v1/internal/ui/nodes").json()
+        (old,) = (node for node in listed if node["Node"] == "old")
+        old["Services"][0] |= {"Port": 0, "Ports": [{"Name": "admin", "Port": 1, "Default": False}, {"Name": "http", "Port": 8001, "Default": True}]}
+        relay.garbage = json.dumps(listed).encode()
+        self.bridge(url=relay.url)
+        self.await_whole()
+
+    def test_nodes_whose_names_differ_only_in_case_clash(self):
+        relay = self.enterContext(Relay(self.consul))
+        self.external("Office", 9000, self.new, name="print")
+        self.external("office", 9001, self.new, name="scan")
+        self.bridge(url=relay.url)
+        self.await_problem("consul_left_out", "ignores case")
+        self.cross()
+        self.assertEqual(len({write["Node"] for write in relay.writes} & {"Office-roster", "office-roster"}), 1)
+
     def test_nodes_of_others_are_not_written(self):
         relay = self.enterContext(Relay(self.consul))
         self.external("new-roster", 9000, name="print")
@@ -223,10 +265,12 @@ class Copies(Case):
         self.assertEqual(sorted(entries(self.new)), ["new"])
 
     def test_an_instance_that_cannot_be_copied_is_named(self):
-        self.external("old", 70000, name="odd")
+        for number in range(12):
+            self.external("old", 70000, name=f"odd{number:02}")
         self.bridge()
         self.await_whole()
-        self.await_problem("consul_left_out", "odd on old")
+        for words in ("odd00 on old", "odd07 on old", "4 more instances"):
+            self.await_problem("consul_left_out", words)
 
     def test_copies_that_somebody_changes_are_restored(self):
         self.bridge()
@@ -276,7 +320,7 @@ class Failures(Case):
             self.external("old", port, name="other")
             self.await_problem("consul_away", words)
         relay.answers.clear()
-        self.await_problem("consul_away", "silent for")
+        self.await_problem("consul_away", "silent for 14s, or has no leader", 20)
         self.await_whole()
         relay.garbage = None
         relay.answers.set()
@@ -303,7 +347,7 @@ class Failures(Case):
         self.await_whole()
         first.terminate()
         reads_nodes = 'node_prefix "" { policy = "read" }\n'
-        tokens = {"5b1c7d3e-0000-4000-8000-000000000001": "ACL not found", "": "may not read", token_with(self.consul, reads_nodes): "may not read"}
+        tokens = {"5b1c7d3e-0000-4000-8000-000000000001": "ACL not found", "": "is empty", token_with(self.consul, reads_nodes): "may not read"}
         file = self.folder / "token"
         bridge = self.bridge(token_file=file)
         self.await_problem("consul_away", str(file))
@@ -322,6 +366,37 @@ class Failures(Case):
         shown += first.log() + bridge.log() + self.bridge("third").get("/v1/agent/self").body.decode()
         self.assertEqual([token for token in (*tokens, self.token) if token and token in shown], [])
 
+    def test_a_writer_that_may_only_read_says_so_soon_and_makes_way(self):
+        for number in range(500):
+            self.external("other", 1000 + number, self.new, name=f"new-{number}")
+        self.bridge("reader", token=token_with(self.consul, consul_bridge.manual_rules().replace("write", "read")))
+        self.await_problem("consul_refused", "Permission denied")
+        self.external("old", 9000, name="print")
+        self.await_equal(lambda: self.new.healthy_ports("print"), [9000])
+        self.bridge("writer")
+        self.await_equal(lambda: healthy(self.consul), [("new-roster", 8002), ("old", 8001)], 60)
+        self.await_equal(self.status, [])
+
+    def test_a_writer_whose_disk_stalls_says_so_and_makes_way(self):
+        file = self.folder / "token"
+        file.write_text(self.token)
+        self.addCleanup(self.bridge("first", token_file=file).kill)
+        self.await_whole()
+        self.bridge("second")
+        os.mkfifo(self.folder / "pipe")
+        (self.folder / "pipe").replace(file)
+        self.await_problem("consul_away", "no read has finished", 60)
+        self.cross()
+
+    def test_wrong_settings_are_named(self):
+        file = self.folder / "token"
+        file.write_text("\n")
+        self.bridge(url=f"http://127.0.0.1:{self.new.http_port}", token="")
+        self.await_problem("consul_away", "it is a Roster agent")
+        consul_bridge.agent(self.folder, "empty", consul={"url": self.consul.url, "token_file": file}).stop()
+        done = subprocess.run([BINARY, "validate", self.folder / "empty/roster.toml"], capture_output=True, text=True, check=False)
+        self.assertIn(f"{file} is empty", done.stderr)
+
     def test_tls_with_a_client_certificate(self):
         authority, port = Authority(self.folder), free_port()
         (certificate, key), client = authority.issue("server"), authority.issue("client")
@@ -337,7 +412,7 @@ class Failures(Case):
 
 class Removal(Case):
     def remove(self, *words, token=None):
-        return self.roster("bridge", "remove", *words, CONSUL_HTTP_TOKEN=self.token if token is None else token)
+        return self.roster("bridge", "remove", *words, CONSUL_HTTP_TOKEN=self.consul.token if token is None else token)
 
     def test_it_removes_all_copies_once_no_agent_bridges(self):
         bridge = self.bridge()
@@ -349,7 +424,9 @@ class Removal(Case):
         bridge.start()
         self.await_problem("consul_abandoned", "Consul keeps our instances as they were")
         self.assertEqual(self.remove().returncode, 2)
-        self.assertIn("may not read", self.remove(self.consul.url, token="").stderr)
+        for token in ("", token_with(self.consul, consul_bridge.manual_rules() + 'node "new-roster" { policy = "deny" }')):
+            refused = self.remove(self.consul.url, token=token)
+            self.assertEqual((refused.returncode, "may have hidden" in refused.stderr), (1, True), refused.stderr)
         self.await_whole()
         for count in (1, 0):
             done = self.remove(self.consul.url)
@@ -357,6 +434,43 @@ class Removal(Case):
         self.assertEqual([nodes(self.new), nodes(self.consul)], [["bridge", "new"], ["consul-server", "old"]])
         self.assertEqual([healthy(self.new), healthy(self.consul)], [[("new", 8002)], [("old", 8001)]])
         self.await_equal(self.status, [])
+
+    def test_external_nodes_are_imported_last(self):
+        self.consul = self.enterContext(Consul())
+        self.external("old", 8001)
+        bridge = self.bridge()
+        self.await_whole()
+        self.assertIn("left to the bridge", self.run_import())
+        self.assertNotIn("old", nodes(self.new))
+        bridge.terminate()
+        self.consul.put("/v1/kv/late", "1")
+        self.run_import("--only-nodes")
+        self.assertEqual(self.remove(self.consul.url).returncode, 0)
+        self.assertEqual((healthy(self.new), self.new.get("/v1/kv/late").status), ([("new", 8002), ("old", 8001)], 404))
+
+    def test_it_removes_instances_that_have_lost_their_node(self):
+        needs.packages("python3-kazoo")
+        from kazoo.client import KazooClient
+        bridge = self.bridge()
+        self.await_whole()
+        bridge.terminate()
+        client = KazooClient(self.new.coord)
+        client.start()
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        client.delete("/roster/nodes/old-consul")
+        self.assertEqual(self.remove(self.consul.url).returncode, 0)
+        self.assertEqual(list(entries(self.new)), ["new"])
+
+    def test_it_fails_if_roster_hides_a_copy(self):
+        bridge = self.bridge()
+        self.await_whole()
+        bridge.terminate()
+        rules = 'operator = "write"\nagent_prefix "" { policy = "read" }\nnode "old-consul" { policy = "deny" }'
+        token = token_with(self.new, consul_bridge.manual_rules() + rules)
+        refused = self.roster("bridge", "remove", "--consul-is-gone", ROSTER_HTTP_TOKEN=token)
+        self.assertEqual((refused.returncode, "lack the right to read all" in refused.stderr), (1, True), refused.stderr)
+        self.assertIn("consul-bridge", nodes(self.new))
 
     def test_it_cleans_up_here_if_consul_is_gone(self):
         bridge = self.bridge()

@@ -140,7 +140,7 @@ class WithAcls(Case):
         self.assertEqual([(check["CheckID"], check["Status"], check["Output"]) for check in found["Checks"]],
                          [("ping", "passing", ""), ("db", "warning", "slow")])
         self.assertEqual(found["Checks"][1]["Definition"]["Header"], {"A": ["b"]})
-        self.assertEqual((found["Node"]["Meta"], found["Node"]["TaggedAddresses"]["wan"]), (DB["NodeMeta"], "203.0.113.7"))
+        self.assertEqual((found["Node"]["Meta"], found["Node"]["TaggedAddresses"]["wan"]), (DB["NodeMeta"] | {"roster-copied-from": "consul"}, "203.0.113.7"))
         copied = self.state()
         self.assertNotRegex(self.run_import(self.consul, "--overwrite"), "copied|overwritten")
         self.assertEqual(self.state(), copied)
@@ -428,6 +428,15 @@ class WithoutConsul(Case):
             with mock(replies, header) as (url, _):
                 self.assertIn(said, self.run_import(url, code=1))
         self.assertEqual(self.agent.get("/v1/kv/a").status, 404)
+
+    def test_of_several_ports_the_default_one_is_copied(self) -> None:
+        node = {"Node": "db1", "Address": "10.0.0.7"}
+        service = {"ID": "db", "Service": "db", "Port": 0, "Weights": {"Passing": 1, "Warning": 1},
+                   "Ports": [{"Name": "admin", "Port": 1}, {"Name": "sql", "Port": 5432, "Default": True}]}
+        with mock({"/v1/catalog/nodes": [node], "/v1/catalog/node/db1": {"Node": node, "Services": {"db": service}}}) as (url, _):
+            self.run_import(url, "--only-nodes")
+            self.assertIn("their services: 1 the same", self.run_import(url, "--only-nodes"))
+        self.assertEqual(self.agent.healthy_ports("db"), [5432])
 
     def test_the_acls_of_later_releases(self) -> None:
         reader = {"ID": ANONYMOUS, "Name": "builtin/global-read-only", "Rules": 'key_prefix "" { policy = "read" }\nmesh = "read"\npeering = "read"'}

@@ -4,12 +4,14 @@
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/console.hpp"
+#include "agent/cli/import/cluster_import.hpp"
 #include "agent/cli/import/consul_client.hpp"
 #include "agent/cli/programs/core_session.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/discovery/bridge/entries.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/client/client.hpp"
 #include "coord/proto/error.hpp"
 
@@ -18,7 +20,9 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -55,6 +59,8 @@ int remove_from_consul(const Console& console, const ApiClient& api, ConsulClien
         return complain(console, bridge_remove, *failure);
     const auto& own = std::get<std::vector<std::string>>(datacenters);
     if (own.empty()) return complain(console, bridge_remove, unexpected_reply("no datacenter"));
+    if (const auto failure = check_token_sees_all(consul))
+        return complain(console, bridge_remove, *failure);
     const auto nodes = consul.get(bridge::consul_nodes_path);
     if (const auto* failure = std::get_if<ApiFailure>(&nodes))
         return complain(console, bridge_remove, *failure);
@@ -71,26 +77,52 @@ int remove_from_consul(const Console& console, const ApiClient& api, ConsulClien
     return exit_ok;
 }
 
+// Fails if the list may lack something.
+ApiResult get_whole(const ApiClient& api, const std::string& path) {
+    auto listed = api.get(path);
+    const auto* reply = std::get_if<net::HttpReply>(&listed);
+    const std::string hidden(reply == nullptr ? "" : reply->find("X-Roster-Hidden"));
+    if (hidden.empty()) return listed;
+    return ApiFailure{exit_failed, "in Roster, you lack the right to read all of: " + hidden};
+}
+
+// Returns their names. A run that was interrupted may have left instances without their node.
+std::variant<std::set<std::string>, ApiFailure> list_copied_nodes(const ApiClient& api) {
+    const auto filter = coord::percent_encode("Name == \"Health in Consul\"");
+    const auto of_checks =
+        read_objects(get_whole(api, "/v1/health/state/any?consistent&filter=" + filter),
+                     [](const JsonReader& check) { return check.text("Node"); });
+    if (const auto* failure = std::get_if<ApiFailure>(&of_checks)) return *failure;
+    std::set<std::string> names;
+    for (const auto& name : std::get<0>(of_checks))
+        if (name.ends_with("-consul")) names.insert(name);
+    const auto nodes =
+        read_objects(get_whole(api, "/v1/catalog/nodes?consistent"), [](const JsonReader& node) {
+            return std::pair(node.text("Node"), node.inner("Meta").text(sources::imported_by_key));
+        });
+    if (const auto* failure = std::get_if<ApiFailure>(&nodes)) return *failure;
+    for (const auto& [name, imported_by] : std::get<0>(nodes)) {
+        if (imported_by == sources::bridge_node)
+            names.insert(name);
+        else
+            names.erase(name);
+    }
+    return names;
+}
+
 int remove_from_roster(const Console& console, const ApiClient& api) {
-    const auto listed = api.get("/v1/catalog/nodes?consistent");
-    auto read = read_objects(listed, [](const JsonReader& node) {
-        const bool is_copy =
-            node.inner("Meta").text(sources::imported_by_key) == sources::bridge_node;
-        return is_copy ? node.text("Node") : std::string();
-    });
+    const auto read = list_copied_nodes(api);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, bridge_remove, *failure);
-    warn_if_partial(console, bridge_remove, listed);
-    auto& names = std::get<std::vector<std::string>>(read);
-    std::erase(names, "");
-    const auto copies = names.size();
+    const auto& copies = std::get<std::set<std::string>>(read);
+    std::vector<std::string> names(copies.begin(), copies.end());
     names.emplace_back(sources::bridge_node);  // It comes last: while it exists, `status` warns.
     for (const auto& name : names) {
         const auto done = api.put("/v1/catalog/deregister", bridge::deregistration_json(name, ""));
         if (const auto* failure = std::get_if<ApiFailure>(&done))
             return complain(console, bridge_remove, *failure);
     }
-    console.out << "nodes removed from Roster: " << copies << "\n";
+    console.out << "nodes removed from Roster: " << copies.size() << "\n";
     return exit_ok;
 }
 

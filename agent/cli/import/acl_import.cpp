@@ -11,7 +11,6 @@
 #include <cstddef>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -50,7 +49,6 @@ public:
     void copy_policies();
     void copy_roles();
     void copy_tokens();
-    [[nodiscard]] bool sees_all(const json::value& token) const;
 
 private:
     bool copy_named(NamedItems& items, const Counterparts& pair, const json::object& form);
@@ -67,9 +65,6 @@ private:
     NamedItems policies_{"policy"};
     NamedItems roles_{"role"};
     std::map<std::string, json::value> legacy_policies_;  // of Roster, by id
-    // Of Consul, by id.
-    std::set<std::string> never_denying_{std::string(management_policy_id)};
-    std::map<std::string, json::array> policies_of_roles_;
 };
 
 void AclImport::read_settings() {
@@ -141,7 +136,6 @@ void AclImport::copy_policies() {
         const auto policy = run_.read(Side::consul, policies_.path(id));
         if (run_.has_failed()) return;
         const auto rules = text_at(policy, "Rules");
-        if (fold_case(rules).find("deny") == std::string::npos) never_denying_.insert(id);
         const auto form = policy_form(policy, swap_);
         if (!copy_named(policies_, pair, form)) continue;
         if (const auto mesh = name_mesh_rules(rules); !mesh.empty())
@@ -162,7 +156,6 @@ void AclImport::copy_roles() {
     run_.report.begin("role", "roles", listed.size(), pairing.only_in_roster);
     for (const auto& pair : pairing.pairs) {
         const auto& role = *pair.consul;
-        policies_of_roles_[text_at(role, "ID")] = list_at(role, "Policies");
         if (copy_named(roles_, pair, holder_form(role, swap_)))
             tell_of_templates("role " + text_at(role, "Name"), role);
     }
@@ -301,26 +294,9 @@ void AclImport::tell_of_templates(const std::string& name, const json::value& ho
             {exit_failed, printable(name + " lacks its templated policies: " + foreign)});
 }
 
-// Even beside global-management, a policy can deny.
-bool AclImport::sees_all(const json::value& token) const {
-    auto links = list_at(token, "Policies");
-    for (const auto& link : list_at(token, "Roles")) {
-        const auto role = policies_of_roles_.find(text_at(link, "ID"));
-        if (role == policies_of_roles_.end()) return false;
-        links.insert(links.end(), role->second.begin(), role->second.end());
-    }
-    const auto is_management = [](const auto& link) {
-        return text_at(link, "ID") == management_policy_id;
-    };
-    const auto never_denies = [&](const auto& link) {
-        return never_denying_.contains(text_at(link, "ID"));
-    };
-    return std::ranges::any_of(links, is_management) && std::ranges::all_of(links, never_denies);
-}
-
 }  // namespace
 
-bool import_acls(ImportRun& run, const json::value& self, std::int64_t now_ms) {
+void import_acls(ImportRun& run, std::int64_t now_ms) {
     AclImport acls(run, now_ms);
     const auto ours = run.roster.get("/v1/acl/policies");
     if (const auto* failure = std::get_if<ApiFailure>(&ours);
@@ -334,7 +310,6 @@ bool import_acls(ImportRun& run, const json::value& self, std::int64_t now_ms) {
         (acls.*step)();
     }
     run.end_step();
-    return acls.sees_all(self);
 }
 
 }  // namespace agent::cli

@@ -8,13 +8,10 @@
 
 #include "agent/cli/import/import_run.hpp"
 
-#include <boost/json.hpp>
-
 #include <cstdint>
 
 namespace agent::cli {
 
-// `self` is the token that reads from Consul. Returns whether it is known to see everything there.
-bool import_acls(ImportRun& run, const boost::json::value& self, std::int64_t now_ms);
+void import_acls(ImportRun& run, std::int64_t now_ms);
 
 }  // namespace agent::cli

@@ -2,7 +2,10 @@
 #include "agent/cli/import/catalog_import.hpp"
 
 #include "agent/base/model/check.hpp"
+#include "agent/base/model/field_reader.hpp"
 #include "agent/cli/import/consul_items.hpp"
+#include "agent/discovery/bridge/entries.hpp"
+#include "agent/discovery/sources/imported_node.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/json.hpp>
@@ -52,7 +55,14 @@ CatalogNode read_catalog_node(ImportRun& run, Side side, const std::string& name
     const auto found = run.read(side, "/v1/catalog/node/" + coord::percent_encode(name));
     CatalogNode out{member_at(found, "Node"), {}, {}};
     if (const auto* services = member_at(found, "Services").if_object()) out.services = *services;
-    if (out.node.is_null()) return out;
+    if (!out.node.is_object()) return {};
+    if (auto* meta = out.node.get_object()["Meta"].if_object())
+        meta->erase(bridge::copied_from_key);
+    for (auto& service : out.services) {
+        std::string invalid;  // Roster will refuse it.
+        const auto port = bridge::read_default_port(JsonReader(service.value(), invalid));
+        if (port != 0 && invalid.empty()) service.value().get_object()["Port"] = port;
+    }
     for (auto& check : run.list(side, "/v1/health/node/" + coord::percent_encode(name))) {
         const auto id = text_at(check, "CheckID");
         if (const auto status = text_at(check, "Status"); !parse_health(status)) {
@@ -68,7 +78,7 @@ CatalogNode read_catalog_node(ImportRun& run, Side side, const std::string& name
 bool is_of_bridge(const json::value& node) {
     const auto* meta = member_at(node, "Meta").if_object();
     return meta != nullptr && std::ranges::any_of(*meta, [](const auto& pair) {
-               return pair.key().starts_with("roster-");
+               return pair.key().starts_with("roster-") && pair.key() != bridge::copied_from_key;
            });
 }
 
@@ -130,7 +140,10 @@ bool copy_external_node(ImportRun& run, const NodePair& pair) {
     ImportItem item{name, node_form(consul.node, consul.checks_of("")), std::nullopt};
     if (!roster.node.is_null()) item.present = node_form(roster.node, roster.checks_of(""));
     auto body = pick_members(consul.node, {"ID", "Node", "Address", "TaggedAddresses"});
-    body["NodeMeta"] = member_at(consul.node, "Meta");
+    const auto* meta = member_at(consul.node, "Meta").if_object();
+    auto marked = meta == nullptr ? json::object() : *meta;
+    marked[bridge::copied_from_key] = bridge::consul_source;
+    body["NodeMeta"] = std::move(marked);
     return run.settle(item, [&] { return register_entry(run, pair, "", body); });
 }
 
@@ -160,6 +173,11 @@ void copy_external_service(ImportRun& run, const NodePair& pair, const std::stri
 }  // namespace
 
 void import_external_nodes(ImportRun& run) {
+    const auto reminder = std::string("/v1/catalog/node/") + sources::bridge_node;
+    if (!run.report.mode().only_nodes &&
+        member_at(run.read(Side::roster, reminder), "Node").is_object())
+        return run.report.note("External nodes are left to the bridge, which keeps them current. "
+                               "After it has stopped, copy them with --only-nodes.");
     const auto names = list_external_nodes(run, Side::consul);
     auto only_ours = list_external_nodes(run, Side::roster);
     for (const auto& name : names) only_ours.erase(name);

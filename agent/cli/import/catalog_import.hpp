@@ -5,6 +5,8 @@
 // Thread:  main's.
 // Holds:   a node or service is written together with its checks, so it is never healthy by mistake.
 //          Nodes of Consul's agents, and those that Roster's bridge wrote, are not external.
+//          Copies are marked, so that the bridge does not take them for ours. Nothing updates them, so
+//          while there is a bridge, they are made only on request.
 
 #include "agent/cli/import/import_run.hpp"
 

@@ -14,6 +14,8 @@
 
 #include <boost/json.hpp>
 
+#include <algorithm>
+#include <cstddef>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -43,6 +45,42 @@ std::variant<json::value, ApiFailure> read_own_token(ConsulClient& consul) {
         failure.message += "\nIt refuses the token of CONSUL_HTTP_TOKEN or --token-file.";
     if (failure.status == 404) failure.message += "\nThis is not Consul, or one before 1.5.";
     return failure;
+}
+
+// Returns null if it cannot be read.
+json::value read_linked(ConsulClient& consul, const std::string& kind, const json::value& link) {
+    const auto result =
+        consul.get("/v1/acl/" + kind + "/" + coord::percent_encode(text_at(link, "ID")));
+    const auto* reply = std::get_if<net::HttpReply>(&result);
+    boost::system::error_code malformed;
+    return reply == nullptr ? json::value() : json::parse(reply->body, malformed);
+}
+
+// Even beside global-management, a policy can deny.
+bool sees_all(ConsulClient& consul, const json::value& token) {
+    if (token.is_null()) return true;
+    auto links = list_at(token, "Policies");
+    for (const auto& link : list_at(token, "Roles")) {
+        const auto role = read_linked(consul, "role", link);
+        if (!role.is_object()) return false;
+        for (const auto& policy : list_at(role, "Policies")) links.push_back(policy);
+    }
+    const auto is_management = [](const auto& link) {
+        return text_at(link, "ID") == management_policy_id;
+    };
+    const auto never_denies = [&](const auto& link) {
+        if (is_management(link)) return true;
+        const auto policy = read_linked(consul, "policy", link);
+        return policy.is_object() &&
+               fold_case(text_at(policy, "Rules")).find("deny") == std::string::npos;
+    };
+    return std::ranges::any_of(links, is_management) && std::ranges::all_of(links, never_denies);
+}
+
+ApiFailure may_have_hidden() {
+    return {exit_failed,
+            "Consul may have hidden items: give a token with the policy global-management alone, "
+            "in CONSUL_HTTP_TOKEN or by --token-file"};
 }
 
 // Names the lock. Returns whether the key would end with its session.
@@ -150,6 +188,13 @@ void import_queries(ImportRun& run) {
 
 }  // namespace
 
+std::optional<ApiFailure> check_token_sees_all(ConsulClient& consul) {
+    const auto own = read_own_token(consul);
+    if (const auto* failure = std::get_if<ApiFailure>(&own)) return *failure;
+    if (sees_all(consul, std::get<json::value>(own))) return std::nullopt;
+    return may_have_hidden();
+}
+
 int import_cluster(const Console& console,
                    const ConsulOptions& from,
                    const std::string& http_addr,
@@ -166,22 +211,25 @@ int import_cluster(const Console& console,
     const InterruptNotice notice(import_words, "you can run it again: it skips what is copied");
     ImportReport report(console, std::string(import_words), mode);
     ImportRun run(consul, roster, report);
-    if (token.is_null()) report.note("Consul has no ACLs, so no policies, roles or tokens.");
-    const bool sees_all = token.is_null() || import_acls(run, token, console.clock_ms());
-    const auto locks = import_keys(run);
-    run.end_step();
-    import_queries(run);
-    run.end_step();
+    const bool hides = !sees_all(consul, token);
+    std::size_t locks = 0;
+    if (!mode.only_nodes) {
+        if (token.is_null())
+            report.note("Consul has no ACLs, so no policies, roles or tokens.");
+        else
+            import_acls(run, console.clock_ms());
+        locks = import_keys(run);
+        run.end_step();
+        import_queries(run);
+        run.end_step();
+    }
     import_external_nodes(run);
     run.end_step();
     if (locks > 0)
         report.note("Locks held in Consul: " + std::to_string(locks) +
                     ". Keys and locks are not bridged, so programs that share one must move "
                     "together.");
-    if (!sees_all || consul.has_filtered())
-        report.fail({exit_failed,
-                     "Consul may have hidden items: give a token with the policy global-management "
-                     "alone, in CONSUL_HTTP_TOKEN or by --token-file"});
+    if (hides || consul.has_filtered()) report.fail(may_have_hidden());
     return report.finish();
 }
 

@@ -67,6 +67,9 @@ void add_import_command(CLI::App& app, Choice& choice) {
     command->add_flag("--dry-run", options->mode.is_dry, "Only say what would be copied");
     command->add_flag(
         "--overwrite", options->mode.overwrites, "Replace what is different in Roster");
+    command->add_flag("--only-nodes",
+                      options->mode.only_nodes,
+                      "Copy only external nodes: after the bridge has stopped");
     command->add_option("--into", options->into, "With a PATH: write the files there")
         ->type_name("DIR");
     add_consul_access(*command, options->consul);
@@ -78,6 +81,7 @@ void add_import_command(CLI::App& app, Choice& choice) {
         const bool is_url = is_meant_as_url(options->consul.url);
         if (is_url && !options->into.empty()) throw CLI::ExcludesError("A URL", "--into");
         if (!is_url && options->mode.overwrites) throw CLI::ExcludesError("A PATH", "--overwrite");
+        if (!is_url && options->mode.only_nodes) throw CLI::ExcludesError("A PATH", "--only-nodes");
         choice.command = [options, &choice] { return import_consul(choice, *options); };
     });
 }

@@ -20,6 +20,7 @@ namespace agent::cli {
 struct ImportMode {
     bool is_dry = false;      // nothing is written
     bool overwrites = false;  // what differs in Roster
+    bool only_nodes = false;  // Consul's external ones, even if there is a bridge
 };
 
 enum class Imported {

@@ -13,6 +13,7 @@
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/api_calls.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/labels.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/client/client.hpp"
@@ -34,10 +35,25 @@ namespace {
 // A short query is how a Consul that has gone silent is noticed.
 constexpr std::chrono::seconds query_lasts{10};
 constexpr std::chrono::seconds query_patience{14};
+constexpr std::chrono::seconds read_patience{30};
 constexpr std::chrono::seconds access_lasts{5};
 constexpr std::chrono::seconds write_again_after{1};
+// A removal fails if it is repeated before Consul has reported the first.
+constexpr std::chrono::seconds refusal_counts_after{3};
+// ImportedNode resigns after it has been outdated for two seconds.
+constexpr std::chrono::milliseconds making_way_lasts{2500};
+constexpr std::chrono::seconds make_way_again_after{30};
 constexpr std::size_t consul_writers_max = 8;
 constexpr std::size_t refused_writes_max = 16;  // Then the others wait, too.
+
+std::string explain_read(const sources::ApiReply& reply) {
+    if (reply.http.status == 501 && reply.http.body.starts_with("Not implemented: this agent"))
+        return "it is a Roster agent, and consul.url must be one of Consul";
+    // Without a leader, Consul holds a query back.
+    const bool is_silent =
+        reply.http.status == 0 && reply.fault.find("silent for") != std::string::npos;
+    return is_silent ? reply.fault + ", or has no leader" : reply.fault;
+}
 
 }  // namespace
 
@@ -53,6 +69,7 @@ Bridge::Bridge(coord::Client& client,
       datacenter_(registrar.node().datacenter),
       plan_(datacenter_),
       node_(client, registrar, catalog, {sources::bridge_node, consul_source, "all services"}),
+      read_overdue_(io_),
       next_pass_(io_) {}
 
 void Bridge::start() {
@@ -66,6 +83,7 @@ void Bridge::start() {
 void Bridge::stop() {
     is_stopped_ = true;
     node_.stop();
+    read_overdue_.cancel();
     next_pass_.cancel();
     read_again();
 }
@@ -78,14 +96,29 @@ void Bridge::read_again() {
     if (cancel_read_) cancel_read_();
 }
 
+// No timeout ends the wait for the disk's thread.
+void Bridge::expect_read() {
+    read_overdue_.expires_after(read_patience);
+    read_overdue_.async_wait([this](const auto& cancelled) {
+        if (cancelled) return;
+        fault_ = "no read has finished for 30s, so Consul or this host's disk is too slow";
+        index_ = 0;
+        node_.set_outdated(true);
+    });
+}
+
 coord::Task<void> Bridge::follow() {
     coord::Backoff backoff(std::chrono::milliseconds(100), std::chrono::seconds(2));
     bool has_failed = false;
     while (!is_stopped_) {
         const auto began = Clock::now();
         const auto reads = reads_;
+        expect_read();
         auto fault = co_await read();
-        if (reads != reads_) continue;
+        if (reads != reads_) {
+            index_ = 0;  // What it has read is not passed on, so the next read must not block.
+            continue;
+        }
         if (fault.empty()) {
             backoff.reset();
             has_failed = false;
@@ -119,7 +152,7 @@ coord::Task<std::string> Bridge::read() {
     request.silence_max = query_patience;
     request.take_cancel = [this](auto cancel) { cancel_read_ = std::move(cancel); };
     auto reply = co_await sources::call_api(io_, std::move(request));
-    if (!reply.fault.empty()) co_return reply.fault;
+    if (!reply.fault.empty()) co_return explain_read(reply);
     co_return co_await take(std::move(reply.http));
 }
 
@@ -162,6 +195,7 @@ void Bridge::pass_on() {
     for (const auto& name : std::exchange(changed_, {}))
         plan_.take_roster(name, list_entries(catalog_.find_service(name).get()));
     if (is_stopped_ || !knows_roster_ || index_ == 0) return;
+    if (Clock::now() < made_way_ + making_way_lasts) return pass_on_after(write_again_after);
     const auto imports = plan_.take_imports();
     node_.take_nodes(imports.nodes);
     node_.take(imports.instances);
@@ -187,6 +221,13 @@ void Bridge::begin_writes() {
     for (auto left = writers_; left > 0; --left) coord::spawn(io_, "bridge", write_waiting());
 }
 
+// Another agent may have a better token. If there is none, this one is elected again.
+void Bridge::make_way() {
+    if (!node_.may_write() || Clock::now() < made_way_ + make_way_again_after) return;
+    made_way_ = Clock::now();
+    node_.set_outdated(true);
+}
+
 coord::Task<void> Bridge::write_waiting() {
     while (!waiting_.empty() && node_.may_write() && refused_ < refused_writes_max) {
         const auto write = std::move(waiting_.front());
@@ -204,6 +245,7 @@ coord::Task<void> Bridge::write_waiting() {
         const auto now = Clock::now();
         auto& refusal = refusals_.try_emplace(write.about, Refusal{now}).first->second;
         refusal = {refusal.first, now, reply.fault};
+        if (reply.http.status == 403) make_way();
     }
     if (--writers_ > 0) co_return;
     waiting_.clear();
@@ -225,10 +267,10 @@ Problems Bridge::problems() const {
                                            fault_),
                        .next_here = "runuser -u roster -- roster validate"});
     }
-    if (!node_.may_write()) return all;
-    // A removal fails if it is repeated before Consul has reported the first.
-    const auto lasting = std::ranges::find_if(refusals_, [](const auto& one) {
-        return one.second.last - one.second.first >= write_again_after;
+    const bool makes_way = Clock::now() < made_way_ + making_way_lasts + 2 * write_again_after;
+    if (!node_.may_write() && !makes_way) return all;
+    const auto lasting = std::ranges::find_if(refusals_, [now = Clock::now()](const auto& one) {
+        return now - one.second.first >= refusal_counts_after;
     });
     if (lasting != refusals_.end())
         all.push_back({.name = "consul_refused",
@@ -236,14 +278,12 @@ Problems Bridge::problems() const {
                                            "does not take {}: {}",
                                            lasting->first,
                                            lasting->second.text)});
-    if (const auto faults = plan_.list_faults(); !faults.empty()) {
-        const auto& [instance, why] = *faults.begin();
-        const auto others =
-            faults.size() > 1 ? fmt::format(", nor {} more", faults.size() - 1) : "";
-        all.push_back(
-            {.name = "consul_left_out",
-             .text = fmt::format("the bridge does not copy {}{}: {}", instance, others, why)});
-    }
+    Problems left_out;
+    for (const auto& [instance, why] : plan_.list_faults())
+        left_out.push_back({.name = "consul_left_out",
+                            .text = fmt::format("the bridge does not copy {}: {}", instance, why),
+                            .about = instance});
+    sources::add_first_problems(all, std::move(left_out), "instances");
     return all;
 }
 

@@ -6,7 +6,8 @@
 // Thread:  agent. Files and Consul's replies are read on the disk's thread.
 // Holds:   all decisions are made in BridgePlan. Every agent with [consul] reads, so each can take
 //          over at once. The one that ImportedNode elects writes to both sides, and only while it
-//          knows both. It uses at most nine connections.
+//          knows both. It makes way if it cannot read, or if Consul denies it a write. It uses at
+//          most nine connections.
 // Fails:   problems(). Both sides keep the last copies.
 
 #include "agent/base/config/settings/sources.hpp"
@@ -61,9 +62,11 @@ private:
     coord::Task<std::string> read();
     coord::Task<std::string> take(net::HttpReply reply);
     void read_again();
+    void expect_read();
     void pass_on_after(std::chrono::milliseconds pause);
     void pass_on();
     void begin_writes();
+    void make_way();
     coord::Task<void> write_waiting();
 
     boost::asio::io_context& io_;
@@ -81,6 +84,7 @@ private:
     std::size_t reads_ = 0;    // counts the times that it began anew
     std::function<void()> cancel_read_;
     std::chrono::milliseconds rest_{0};  // before the next read
+    boost::asio::steady_timer read_overdue_;
     std::string fault_;
 
     bool knows_roster_ = false;
@@ -92,6 +96,7 @@ private:
     std::size_t writers_ = 0;
     std::size_t refused_ = 0;                  // since begin_writes()
     std::map<std::string, Refusal> refusals_;  // by ConsulWrite::about
+    Clock::time_point made_way_ = Clock::time_point::min();
 };
 
 }  // namespace agent::bridge

@@ -8,6 +8,7 @@
 #include "coord/base/parsed.hpp"
 
 #include <cstddef>
+#include <string>
 #include <utility>
 
 namespace agent::bridge {
@@ -20,6 +21,8 @@ coord::Parsed<net::HttpRequest> read_consul_access(const config::ConsulConfig& c
                                            .uses_tls = fold_case(config.url).starts_with("https:")},
                                           "[consul]");
     if (!read.value) return {{}, read.error};
+    if (!config.token_file.empty() && read.value->token.empty())
+        return {{}, "[consul]: " + std::string(config.token_file) + " is empty"};
     net::HttpRequest request;
     request.url = config.url.substr(0, config.url.find_last_not_of('/') + 1);
     request.header.emplace_back("User-Agent", "roster");

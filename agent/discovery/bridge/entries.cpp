@@ -31,7 +31,11 @@ namespace {
 
 using sources::find_label;
 using sources::Labels;
-using ChecksByService = std::map<std::string, std::vector<Check>>;  // "": of the node
+
+struct ConsulCheck : Check {
+    bool has_run = false;
+};
+using ChecksByService = std::map<std::string, std::vector<ConsulCheck>>;  // "": of the node
 
 constexpr std::size_t consul_instances_max = 100'000;
 constexpr std::size_t reason_bytes_max = 400;
@@ -60,6 +64,9 @@ ChecksByService read_consul_checks(const JsonReader& node) {
         check.definition.notes = in.text("Notes");
         check.status = {parse_health(in.text("Status")).value_or(Health::critical),
                         in.text("Output")};
+        // A check that fails may have no output, too.
+        check.has_run =
+            !check.status.output.empty() || in.number("CreateIndex") != in.number("ModifyIndex");
     }
     return checks;
 }
@@ -69,7 +76,7 @@ ServiceDefinition read_consul_service(const JsonReader& in) {
     service.id = in.text("ID");
     service.name = in.text("Service");
     service.address = in.text("Address");
-    service.port = in.port("Port");
+    service.port = read_default_port(in);
     service.tags = in.get<std::vector<std::string>>("Tags");
     service.meta = in.get<Labels>("Meta");
     service.weights = {in.inner("Weights").port("Passing", 1),
@@ -81,8 +88,8 @@ ServiceDefinition read_consul_service(const JsonReader& in) {
     return service;
 }
 
-// A check that has not run yet is critical, and has no output.
-void add_health(Entry& entry, const Check& check) {
+// A check that has not run yet is critical.
+void add_health(Entry& entry, const ConsulCheck& check) {
     const auto& id = check.definition.id;
     if (check.status.health == Health::passing) return;
     if (id == "serfHealth") entry.is_lost = true;
@@ -90,8 +97,7 @@ void add_health(Entry& entry, const Check& check) {
         id == "_node_maintenance" || id.starts_with("_service_maintenance:");
     if (check.status.health == Health::critical) {
         const bool is_first = entry.status.health != Health::critical;
-        entry.is_unchecked =
-            (is_first || entry.is_unchecked) && check.status.output.empty() && !is_maintenance;
+        entry.is_unchecked = (is_first || entry.is_unchecked) && !check.has_run && !is_maintenance;
     }
     if (!is_maintenance && check.status.health <= entry.status.health) return;
     const auto reason = is_maintenance ? check.definition.notes : catalog::describe(check);
@@ -161,6 +167,7 @@ Entry to_entry(const catalog::InstanceView& instance) {
         if (!node.address.empty()) entry.host.address = node.address;
         entry.host.tagged_addresses = node.tagged_addresses;
         entry.host.meta = node.meta;
+        entry.is_frozen = node.external && node.meta.contains(copied_from_key);
     }
     auto& service = entry.service;
     service.id = record.id();
@@ -182,6 +189,13 @@ Entry to_entry(const catalog::InstanceView& instance) {
 
 CopyKey key_of(const Entry& entry) {
     return {fold_case(entry.host.name), fold_case(entry.service.id)};
+}
+
+std::uint16_t read_default_port(const JsonReader& service) {
+    for (const auto& each : service.list("Ports"))
+        if (const JsonReader port(each, service.error()); port.flag("Default"))
+            return port.port("Port");
+    return service.port("Port");
 }
 
 coord::Parsed<ConsulCatalog> read_consul_nodes(const net::HttpReply& reply,

@@ -10,6 +10,7 @@
 // Source:  Consul's agent/ui_endpoint.go (UINodes), and its API for catalog/register.
 
 #include "agent/base/model/check.hpp"
+#include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/http_client.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -30,6 +31,8 @@ inline constexpr const char* consul_nodes_path = "/v1/internal/ui/nodes";
 // In the metadata of our nodes in Consul, with our datacenter. In that of an instance, "always" has
 // it copied even if the other side has it.
 inline constexpr const char* bridge_key = "roster-bridge";
+// In the metadata of the nodes that `roster import consul` has copied.
+inline constexpr const char* copied_from_key = "roster-copied-from";
 inline constexpr const char* consul_source = "consul";
 
 struct EntryHost {
@@ -49,6 +52,7 @@ struct Entry {
     bool is_unchecked = false;    // it is critical only because its agent has just begun
     bool is_lost = false;         // its agent has failed
     bool knows_host = true;       // otherwise `host` may differ from that of its neighbours
+    bool is_frozen = false;       // the import has copied it from Consul, so nothing updates it
 
     bool operator==(const Entry&) const = default;
 };
@@ -67,6 +71,8 @@ struct ConsulCatalog {
     std::map<std::string, std::string> faults = {};     // by instance
 };
 
+// `service` is in Consul's JSON. Since 1.22 it may have several ports: then returns the default one.
+std::uint16_t read_default_port(const JsonReader& service);
 // A reply that may lack instances is an error. Consul answers a token without rights with status 200,
 // but without the service `consul`.
 coord::Parsed<ConsulCatalog> read_consul_nodes(const net::HttpReply& reply,

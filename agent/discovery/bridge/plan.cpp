@@ -51,6 +51,22 @@ bool is_written(const Entry& wanted, const Entry& found) {
            (has_host || !wanted.knows_host);
 }
 
+std::vector<std::string> list_outdated(const Entries& of_roster, const Entries& of_consul) {
+    std::map<CopyKey, const Entry*> frozen;
+    for (const auto& entry : of_roster)
+        if (entry.is_frozen) frozen[key_of(entry)] = &entry;
+    for (const auto& original : of_consul) {
+        const auto copy = frozen.find(key_of(original));
+        if (copy != frozen.end() && place_of(*copy->second) == place_of(original) &&
+            copy->second->status.health == original.status.health)
+            frozen.erase(copy);
+    }
+    std::vector<std::string> names;
+    names.reserve(frozen.size());
+    for (const auto& [key, entry] : frozen) names.push_back(name_entry(*entry));
+    return names;
+}
+
 }  // namespace
 
 void BridgePlan::take_consul(ConsulCatalog catalog) {
@@ -68,7 +84,7 @@ void BridgePlan::take_roster(const std::string& service, Entries entries) {
 }
 
 Imports BridgePlan::take_imports() {
-    for (const auto& [name, instance] : std::exchange(clashes_, {})) changed_.insert(name);
+    for (const auto& [instance, name] : std::exchange(clashes_, {})) changed_.insert(name);
     for (const auto& name : changed_)
         for (const auto& key : std::exchange(services_[name].exported, {})) exported_.erase(key);
     Imports imports;
@@ -79,6 +95,7 @@ Imports BridgePlan::take_imports() {
         const auto& of_consul = found == consul_.services.end() ? none : found->second;
         import_service(service, of_consul, imports);
         export_service(service, of_consul);
+        service.outdated = list_outdated(service.of_roster, of_consul);
         if (service.of_roster.empty() && of_consul.empty()) services_.erase(name);
     }
     return imports;
@@ -108,11 +125,17 @@ void BridgePlan::import_service(Service& service, const Entries& of_consul, Impo
 
 void BridgePlan::export_service(Service& service, const Entries& of_consul) {
     for (const auto* entry : choose_copies(service.of_roster, of_consul)) {
+        if (entry->is_frozen) continue;
         const auto copy = to_exported(*entry, datacenter_);
-        if (exported_.try_emplace(key_of(copy), copy).second)
-            service.exported.push_back(key_of(copy));
+        const auto key = key_of(copy);
+        const auto neighbour = exported_.lower_bound({key.first, ""});
+        const bool is_other_node = neighbour != exported_.end() &&
+                                   neighbour->first.first == key.first &&
+                                   neighbour->second.host.name != copy.host.name;
+        if (!is_other_node && exported_.try_emplace(key, copy).second)
+            service.exported.push_back(key);
         else
-            clashes_[entry->service.name] = name_entry(*entry);
+            clashes_[name_entry(*entry)] = entry->service.name;
     }
 }
 
@@ -141,13 +164,17 @@ std::vector<ConsulWrite> BridgePlan::list_writes() const {
 
 std::map<std::string, std::string> BridgePlan::list_faults() const {
     auto faults = consul_.faults;
-    for (const auto& [name, instance] : clashes_)
-        faults[instance] = "Consul cannot tell its id from that of another instance on its node";
-    for (const auto& node : consul_.other_nodes) {
-        const auto next = exported_.lower_bound({node, ""});
-        if (next != exported_.end() && next->first.first == node)
+    for (const auto& [instance, name] : clashes_)
+        faults[instance] = "Consul ignores case, so it cannot tell its node or id from another one";
+    for (const auto& [name, service] : services_)
+        for (const auto& instance : service.outdated)
+            faults[instance] = "the import has copied that node, and Consul's instance has changed "
+                               "or gone since. Deregister the node in Roster";
+    for (const auto& node : consul_.other_nodes)
+        for (auto next = exported_.lower_bound({node, ""});
+             next != exported_.end() && next->first.first == node;
+             ++next)
             faults[name_entry(next->second)] = "Consul has a node of that name that is not ours";
-    }
     return faults;
 }
 

@@ -7,7 +7,8 @@
 // Holds:   a side that has the same service at the same address and port gets no copy, unless its
 //          own agent has failed or has not yet checked it. In Consul, only nodes that are new or
 //          have our mark and no agent are written.
-// Fails:   list_faults(): the instances that cannot be copied.
+// Fails:   list_faults(): the instances that cannot be copied, and those that the import has copied
+//          and that differ from their originals by now.
 
 #include "agent/discovery/bridge/entries.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
@@ -50,6 +51,7 @@ private:
         Entries of_roster;
         std::map<std::string, Entry> imported;  // by path
         std::vector<CopyKey> exported;
+        std::vector<std::string> outdated;  // frozen instances
     };
     struct ImportedHost {
         EntryHost host;
@@ -63,7 +65,7 @@ private:
     ConsulCatalog consul_;
     std::map<std::string, Service> services_;  // by name, as the next two
     std::set<std::string> changed_;
-    std::map<std::string, std::string> clashes_;  // an instance whose node and id another one has
+    std::map<std::string, std::string> clashes_;  // services, by an instance that has no place
     std::map<std::string, ImportedHost> hosts_;   // by their name in Consul
     std::map<CopyKey, Entry> exported_;
 };
