@@ -80,10 +80,20 @@ AclItem begin_item(const AclTable& table, const acl::Noun& noun, const std::stri
     return item;
 }
 
-// Consul's legacy tokens, and the one in its configuration, may have any text as their secret.
-bool is_valid_secret(const Request& asked, const std::string& secret) {
-    return coord::is_uuid(secret) ||
-           (asked.has("import") && secret != "anonymous" && secret != "<hidden>");
+// Returns an error message; empty: a new token may have these.
+std::string refuse_new_token(const AclTable& table,
+                             const Request& asked,
+                             const std::string& accessor,
+                             const std::string& secret) {
+    // Consul's legacy tokens, and the one in its configuration, may have any text as their secret.
+    const bool is_imported = asked.has("import") && secret != "anonymous" && secret != "<hidden>";
+    if (!coord::is_uuid(accessor) || !(coord::is_uuid(secret) || is_imported))
+        return "Invalid Token: AccessorID or SecretID - not a valid UUID";
+    if (acl::find_item(table, acl::tokens, accessor) != nullptr)
+        return "Invalid Token: AccessorID is already in use";
+    if (table.by_secret_hash.contains(agent::rights::hash_secret(secret)))
+        return "Invalid Token: SecretID is already in use";
+    return {};
 }
 
 coord::Task<Response> write_token(AclRequest to, AclTokenBody body) {
@@ -105,31 +115,26 @@ coord::Task<Response> write_token(AclRequest to, AclTokenBody body) {
 
     auto accessor =
         is_new ? body.accessor : std::string(agent::rights::text_in(item, acl::tokens.id));
-    auto secret = is_new ? body.secret : std::string();
     if (accessor.empty()) accessor = coord::random_uuid();
-    if (is_new && secret.empty()) secret = coord::random_uuid();
-    if (is_new && !(coord::is_uuid(accessor) && is_valid_secret(to.asked, secret)))
-        co_return plain(400, "Invalid Token: AccessorID or SecretID - not a valid UUID");
-    if (is_new && acl::find_item(*table, acl::tokens, accessor) != nullptr)
-        co_return plain(400, "Invalid Token: AccessorID is already in use");
-    if (is_new && table->by_secret_hash.contains(agent::rights::hash_secret(secret)))
-        co_return plain(400, "Invalid Token: SecretID is already in use");
-
-    // Ignore errors: others may do the same now, and the next new token removes the rest.
-    if (is_new) static_cast<void>(co_await to.store.forget_expired(to.now_ms));
+    std::string secret;
+    std::string wrong;
     if (!is_clone || !body.description.empty()) item["Description"] = text(body.description);
     if (is_new) {
+        secret = body.secret.empty() ? coord::random_uuid() : body.secret;
+        wrong = refuse_new_token(*table, to.asked, accessor, secret);
+        if (!wrong.empty()) co_return plain(400, std::move(wrong));
+        // Ignore errors: others may do the same now, and the next new token removes the rest.
+        static_cast<void>(co_await to.store.forget_expired(to.now_ms));
         item["SecretHash"] = agent::rights::hash_secret(secret);
         item["CreateTime"] = acl::format_time(to.now_ms);
         if (!is_clone) item["Local"] = body.local.value_or(false);
-        auto wrong = acl::set_expiration(body, to.now_ms, item);
-        if (!wrong.empty()) co_return plain(400, std::move(wrong));
+        wrong = acl::set_expiration(body, to.now_ms, item);
     }
-    if (!is_clone) {
-        auto wrong = acl::add_grants(*table, body, item);
+    if (!is_clone && wrong.empty()) {
+        wrong = acl::add_grants(*table, body, item);
         if (wrong.empty()) wrong = acl::link_all(*table, acl::roles, body.roles, item["Roles"]);
-        if (!wrong.empty()) co_return plain(400, std::move(wrong));
     }
+    if (!wrong.empty()) co_return plain(400, std::move(wrong));
     co_return co_await store_item(
         to, acl::tokens, std::move(accessor), std::move(item), std::move(secret));
 }

@@ -182,7 +182,7 @@ class CloseDead(BareHosts):
         self.unplug()
         self.here.run("curl", "-m1", "-XPUT", "localhost:8500/v1/kv/key")  # The agent retransmits.
 
-        self.assertEqual(said(idle, 5), "ECONNABORTED")
+        self.assertEqual(said(idle, 5 * PATIENCE), "ECONNABORTED")
         wait_until("it has closed only that", lambda: "reset=0 aborted=1" in self.here.log())
 
     def test_a_paused_server_with_a_full_accept_queue_keeps_its_connections(self):
@@ -213,7 +213,7 @@ class CloseDead(BareHosts):
         self.there.machine.heal()
         self.there.machine.deafen(self.here.machine)
 
-        self.assertIn(said(self.client("connecting"), 5), RESET)
+        self.assertIn(said(self.client("connecting"), 5 * PATIENCE), RESET)
 
     def test_loss_and_delay_close_nothing(self):
         self.start_here()

@@ -10,7 +10,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <new>
 #include <nghttp2/nghttp2.h>
 #include <optional>
@@ -114,7 +113,7 @@ struct Http2Exchange::Callbacks {
                              void* self) {
         auto& left = of(self).request_;
         const auto size = std::min(room, left.size());
-        std::memcpy(to, left.data(), size);
+        std::copy_n(left.begin(), size, to);
         left.erase(0, size);
         if (left.empty()) *flags |= NGHTTP2_DATA_FLAG_EOF;
         return static_cast<::ssize_t>(size);
