@@ -50,9 +50,8 @@ std::string find_unwritable(const ServiceDefinition& service, const std::string&
                check.tag.empty() && !check.tcp_use_tls && !check.tls_skip_verify;
     };
     if (!std::all_of(service.checks.begin(), service.checks.end(), is_written))
-        return "--unit takes only --check-http and --check-tcp, without --interval, --timeout or "
-               "other "
-               "--check flags: declare such a check in services.d";
+        return "--unit takes only --check-http and --check-tcp: with --check-ttl, --interval, "
+               "--timeout or another --check flag, declare the service in services.d";
     if (service.enable_tag_override) return "--unit does not work with --enable-tag-override";
     const auto read = config::read_unit_files(service.unit, {{"[X-Roster]", section}});
     if (!read.service) return read.fault;
