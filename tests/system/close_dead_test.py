@@ -172,7 +172,8 @@ class CloseDead(BareHosts):
 
     def test_the_agent_keeps_its_connection_to_the_core_and_aborts_what_it_may_not_borrow(self):
         self.server.kill(), self.server.wait()
-        self.there.configure('[coord]\nlisten = ["0.0.0.0:8080"]\n')
+        # With its API on loopback, the instance of `consul` would have that address.
+        self.there.configure('[coord]\nlisten = ["0.0.0.0:8080"]\n[http]\nlisten = ["0.0.0.0:8500"]\n')
         self.there.start()
         idle = self.client("idle")
         self.here.inside = [*self.enter_group, *self.here.inside, "setpriv", "--bounding-set=-sys_ptrace"]
@@ -182,7 +183,7 @@ class CloseDead(BareHosts):
         self.unplug()
         self.here.run("curl", "-m1", "-XPUT", "localhost:8500/v1/kv/key")  # The agent retransmits.
 
-        self.assertEqual(said(idle, 5 * PATIENCE), "ECONNABORTED")
+        self.assertEqual(said(idle, 5), "ECONNABORTED")
         wait_until("it has closed only that", lambda: "reset=0 aborted=1" in self.here.log())
 
     def test_a_paused_server_with_a_full_accept_queue_keeps_its_connections(self):
@@ -213,7 +214,7 @@ class CloseDead(BareHosts):
         self.there.machine.heal()
         self.there.machine.deafen(self.here.machine)
 
-        self.assertIn(said(self.client("connecting"), 5 * PATIENCE), RESET)
+        self.assertIn(said(self.client("connecting"), 5), RESET)
 
     def test_loss_and_delay_close_nothing(self):
         self.start_here()
