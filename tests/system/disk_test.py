@@ -156,7 +156,7 @@ class FullDisk(Cluster):
             client.create(f"/item{i}", b"x" * 1000)
 
         self.assertLess(full.metric("roster_raft_applied_index"), leader.metric("roster_raft_applied_index"))
-        self.assertGreater(full.metric("roster_raft_put_off_total"), 0)
+        wait_until("it has put entries off", lambda: full.metric("roster_raft_put_off_total") > 0)
         self.free(full)
         wait_until("it has caught up", lambda: full.metrics().get("roster_raft_applied_index", 0)
                    >= leader.metric("roster_raft_applied_index"))
