@@ -151,12 +151,13 @@ class FullDisk(Cluster):
         self.fill(full, 8 * MIB)
         wait_until("it is noticed", lambda: full.metrics().get("roster_raft_disk_full") == 1)
         client = self.client(leader)
+        # It may have looked while the disk was being filled. With little space left, it still stores entries.
+        wait_until("it puts entries off", lambda: client.create("/probe", sequence=True) and full.metric("roster_raft_put_off_total") > 0)
 
         for i in range(20):
             client.create(f"/item{i}", b"x" * 1000)
 
         self.assertLess(full.metric("roster_raft_applied_index"), leader.metric("roster_raft_applied_index"))
-        wait_until("it has put entries off", lambda: full.metric("roster_raft_put_off_total") > 0)
         self.free(full)
         wait_until("it has caught up", lambda: full.metrics().get("roster_raft_applied_index", 0)
                    >= leader.metric("roster_raft_applied_index"))
