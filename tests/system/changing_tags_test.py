@@ -127,6 +127,17 @@ class TwoAgents(unittest.TestCase):
         self.second.start()
         wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance on any host has the tag primary"])
 
+    def test_an_event_for_a_tag_reaches_the_host_that_has_it_now(self):
+        def names(agent):
+            return [event["Name"] for event in agent.get("/v1/event/list").json()]
+
+        self.first.put("/v1/agent/service/register", {"Name": "db", "Tags": ["primary"], "Check": {"TTL": "1h", "Tag": "primary"}})
+        self.second.put("/v1/agent/service/register", {"Name": "db", "Check": {"TTL": "1h", "Tag": "primary", "Status": "passing"}})
+        self.first.put("/v1/event/fire/backup?service=db&tag=primary")
+        self.first.put("/v1/event/fire/last")
+        wait_until("both have the last", lambda: "last" in names(self.first) and "last" in names(self.second))
+        self.assertEqual((names(self.first), names(self.second)), (["last"], ["backup", "last"]))
+
     def test_a_tag_that_could_have_no_effect_is_refused(self):
         for route, body in (("agent/check/register", {"Name": "disk", "TTL": "1s", "Tag": "a"}),
                             ("agent/service/register", {"Name": "db", "Check": {"TTL": "1s", "Tag": "a", "DeregisterCriticalServiceAfter": "1m"}}),

@@ -181,6 +181,15 @@ class CheckKinds(unittest.TestCase):
         for service in "of-there", "of-node":
             self.await_check(service, "critical")
 
+    def test_an_alias_on_the_same_host_needs_no_core(self):
+        other = self.enterContext(Agent("--node", "other", connect=self.agent.coord))
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            self.register("db", other, TCP=f":{server.getsockname()[1]}")
+            self.register("app", other, AliasService="db")
+            self.await_check("app", "passing")
+            self.agent.kill()
+        wait_until("it fails too", lambda: other.get("/v1/agent/checks").json()["service:app"]["Status"] == "critical")
+
     def test_aliases_of_the_node_do_not_wait_for_each_other(self):
         self.agent.put("/v1/agent/service/register", {"Name": "db"})
         for name in "needs-db", "needs-it-too":
