@@ -101,9 +101,10 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
                      repairer_.wake();
                  },
                  [this](const auto& id, auto since) { reach_.unit_started(id, since); }}),
-      sink_options_{.clock_ms = wall_clock_ms, .report = [this](const auto& sink, auto report) {
-                        sink_reports_.put(sink, std::move(report));
-                    }} {
+      sink_options_{.clock_ms = wall_clock_ms,
+                    .report = [this](const auto& sink,
+                                     auto report) { sink_reports_.put(sink, std::move(report)); },
+                    .datacenter = config_.datacenter} {
     warn_of_open_doors(config_);
     note_open_access();
     declared_.configure({config_.services, config_.node_checks, config_.repairs}, config_.commands);
@@ -115,14 +116,15 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         http_.publish(restored_);
         http_.publish(acl_.table());
         sinks_.publish(*restored_);
-        redirector_.publish(*restored_);
+        redirector_.publish(narrow(*restored_, catalog::Scope::plain));
         journal_.restored();
-        core_.publish(*restored_);
-        jobs_.publish(*restored_);
-        if (stands_for_master()) hosts_.publish(*restored_);
-        if (stands_for_master()) services_.publish(*restored_);
-        if (stands_for_master()) address_keeper_.publish(*restored_);
-        observation_.restore(*restored_);
+        const auto here = narrow(restored_, catalog::Scope::home);
+        core_.publish(*here);
+        jobs_.publish(*here);
+        if (stands_for_master()) hosts_.publish(*here);
+        if (stands_for_master()) services_.publish(*here);
+        if (stands_for_master()) address_keeper_.publish(*here);
+        observation_.restore(*here);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
     registrar_.on_checks_changed([this](const auto& ids) {
@@ -145,13 +147,14 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
 void Agent::list_parts() {
     // If the catalog has only a part, DNS and HTTP get more than that, and the servers keep the
     // journal.
-    const auto of_faces = following_ ? Parts::Catalog::withheld : Parts::Catalog::published;
+    const auto of_faces = following_ ? Parts::Catalog::withheld : Parts::Catalog::all_sites;
+    catalog_.subscribe_to_all_sites([this](const auto& all) { parts_.publish_all_sites(all); });
     if (following_) {
         if (dns_) following_->show_to([this](const auto& shown) { dns_->publish(shown); });
         following_->show_to([this](const auto& shown) { http_.publish(shown); });
         following_->follow_sinks(config_.sinks);
         registrar_.on_write([this](auto path) { following_->follow_own(path); });
-        parts_.add(*following_);
+        parts_.add(*following_, Parts::Catalog::all_sites);
     }
     if (dns_) parts_.listen(*dns_, of_faces);  // It is running already, and stops last.
 
@@ -179,11 +182,14 @@ void Agent::list_parts() {
         node_,
         [this](auto name) { return catalog_.find_node(name); },
         config_.node_id.empty() ? [this] { data_.forget_node_id(); } : std::function<void()>());
-    parts_.add(name_links_);
-    parts_.add(redirector_);
+    parts_.add(name_links_, Parts::Catalog::plain_names);
+    parts_.add(redirector_, Parts::Catalog::plain_names);
     if (config_.connections.is_virtual || config_.connections.close_dead)
         parts_.make<connections::SilenceWatch>(
-            io_, root_work_, silence_rules(config_, node_), restored_.get());
+            io_,
+            root_work_,
+            silence_rules(config_, node_),
+            restored_ ? narrow(restored_, catalog::Scope::home).get() : nullptr);
     parts_.add(name_waits_);
     if (stands_for_master()) parts_.add(address_keeper_);
 
@@ -200,9 +206,9 @@ void Agent::list_parts() {
 
     // These write, so they stop before the session ends.
     parts_.add(clock_);
-    parts_.add(keeper_);
-    parts_.add(addresses_);
-    parts_.add(journal_, of_faces);
+    parts_.add(keeper_, Parts::Catalog::all_sites);
+    parts_.add(addresses_, Parts::Catalog::plain_names);
+    parts_.add(journal_, following_ ? Parts::Catalog::withheld : Parts::Catalog::published);
     parts_.add(registrar_);
     parts_.make<sources::TagOverrides>(client_, registrar_);
     parts_.add(runner_);
@@ -216,7 +222,7 @@ void Agent::list_parts() {
     list_sources();
     parts_.add(sink_reports_);
     parts_.add(polling_sinks_);
-    parts_.add(sinks_);
+    parts_.add(sinks_, Parts::Catalog::all_sites);
     if (stands_for_master()) observation_.stand_for_master();
     parts_.add(observation_);
     if (stands_for_master())
@@ -339,7 +345,7 @@ connections::AddressStoreOptions Agent::address_options() {
     connections::AddressStoreOptions options{config_.connections,
                                              config_.data_dir / "virtual-addresses",
                                              core_.ensemble(),
-                                             [this] { return everything(); }};
+                                             [this] { return everything(catalog::Scope::plain); }};
     if (!following_) return options;
     options.origin += " " + jobs::boot_id();  // After a reboot, no program has an address.
     options.always = config_.catalog.always;
@@ -641,7 +647,7 @@ std::optional<CatalogIndex> Agent::exact_at() const {
 }
 
 // Returns the whole catalog, for parts that start to follow it now.
-catalog::Publication Agent::everything() const {
+catalog::Publication Agent::everything(catalog::Scope scope) const {
     catalog::SavedCatalog known;
     catalog_.save(known);
     catalog::Publication everything;
@@ -649,9 +655,10 @@ catalog::Publication Agent::everything() const {
     everything.synced = status_.is_ready();
     everything.connected = status_.is_connected();
     // The saved catalog lacks held instances.
-    for (const auto& service : known.services)
-        everything.services.push_back({nullptr, catalog_.find_service(service->name)});
-    return everything;
+    for (const auto& service : list_whole(known))
+        everything.services.push_back({nullptr, catalog_.find_whole(service->name)});
+    everything.sites = known.sites;
+    return narrow(everything, scope);
 }
 
 }  // namespace agent::main

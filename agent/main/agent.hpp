@@ -124,7 +124,7 @@ private:
                                                const std::vector<std::uint16_t>& ports);
     [[nodiscard]] std::chrono::seconds longest_ttl(const std::string& service) const;
     [[nodiscard]] std::optional<CatalogIndex> exact_at() const;
-    [[nodiscard]] catalog::Publication everything() const;
+    [[nodiscard]] catalog::Publication everything(catalog::Scope scope) const;
 
     void on_session_state(coord::SessionState state);
     void became_ready();
@@ -153,9 +153,11 @@ private:
     const std::string session_of_;  // the node and the ensemble
     coord::Client client_{io_, client_options()};
     coord::EnsembleClock clock_{client_, "/roster/clock", wall_clock_ms, warn_of_clock};
-    catalog::Catalog catalog_{
-        client_,
-        {.guard = config_.guard, .follows_all = follows_all(), .own_api = find_own_api(config_)}};
+    catalog::Catalog catalog_{client_,
+                              {.guard = config_.guard,
+                               .follows_all = follows_all(),
+                               .own_api = find_own_api(config_),
+                               .node = node_.name}};
     std::unique_ptr<following::Following> following_ = make_following();  // null: follows all
     keys::KvStore kv_{client_};
     rights::AclStore acl_{client_, config_.datacenter};
@@ -221,7 +223,8 @@ private:
     sinks::SinkOptions sink_options_;
     sinks::Sinks sinks_{io_, config_.sinks, sink_options_};
     sinks::PollingSinks polling_sinks_{io_, sink_options_.report};
-    nss::NameLinks name_links_{io_, link_options(), [this] { name_links_.publish(everything()); }};
+    nss::NameLinks name_links_{
+        io_, link_options(), [this] { name_links_.publish(everything(catalog::Scope::plain)); }};
     connections::RootWork root_work_{io_, {config_.connections, config_.data_dir}};
     connections::Redirector redirector_{
         io_, disk_, root_work_, catalog::dns_question(config_.dns, config_.zone)};

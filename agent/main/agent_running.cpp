@@ -178,7 +178,7 @@ coord::Task<std::string> Agent::take_sinks(std::vector<config::SinkConfig> next)
     config_.sinks = next;
     co_await sinks_.replace(std::move(next));
     if (following_) following_->follow_sinks(config_.sinks);
-    sinks_.publish(everything());
+    sinks_.publish(everything(catalog::Scope::all));
     co_return std::string();
 }
 

@@ -23,6 +23,7 @@
 #include "agent/cluster/keys/kv.hpp"
 #include "agent/cluster/rights/acl_table.hpp"
 #include "agent/consul/consul_store.hpp"
+#include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/connections/unreachable.hpp"
 #include "agent/discovery/connections/virtual_names.hpp"
@@ -52,8 +53,13 @@ public:
         while (!owned_.empty()) owned_.pop_back();
     }
 
-    // Whether a part gets the catalog's publications.
-    enum class Catalog { published, withheld };
+    // Which of the catalog's publications a part gets: see catalog/abroad.hpp.
+    enum class Catalog {
+        published,    // this site
+        plain_names,  // and other sites where a service has a rule of failover
+        all_sites,
+        withheld,
+    };
 
     // The part must outlive this object.
     template <class Part>
@@ -92,7 +98,10 @@ public:
         auto& of_catalog = std::get<Readers<catalog::Publication>>(readers_).all;
         const auto others = of_catalog.size();
         std::apply([&part](auto&... readers) { (readers.add(part), ...); }, readers_);
-        if (catalog == Catalog::withheld) of_catalog.resize(others);
+        if (of_catalog.size() > others && catalog != Catalog::published) {
+            if (catalog != Catalog::withheld) of_sites_.emplace_back(catalog, of_catalog.back());
+            of_catalog.pop_back();
+        }
         const auto publish = [this](const auto& publication) { this->publish(publication); };
         if constexpr (requires { part.subscribe(publish); }) part.subscribe(publish);
     }
@@ -109,6 +118,11 @@ public:
     template <class Publication>
     void publish(const std::shared_ptr<const Publication>& publication) const {
         for (const auto& tell : std::get<Readers<Publication>>(readers_).all) tell(publication);
+    }
+    void publish_all_sites(const std::shared_ptr<const catalog::Publication>& publication) const {
+        const auto plain = narrow(publication, catalog::Scope::plain);
+        for (const auto& [wanted, tell] : of_sites_)
+            tell(wanted == Catalog::all_sites ? publication : plain);
     }
     [[nodiscard]] std::vector<coord::Metric> metrics() const {
         std::vector<coord::Metric> all;
@@ -169,6 +183,7 @@ private:
     std::vector<coord::MetricSource> metrics_;
     std::vector<std::function<Problems()>> problems_;
     Publications readers_;
+    std::vector<std::pair<Catalog, catalog::CatalogSubscriber>> of_sites_;
     std::vector<std::shared_ptr<void>> owned_;
 };
 

@@ -290,6 +290,7 @@ TreeCache::TreeCache(Client& client,
 
 TreeCache::~TreeCache() { stop(); }
 void TreeCache::take_forbidden_root_as_empty() { state_->may_be_forbidden = true; }
+void TreeCache::take_missing_root_as_empty() { state_->may_be_missing = true; }
 void TreeCache::start() { state_->start(); }
 void TreeCache::stop() { state_->stop(); }
 void TreeCache::follow(std::string_view child) { state_->follow(child); }

@@ -70,6 +70,8 @@ public:
     // Call this before start(). A root that the ensemble forbids to read or create then counts as
     // empty until the next full read. Otherwise nothing is reported, and the read is retried.
     void take_forbidden_root_as_empty();
+    // Call this before start(). A missing root then counts as empty, and is not created.
+    void take_missing_root_as_empty();
     // Creates the root if it is missing, also later, then sets the watch and reads. May be called
     // before or after Client::start(). The Client must outlive the cache.
     void start();

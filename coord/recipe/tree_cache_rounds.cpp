@@ -126,6 +126,11 @@ Task<void> TreeCache::State::begin_full(std::uint64_t mine) {
     begun_at = client.last_zxid();  // A new session had seen none before.
     take_children(root, children);
     auto done = co_await read_root(mine);
+    if (current(mine) && may_be_missing && !done && done.error() == Errc::no_node) {
+        done = Result<void>();
+        root_stat = {};
+        if (has_names()) take_names({});
+    }
     while (current(mine) && !done && done.error() == Errc::no_node) {
         done = co_await client.ensure_path(root);
         if (current(mine) && done) done = co_await read_root(mine);
@@ -173,11 +178,14 @@ Task<Result<void>> TreeCache::State::list_names(std::uint64_t mine) {
         if (current(mine)) note(found->stat.pzxid);
         names = std::move(found->names);
     }
-    if (!current(mine)) co_return Result<void>();
+    if (current(mine)) take_names(std::move(names));
+    co_return Result<void>();
+}
+
+void TreeCache::State::take_names(std::vector<std::string> names) {
     listing = Listing::current;
     names_listed = names.size();
     if (callbacks.listed) callbacks.listed(std::move(names));
-    co_return Result<void>();
 }
 
 Task<void> TreeCache::State::begin_chosen(std::uint64_t mine) {

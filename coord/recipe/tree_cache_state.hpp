@@ -104,6 +104,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     Task<void> begin_chosen(std::uint64_t mine);
     Task<Result<void>> read_root(std::uint64_t mine);
     Task<Result<void>> list_names(std::uint64_t mine);
+    void take_names(std::vector<std::string> names);
     void put_off(std::chrono::microseconds delay);
     [[nodiscard]] std::chrono::microseconds spread(std::chrono::microseconds each,
                                                    std::size_t count);
@@ -202,6 +203,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     std::minstd_rand random{std::random_device{}()};
     std::list<std::shared_ptr<Waiter>> waiters;
     bool may_be_forbidden = false;  // the root
+    bool may_be_missing = false;
     Fault forbidden{"coord.recipe", "tree_forbidden", Severity::problem};
 };
 

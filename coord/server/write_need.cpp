@@ -26,7 +26,8 @@ bool is_below(std::string_view path, std::string_view top) {
 constexpr std::string_view renewals = "/roster/renewals";
 
 Purpose purpose_of(std::string_view path) {
-    constexpr std::array<std::pair<std::string_view, Purpose>, 11> areas{{
+    constexpr std::array<std::pair<std::string_view, Purpose>, 12> areas{{
+        {"/roster/imported", Purpose::data},
         {"/roster/kv", Purpose::data},
         {"/roster/queues", Purpose::data},
         {"/roster/journal", Purpose::data},

@@ -1,5 +1,6 @@
 #include "agent/base/config/sinks.hpp"
 
+#include "agent/base/model/service.hpp"
 #include "agent/base/net/endpoint.hpp"
 
 #include <algorithm>
@@ -85,6 +86,7 @@ SinkConfig read_sink(TableReader& in) {
     in.take_list("services", sink.services, text());
     in.take_list("tags", sink.tags, text());
     in.take("zone", sink.zone, text());
+    in.take("site", sink.site, text_that("the name of a site, \"any\" or \"all\"", is_dns_label));
     in.take("passing", sink.only_passing, boolean());
     if (row != nullptr) {
         sink.kind = row->name;

@@ -44,8 +44,17 @@ struct Place {
     }
     // Only agents may read or write these.
     [[nodiscard]] bool is_secret() const {
-        return is_any(
-            {"kv", "consul", "acl", "renewals", "journal", "orders", "turns", "files", "placed"});
+        return is_any({"kv",
+                       "consul",
+                       "acl",
+                       "renewals",
+                       "journal",
+                       "orders",
+                       "turns",
+                       "files",
+                       "placed",
+                       "links",
+                       "imported"});
     }
     // Only servers may write these, so that a revoked host cannot leave a token behind, and no host
     // can say that others are lost.
@@ -58,7 +67,11 @@ struct Place {
                        "orders",
                        "files",
                        "expected",
-                       "virtual"});
+                       "virtual",
+                       "sites",
+                       "links",
+                       "failover",
+                       "imported"});
     }
     // A host's folder has what it offers, and its turns in orders.
     [[nodiscard]] bool is_turn() const { return is_any({"turns"}); }

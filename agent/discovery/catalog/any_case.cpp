@@ -1,5 +1,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 
+#include "agent/discovery/catalog/abroad.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -20,6 +22,38 @@ int compare(std::string_view a, std::string_view b) {
     return static_cast<unsigned char>(folded(*in_a)) < static_cast<unsigned char>(folded(*in_b))
                ? -1
                : 1;
+}
+
+Instances join(const Instances& a, const Instances& b) {
+    auto instances = a.to_vector();
+    instances.insert(instances.end(), b.begin(), b.end());
+    std::stable_sort(instances.begin(), instances.end(), in_order);
+    return instances;
+}
+
+// Returns null if no spelling is in another site.
+std::shared_ptr<Abroad> unite_abroad(const std::vector<std::shared_ptr<const ServiceView>>& all) {
+    std::shared_ptr<Abroad> united;
+    for (const auto& view : all) {
+        if (!view->abroad) continue;
+        if (!united) {
+            united = std::make_shared<Abroad>(*view->abroad);
+            continue;
+        }
+        auto& parts = united->parts;
+        for (const auto& part : view->abroad->parts) {
+            const auto same = std::ranges::find(parts, part.site, &SitePart::site);
+            if (same == parts.end()) {
+                parts.push_back(part);
+                continue;
+            }
+            same->instances = join(same->instances, part.instances);
+            same->index = std::max(same->index, part.index);
+            same->healthy += part.healthy;
+        }
+        std::ranges::sort(parts, {}, [](const SitePart& part) { return part.standing.place; });
+    }
+    return united;
 }
 
 }  // namespace
@@ -65,6 +99,12 @@ unite(const std::vector<std::shared_ptr<const ServiceView>>& spellings) {
     }
     std::stable_sort(instances.begin(), instances.end(), in_order);
     all->instances = std::move(instances);
+    if (const auto abroad = unite_abroad(spellings)) {
+        const auto is_here = [](const auto& view) { return narrow(view, Scope::home) != nullptr; };
+        abroad->here =
+            std::ranges::any_of(spellings, is_here) ? std::make_shared<ServiceView>(*all) : nullptr;
+        all->abroad = abroad;
+    }
     return all;
 }
 

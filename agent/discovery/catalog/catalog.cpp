@@ -4,6 +4,7 @@
 #include "agent/base/net/within.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/chosen_part.hpp"
+#include "agent/discovery/catalog/site_caches.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/container.hpp"
@@ -77,9 +78,18 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                   {.put = [this](const auto& znode) { tree.put_drained(znode); },
                    .removed = [this](auto path, auto zxid) { tree.removed_drained(path, zxid); },
                    .settled = [this](auto zxid) { settled(zxid); }}),
+          views({fail_back_of(options.node),
+                 [this](auto name) { return tree.find_service(name); },
+                 [this](const auto& name) { return chosen && chosen->is_unread(name); }}),
+          of_sites(client, views, options.follows_all, chosen, [this] { sites_settled(); }),
           held_back(io),
-          next_watch(io) {
-        if (options.follows_all) return;
+          next_watch(io),
+          next_fail_back(io) {
+        if (!options.follows_all) choose_part(options);
+        tree.subscribe([this](const auto& here) { show(views.merge(here, Clock::now())); });
+    }
+
+    void choose_part(const CatalogOptions& options) {
         const auto switch_in = [](coord::TreeCache& cache) {
             return [&cache](const std::string& child, bool is_followed) {
                 return is_followed ? cache.follow(child) : cache.unfollow(child);
@@ -87,7 +97,13 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         };
         chosen.emplace(
             tree,
-            ChosenPartActions{switch_in(services), switch_in(nodes), [this] { settle_soon(); }},
+            ChosenPartActions{switch_in(services),
+                              switch_in(nodes),
+                              [this] { settle_soon(); },
+                              [this](const auto& child, bool is_followed) {
+                                  of_sites.follow_import(child, is_followed);
+                              },
+                              [this](auto names) { views.set_directory(std::move(names)); }},
             options.services_max);
         tree.subscribe([this](const auto& publication) { chosen->published(*publication); });
     }
@@ -108,7 +124,8 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     }
     void settled(coord::Zxid zxid) {
         if (chosen) chosen->settle();
-        if (!services.synced() || !nodes.synced() || !drained.synced()) return;
+        if (!services.synced() || !nodes.synced() || !drained.synced() || !of_sites.synced())
+            return;
         has_read_all = has_read_all || !chosen || chosen->is_complete();
         if (!has_read_all) return;
         told = std::max(told, zxid);
@@ -119,6 +136,25 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         held_back.async_wait([weak = weak_from_this()](const auto& cancelled) {
             const auto self = weak.lock();
             if (!cancelled && self && self->is_held_back) self->publish();
+        });
+    }
+    // Changes of other sites are published without a step of this site's tree.
+    void sites_settled() {
+        if (!has_read_all) return settled(std::max(services_at, nodes_at));
+        if (chosen) chosen->settle();
+        of_sites.hand_over();
+        show(views.take_changes(Clock::now()));
+    }
+    void show(const std::shared_ptr<const Publication>& publication) {
+        if (publication)
+            for (const auto& subscriber : subscribers_of_all_sites) subscriber(publication);
+        const auto due = views.next_change();
+        if (!due || std::exchange(fail_back_at, due) == due) return;
+        next_fail_back.expires_at(*due);
+        next_fail_back.async_wait([weak = weak_from_this()](const auto& cancelled) {
+            const auto self = weak.lock();
+            if (cancelled || !self || self->is_stopped) return;
+            self->show(self->views.take_changes(Clock::now()));
         });
     }
     // When a session ends, its node and its instances disappear together, but two caches report
@@ -139,7 +175,9 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         held_back.cancel();
         const auto changed_at =
             std::max({services.changed_at(), nodes.changed_at(), drained.changed_at()});
+        of_sites.hand_over();
         tree.settled(told, changed_at, idle(), Clock::now());
+        show(views.take_changes(Clock::now()));
         for (auto& path : tree.take_endangered())
             coord::spawn(io, "lasting list", make_lasting(shared_from_this(), std::move(path)));
         if (!tree.guard().is_idle() && !std::exchange(is_watching, true))
@@ -204,6 +242,9 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     coord::TreeCache nodes;
     coord::TreeCache drained;
     std::optional<ChosenPart> chosen;
+    SiteViews views;
+    SiteCaches of_sites;
+    std::vector<CatalogSubscriber> subscribers_of_all_sites;
     bool has_read_all = false;  // once
     bool is_settling_soon = false;
     // The zxids up to which the caches have reported, and that of the newest removal.
@@ -217,6 +258,8 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     bool is_watching = false;  // watch_losses() is running
     bool is_stopped = false;
     boost::asio::steady_timer next_watch;
+    boost::asio::steady_timer next_fail_back;
+    std::optional<Clock::time_point> fail_back_at;  // as the timer was set last
     std::minstd_rand random{std::random_device{}()};
 };
 
@@ -229,25 +272,35 @@ void Catalog::subscribe(CatalogSubscriber subscriber) {
     state_->tree.subscribe(std::move(subscriber));
 }
 
+void Catalog::subscribe_to_all_sites(CatalogSubscriber subscriber) {
+    state_->subscribers_of_all_sites.push_back(std::move(subscriber));
+}
+
 std::shared_ptr<const Publication> Catalog::restore(const SavedCatalog& saved,
                                                     std::int64_t now_ms) {
     if (state_->chosen) state_->chosen->restore(saved);
-    return state_->tree.restore(saved, now_ms);
+    return state_->views.restore(saved, state_->tree.restore(saved, now_ms), State::Clock::now());
 }
 
-void Catalog::save(SavedCatalog& to) const { state_->tree.save(to); }
+void Catalog::save(SavedCatalog& to) const {
+    state_->tree.save(to);
+    state_->views.save(to);
+}
 
 void Catalog::start() {
     assert(state_->owner.here());
     state_->services.start();
     state_->nodes.start();
     state_->drained.start();
+    state_->of_sites.start();
 }
 
 void Catalog::stop() {
     state_->services.stop();
     state_->nodes.stop();
     state_->drained.stop();
+    state_->of_sites.stop();
+    state_->next_fail_back.cancel();
     state_->is_held_back = false;
     state_->held_back.cancel();
     state_->is_stopped = true;
@@ -290,6 +343,31 @@ coord::Task<coord::Result<void>> Catalog::reached(coord::Zxid zxid,
     co_return seen;
 }
 
-std::vector<coord::Metric> Catalog::metrics() const { return state_->tree.metrics(); }
+coord::Task<coord::Result<void>> Catalog::reached_with_sites(coord::Zxid zxid,
+                                                             std::chrono::milliseconds patience) {
+    const auto state = state_;
+    const auto begun = State::Clock::now();
+    const auto seen = co_await state->of_sites.reached(zxid, patience);
+    if (!seen) co_return seen;
+    const auto spent = State::Clock::now() - begun;
+    co_return co_await reached(
+        zxid, patience - std::chrono::duration_cast<std::chrono::milliseconds>(spent));
+}
+
+std::shared_ptr<const ServiceView> Catalog::find_whole(std::string_view name) const {
+    const auto whole = state_->views.find_whole(name);
+    return whole ? whole : find_service(name);
+}
+
+std::shared_ptr<const sites::Sites> Catalog::sites() const { return state_->views.sites(); }
+
+const ImportTree& Catalog::imports() const { return state_->views.imports(); }
+
+std::vector<coord::Metric> Catalog::metrics() const {
+    auto metrics = state_->tree.metrics();
+    append(metrics, imports().metrics());
+    append(metrics, state_->of_sites.metrics());
+    return metrics;
+}
 
 }  // namespace agent::catalog

@@ -26,6 +26,7 @@
 namespace agent::catalog {
 
 class ChosenPart;
+class ImportTree;
 
 class Catalog {
 public:
@@ -36,12 +37,14 @@ public:
     Catalog(const Catalog&) = delete;
     Catalog& operator=(const Catalog&) = delete;
 
-    // See CatalogTree.
+    // See CatalogTree. The publication has all sites.
     std::shared_ptr<const Publication> restore(const SavedCatalog& saved, std::int64_t now_ms);
     void save(SavedCatalog& to) const;
     // Call it before start(). `subscriber` gets every publication, in index order, on the agent
     // thread. It must not write to coord.
     void subscribe(CatalogSubscriber subscriber);
+    // The same, but with the instances of other sites: see abroad.hpp. These are called first.
+    void subscribe_to_all_sites(CatalogSubscriber subscriber);
     void start();
     void stop();  // Nothing is published any more.
     // Call it with every state of the client's session. A change is published.
@@ -59,8 +62,15 @@ public:
     // Not a held one. It takes time for the services of the node.
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
                                                             std::string_view id) const;
-    // Completes once everything up to `zxid` is published.
+    // With its instances in other sites, if it has any.
+    [[nodiscard]] std::shared_ptr<const ServiceView> find_whole(std::string_view name) const;
+    [[nodiscard]] std::shared_ptr<const sites::Sites> sites() const;  // see Publication
+    [[nodiscard]] const ImportTree& imports() const;
+    // Completes once everything of this site up to `zxid` is published.
     coord::Task<coord::Result<void>> reached(coord::Zxid zxid, std::chrono::milliseconds patience);
+    // The same, and also sites, rules and imports.
+    coord::Task<coord::Result<void>> reached_with_sites(coord::Zxid zxid,
+                                                        std::chrono::milliseconds patience);
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 

@@ -6,6 +6,19 @@
 #include <utility>
 
 namespace agent::catalog {
+namespace {
+
+std::shared_ptr<const NameList> list_children(std::vector<std::string> children, std::size_t max) {
+    std::vector<std::string_view> names;
+    names.reserve(children.size());
+    for (auto& child : children) {
+        auto name = read_component(child);
+        if (name && names.size() < max) names.push_back(child = std::move(*name));
+    }
+    return std::make_shared<const NameList>(std::move(names));
+}
+
+}  // namespace
 
 ChosenPart::ChosenPart(CatalogTree& tree, ChosenPartActions actions, std::size_t names_max)
     : tree_(tree), actions_(std::move(actions)), names_max_(names_max) {
@@ -20,7 +33,7 @@ void ChosenPart::want_service(std::string_view name, bool is_wanted) {
         wanted_services_.insert(fold_case(name));
     else
         wanted_services_.erase(fold_case(name));
-    review_all(directory_->spellings(name));
+    review_matching(name, false);
 }
 
 void ChosenPart::want_patterns(std::vector<std::string> patterns) {
@@ -46,7 +59,12 @@ bool ChosenPart::is_wanted(std::string_view service) const {
 
 bool ChosenPart::is_complete() const {
     return is_listed_ && unread_services_.empty() && just_read_.empty() &&
-           waiting_services_.empty() && unread_nodes_.empty();
+           waiting_services_.empty() && unread_nodes_.empty() && unread_imports_.empty();
+}
+
+bool ChosenPart::is_unread(const std::string& service) const {
+    return unread_imports_.contains(service) || unread_services_.contains(service) ||
+           just_read_.contains(service) || waiting_services_.contains(service);
 }
 
 // ---- what is followed
@@ -71,18 +89,38 @@ void ChosenPart::review(const std::string& service) {
     actions_.publish_soon();
 }
 
-void ChosenPart::review_all(const std::vector<std::string_view>& services) {
-    for (const auto service : services) review(std::string(service));
+void ChosenPart::review_import(const std::string& service) {
+    const bool is_due = imported_directory_->contains(service) && is_wanted(service);
+    if (is_due == imports_.contains(service)) return;
+    for (auto* names : {&imports_, &unread_imports_}) {
+        if (is_due)
+            names->insert(service);
+        else
+            names->erase(service);
+    }
+    actions_.import(escape_component(service), is_due);
+    if (!is_due) actions_.publish_soon();
+}
+
+void ChosenPart::review_matching(std::string_view pattern, bool has_star) {
+    const auto find_in = [&](const NameList& names) {
+        return has_star ? names.starting_with(pattern.substr(0, pattern.size() - 1))
+                        : names.spellings(pattern);
+    };
+    for (const auto service : find_in(*directory_)) review(std::string(service));
+    for (const auto service : find_in(*imported_directory_)) review_import(std::string(service));
 }
 
 void ChosenPart::review_everything() {
     for (const auto& service : Names(services_)) review(service);
-    for (const auto& name : wanted_services_) review_all(directory_->spellings(name));
-    for (const std::string_view pattern : patterns_) {
-        review_all(pattern.ends_with('*')
-                       ? directory_->starting_with(pattern.substr(0, pattern.size() - 1))
-                       : directory_->spellings(pattern));
-    }
+    for (const auto& service : Names(imports_)) review_import(service);
+    for (const auto& name : wanted_services_) review_matching(name, false);
+    for (const auto& pattern : patterns_) review_matching(pattern, pattern.ends_with('*'));
+}
+
+void ChosenPart::set_imported_directory(std::shared_ptr<const NameList> names) {
+    imported_directory_ = std::move(names);
+    actions_.imported_directory(imported_directory_);
 }
 
 void ChosenPart::follow_node(const std::string& name) {
@@ -113,16 +151,15 @@ void ChosenPart::restore(const SavedCatalog& saved) {
         actions_.service(escape_component(service->name), true);
     }
     for (const auto& node : saved.nodes) follow_node(node->record.name);
+    if (saved.imported_directory) set_imported_directory(saved.imported_directory);
+    for (const auto& service : saved.imported) {
+        imports_.insert(service->name);
+        actions_.import(escape_component(service->name), true);
+    }
 }
 
 void ChosenPart::listed(std::vector<std::string> children) {
-    std::vector<std::string_view> names;
-    names.reserve(children.size());
-    for (auto& child : children) {
-        auto name = read_component(child);
-        if (name && names.size() < names_max_) names.push_back(child = std::move(*name));
-    }
-    directory_ = std::make_shared<const NameList>(std::move(names));
+    directory_ = list_children(std::move(children), names_max_);
     renamed_.clear();
     is_listed_ = true;
     tree_.set_directory(directory_);
@@ -144,7 +181,29 @@ void ChosenPart::node_read(std::string_view child) {
     if (const auto name = read_component(child)) unread_nodes_.erase(*name);
 }
 
+void ChosenPart::imports_listed(std::vector<std::string> children) {
+    renamed_imports_.clear();
+    set_imported_directory(list_children(std::move(children), names_max_));
+    review_everything();
+}
+
+void ChosenPart::import_named(std::string_view child, bool exists) {
+    const auto name = read_component(child);
+    const bool has_room = imported_directory_->size() + renamed_imports_.size() < names_max_;
+    if (name && (has_room || !exists)) renamed_imports_.insert_or_assign(*name, exists);
+}
+
+void ChosenPart::import_read(std::string_view child) {
+    if (const auto name = read_component(child)) unread_imports_.erase(*name);
+}
+
 void ChosenPart::settle() {
+    if (!renamed_imports_.empty()) {
+        set_imported_directory(
+            std::make_shared<const NameList>(imported_directory_->with(renamed_imports_)));
+        for (const auto& [service, exists] : std::exchange(renamed_imports_, {}))
+            review_import(service);
+    }
     if (!renamed_.empty()) {
         directory_ = std::make_shared<const NameList>(directory_->with(renamed_));
         tree_.set_directory(directory_);

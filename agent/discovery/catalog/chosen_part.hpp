@@ -27,6 +27,9 @@ struct ChosenPartActions {
     std::function<void(const std::string& child, bool is_followed)> service;
     std::function<void(const std::string& child, bool is_followed)> node;
     std::function<void()> publish_soon;
+    // The same for a service below /roster/imported, and the names of all that are there.
+    std::function<void(const std::string& child, bool is_followed)> import = {};
+    std::function<void(std::shared_ptr<const NameList> names)> imported_directory = {};
 };
 
 class ChosenPart {
@@ -42,6 +45,8 @@ public:
     }
     // Whether everything that is wanted has been read.
     [[nodiscard]] bool is_complete() const;
+    // Whether the service is followed, but its instances of this site or of others are still missing.
+    [[nodiscard]] bool is_unread(const std::string& service) const;
 
     // For Catalog:
     void restore(const SavedCatalog& saved);
@@ -49,6 +54,9 @@ public:
     void named(std::string_view child, bool exists);
     void service_read(std::string_view child);
     void node_read(std::string_view child);
+    void imports_listed(std::vector<std::string> children);
+    void import_named(std::string_view child, bool exists);
+    void import_read(std::string_view child);
     void settle();  // after each step of a cache
     [[nodiscard]] bool awaits_nodes() const { return !unread_nodes_.empty(); }
     void published(const Publication& publication);
@@ -58,7 +66,9 @@ private:
 
     [[nodiscard]] bool is_wanted(std::string_view service) const;
     void review(const std::string& service);
-    void review_all(const std::vector<std::string_view>& services);
+    void review_import(const std::string& service);
+    void review_matching(std::string_view pattern, bool has_star);
+    void set_imported_directory(std::shared_ptr<const NameList> names);
     void review_everything();
     void follow_node(const std::string& name);
     void release_unused_nodes();
@@ -69,6 +79,10 @@ private:
     std::shared_ptr<const NameList> directory_ = std::make_shared<const NameList>();
     NameList::Changes renamed_;  // since the directory was made
     bool is_listed_ = false;
+    std::shared_ptr<const NameList> imported_directory_ = directory_;
+    NameList::Changes renamed_imports_;
+    Names imports_;  // that are followed
+    Names unread_imports_;
 
     Names wanted_services_;  // in lower case
     std::vector<std::string> patterns_;

@@ -1,12 +1,14 @@
 #include "agent/discovery/catalog/saved_catalog.hpp"
 
 #include "agent/base/model/packer.hpp"
+#include "agent/discovery/catalog/import_tree.hpp"
 #include "agent/discovery/catalog/name_list.hpp"
 #include "coord/base/freed.hpp"
 #include "coord/proto/jute.hpp"
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <map>
 #include <openssl/evp.h>
 #include <openssl/sha.h>
@@ -15,13 +17,15 @@
 #include <unordered_set>
 
 // The file: a line with the format, the SHA-256 of the rest, and the rest in Jute. Instances are
-// stored as in memory (PackedRecord): parsing JSON would take longer than the rest of the start.
+// stored as in memory (PackedRecord): parsing JSON would take longer than the rest of the start. What
+// other sites have comes last, and only in a linked cluster: release 0.3.0 cannot read that.
 
 namespace agent::catalog {
 namespace {
 
 constexpr std::size_t digest_bytes = SHA256_DIGEST_LENGTH;
 constexpr std::size_t element_bytes_min = 4;
+constexpr std::string_view sites_mark = "\xff\xff\xff\xfe";  // -2: no list has this length
 
 std::string first_line() { return "roster catalog " + std::to_string(packed_format) + "\n"; }
 
@@ -94,10 +98,17 @@ std::shared_ptr<const NodeView> read_node(coord::Decoder& in) {
     return node;
 }
 
-std::shared_ptr<const ServiceView> read_service(coord::Decoder& in, const Nodes& nodes) {
-    auto service = std::make_shared<ServiceView>();
-    service->name = in.ustring();
-    service->index = get_index(in);
+Nodes read_nodes(coord::Decoder& in) {
+    Nodes nodes;
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        auto node = read_node(in);
+        if (!nodes.empty() && nodes.rbegin()->first >= node->record.name) in.fail();
+        nodes.emplace_hint(nodes.end(), node->record.name, node);
+    }
+    return nodes;
+}
+
+Instances read_instances(coord::Decoder& in, const Nodes& nodes) {
     const auto size = count(in);
     std::vector<InstanceView> instances;
     instances.reserve(size);
@@ -116,14 +127,73 @@ std::shared_ptr<const ServiceView> read_service(coord::Decoder& in, const Nodes&
         if (!instances.empty() && !in_order(instances.back(), instance)) in.fail();
         instances.push_back(std::move(instance));
     }
-    service->instances = std::move(instances);
+    return instances;
+}
+
+std::shared_ptr<const ServiceView> read_service(coord::Decoder& in, const Nodes& nodes) {
+    auto service = std::make_shared<ServiceView>();
+    service->name = in.ustring();
+    service->index = get_index(in);
+    service->instances = read_instances(in, nodes);
     return service;
 }
 
-void read_part(coord::Decoder& in, SavedCatalog& catalog) {
+std::shared_ptr<const NameList> read_names(coord::Decoder& in) {
     std::vector<std::string_view> names;
     for (auto left = count(in); left > 0 && !in.failed(); --left) names.push_back(in.ustring());
-    catalog.directory = std::make_shared<const NameList>(std::move(names));
+    return std::make_shared<const NameList>(std::move(names));
+}
+
+template <class T>
+T value_or_fail(coord::Decoder& in, Parsed<T> parsed) {
+    if (!parsed.value) in.fail();
+    return std::move(parsed.value).value_or(T());
+}
+
+using PartsByService = std::map<std::string, std::vector<SitePart>>;
+
+sites::Site read_saved_site(coord::Decoder& in, PartsByService& parts) {
+    sites::Site site{std::string(in.ustring())};
+    site.record = value_or_fail(in, sites::decode_site(in.ustring()));
+    if (const auto drain = in.ustring(); !drain.empty())
+        site.drain = value_or_fail(in, sites::decode_drain(drain));
+    const auto nodes = read_nodes(in);
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        const auto read = read_service(in, nodes);
+        const auto healthy = std::ranges::count_if(read->instances, is_serving);
+        parts[read->name].push_back(
+            {site.name, read->instances, read->index, static_cast<std::size_t>(healthy)});
+    }
+    return site;
+}
+
+void read_sites(coord::Decoder& in, SavedCatalog& catalog) {
+    sites::Sites sites;
+    PartsByService parts;
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        auto site = read_saved_site(in, parts);
+        const bool is_next = sites.all.empty() || sites.all.back().name < site.name;
+        if (!is_next || sites.all.size() >= 3 * sites::sites_max) in.fail();
+        sites.all.push_back(std::move(site));
+    }
+    for (auto left = count(in); left > 0 && !in.failed(); --left) {
+        const auto service = in.ustring();
+        sites.rules.push_back(value_or_fail(in, sites::decode_rule(service, in.ustring())));
+    }
+    if (catalog.directory) catalog.imported_directory = read_names(in);
+    if (in.failed()) return;
+    for (auto& [name, of_service] : parts) {
+        const auto here = std::ranges::lower_bound(catalog.services, name, {}, &ServiceView::name);
+        const bool is_here = here != catalog.services.end() && (*here)->name == name;
+        auto abroad =
+            arrange(is_here ? *here : nullptr, std::move(of_service), sites, sites.rule_of(name));
+        if (!abroad.parts.empty()) catalog.imported.push_back(make_whole(name, std::move(abroad)));
+    }
+    catalog.sites = std::make_shared<const sites::Sites>(std::move(sites));
+}
+
+void read_part(coord::Decoder& in, SavedCatalog& catalog) {
+    catalog.directory = read_names(in);
     for (auto left = count(in); left > 0 && !in.failed(); --left) {
         std::string subject(in.ustring());
         catalog.asked.emplace_back(std::move(subject), in.int64());
@@ -134,13 +204,8 @@ void read(coord::Decoder& in, SavedCatalog& catalog) {
     catalog.ensemble = in.ustring();
     catalog.saved_ms = in.int64();
     catalog.index = get_index(in);
-    Nodes nodes;
-    for (auto left = count(in); left > 0 && !in.failed(); --left) {
-        auto node = read_node(in);
-        if (!nodes.empty() && nodes.rbegin()->first >= node->record.name) in.fail();
-        nodes.emplace_hint(nodes.end(), node->record.name, node);
-        catalog.nodes.push_back(std::move(node));
-    }
+    const auto nodes = read_nodes(in);
+    for (const auto& [name, node] : nodes) catalog.nodes.push_back(node);
     for (auto left = count(in); left > 0 && !in.failed(); --left) {
         auto service = read_service(in, nodes);
         const auto& before = catalog.services;
@@ -152,7 +217,11 @@ void read(coord::Decoder& in, SavedCatalog& catalog) {
         catalog.dynamic_names.emplace_back(std::move(name), in.ustring());
     }
     if (!in.failed() && !in.rest().empty()) catalog.acl = in.ustring();  // Older files end here.
-    if (!in.failed() && !in.rest().empty()) read_part(in, catalog);
+    const auto has_more = [&in] { return !in.failed() && !in.rest().empty(); };
+    if (has_more() && !in.rest().starts_with(sites_mark)) read_part(in, catalog);
+    if (!has_more() || !in.rest().starts_with(sites_mark)) return;
+    in.int32();
+    read_sites(in, catalog);
 }
 
 // Returns the service with its held instances as if they were registered.
@@ -185,6 +254,75 @@ PackedRecord for_earlier_release(const PackedRecord& packed) {
     return {record, packed.znode()};
 }
 
+void put_count(coord::Encoder& out, const auto& list) {
+    out.int32(static_cast<std::int32_t>(list.size()));
+}
+
+void put_names(coord::Encoder& out, const NameList& names) {
+    put_count(out, names);
+    for (std::size_t i = 0; i < names.size(); ++i) out.ustring(names.at(i));
+}
+
+void put_node(PieceWriter& pieces, const NodeView& node) {
+    auto out = pieces.encoder();
+    out.ustring(encode(node.record));
+    put_index(out, node.create_index);
+    put_index(out, node.modify_index);
+    out.int64(node.modified_ms);
+    pieces.write_if_full();
+}
+
+void put_service(PieceWriter& pieces,
+                 const std::string& name,
+                 CatalogIndex index,
+                 const Instances& instances) {
+    auto out = pieces.encoder();
+    out.ustring(name);
+    put_index(out, index);
+    put_count(out, instances);
+    for (const auto& instance : instances) {
+        out.ustring(for_earlier_release(instance.record).octets());
+        put_index(out, instance.create_index);
+        put_index(out, instance.modify_index);
+        out.int64(instance.since_ms);
+        pieces.write_if_full();
+    }
+}
+
+void put_site(PieceWriter& pieces, const sites::Site& site, const SavedCatalog& catalog) {
+    auto out = pieces.encoder();
+    out.ustring(site.name);
+    out.ustring(encode(site.record));
+    out.ustring(site.drain ? sites::encode_drain(*site.drain) : "");
+    std::vector<std::pair<const std::string*, const SitePart*>> parts;
+    Nodes nodes;
+    for (const auto& service : catalog.imported) {
+        const auto* const part = service->abroad->find(site.name);
+        if (part == nullptr) continue;
+        parts.emplace_back(&service->name, part);
+        for (const auto& instance : part->instances)
+            if (instance.node) nodes.try_emplace(instance.node->record.name, instance.node);
+    }
+    put_count(out, nodes);
+    for (const auto& [name, node] : nodes) put_node(pieces, *node);
+    put_count(out, parts);
+    for (const auto& [name, part] : parts) put_service(pieces, *name, part->index, part->instances);
+}
+
+void put_sites(PieceWriter& pieces, const SavedCatalog& catalog) {
+    auto out = pieces.encoder();
+    out.int32(-2);  // sites_mark
+    put_count(out, catalog.sites->all);
+    for (const auto& site : catalog.sites->all) put_site(pieces, site, catalog);
+    put_count(out, catalog.sites->rules);
+    for (const auto& rule : catalog.sites->rules) {
+        out.ustring(rule.service);
+        out.ustring(encode(rule));
+    }
+    if (catalog.directory)
+        put_names(out, catalog.imported_directory ? *catalog.imported_directory : NameList());
+}
+
 }  // namespace
 
 SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
@@ -195,17 +333,27 @@ SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
         if (node && seen.insert(node.get()).second) by_name.emplace(node->record.name, node);
     };
     std::for_each(nodes.begin(), nodes.end(), add);
-    for (auto& service : services) {
-        for (const auto& instance : service->instances) add(instance.node);
-        service = without_holds(std::move(service));
-    }
-    std::sort(services.begin(), services.end(), [](const auto& a, const auto& b) {
-        return a->name < b->name;
-    });
+    std::ranges::sort(services, {}, &ServiceView::name);
     SavedCatalog catalog;
-    catalog.services = std::move(services);
+    for (const auto& service : services) {
+        for (const auto& instance : service->instances) add(instance.node);
+        if (service->abroad) catalog.imported.push_back(service);
+        if (auto here = narrow(service, Scope::home))
+            catalog.services.push_back(without_holds(std::move(here)));
+    }
     for (const auto& [name, node] : by_name) catalog.nodes.push_back(node);
     return catalog;
+}
+
+std::vector<std::shared_ptr<const ServiceView>> list_whole(const SavedCatalog& catalog) {
+    std::vector<std::shared_ptr<const ServiceView>> all;
+    std::ranges::set_union(catalog.imported,
+                           catalog.services,
+                           std::back_inserter(all),
+                           {},
+                           &ServiceView::name,
+                           &ServiceView::name);
+    return all;
 }
 
 std::string encode(const SavedCatalog& catalog) {
@@ -220,48 +368,29 @@ std::string encode(const SavedCatalog& catalog) {
 void encode(const SavedCatalog& catalog, const WriteAt& write_at) {
     PieceWriter pieces(write_at);
     auto out = pieces.encoder();
-    const auto put_count = [&](const auto& list) {
-        out.int32(static_cast<std::int32_t>(list.size()));
-    };
     out.ustring(catalog.ensemble);
     out.int64(catalog.saved_ms);
     put_index(out, catalog.index);
-    put_count(catalog.nodes);
-    for (const auto& node : catalog.nodes) {
-        out.ustring(encode(node->record));
-        put_index(out, node->create_index);
-        put_index(out, node->modify_index);
-        out.int64(node->modified_ms);
-        pieces.write_if_full();
-    }
-    put_count(catalog.services);
-    for (const auto& service : catalog.services) {
-        out.ustring(service->name);
-        put_index(out, service->index);
-        put_count(service->instances);
-        for (const auto& instance : service->instances) {
-            out.ustring(for_earlier_release(instance.record).octets());
-            put_index(out, instance.create_index);
-            put_index(out, instance.modify_index);
-            out.int64(instance.since_ms);
-            pieces.write_if_full();
-        }
-    }
-    put_count(catalog.dynamic_names);
+    put_count(out, catalog.nodes);
+    for (const auto& node : catalog.nodes) put_node(pieces, *node);
+    put_count(out, catalog.services);
+    for (const auto& service : catalog.services)
+        put_service(pieces, service->name, service->index, service->instances);
+    put_count(out, catalog.dynamic_names);
     for (const auto& [name, content] : catalog.dynamic_names) {
         out.ustring(name);
         out.ustring(content);
     }
     out.ustring(catalog.acl);
-    if (const auto& names = catalog.directory) {
-        put_count(*names);
-        for (std::size_t i = 0; i < names->size(); ++i) out.ustring(names->at(i));
-        put_count(catalog.asked);
+    if (catalog.directory) {
+        put_names(out, *catalog.directory);
+        put_count(out, catalog.asked);
         for (const auto& [subject, left_ms] : catalog.asked) {
             out.ustring(subject);
             out.int64(left_ms);
         }
     }
+    if (catalog.sites) put_sites(pieces, catalog);
     pieces.finish();
 }
 

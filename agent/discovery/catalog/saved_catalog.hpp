@@ -32,12 +32,20 @@ struct SavedCatalog {
     // Only if the agent follows what its host asks for:
     std::shared_ptr<const NameList> directory = {};
     std::vector<std::pair<std::string, std::int64_t>> asked = {};  // and for how many more ms
+    // Only in a cluster that is linked to others:
+    std::shared_ptr<const sites::Sites> sites = {};
+    std::vector<std::shared_ptr<const ServiceView>> imported = {};  // whole views, by name
+    std::shared_ptr<const NameList> imported_directory = {};        // as `directory`
 };
 
 // Returns these services and nodes, and the nodes of their instances. Held instances look as if they
-// were registered: whoever misses them later lets its own guard decide.
+// were registered: whoever misses them later lets its own guard decide. For a whole view, set
+// `sites` in the result.
 SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
                      const std::vector<std::shared_ptr<const NodeView>>& nodes);
+
+// Returns `services`, with the whole view of each that is imported, and those of other sites alone.
+std::vector<std::shared_ptr<const ServiceView>> list_whole(const SavedCatalog& catalog);
 
 std::string encode(const SavedCatalog& catalog);
 // The same in pieces, which do not come in order: a million instances would take 250 MB at once.

@@ -2,10 +2,12 @@
 
 #include "agent/base/config/settings/dns.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/site_choice.hpp"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <map>
 
 namespace agent::catalog {
 namespace {
@@ -33,7 +35,7 @@ bool prefers_zone(std::vector<Choice>& choices, const Question& question) {
     std::size_t registered = 0;
     std::size_t healthy = 0;
     for (auto& choice : choices) {
-        if (!is_in(choice.rule) && !is_unhealthy(choice.rule)) continue;
+        if (choice.site != nullptr || (!is_in(choice.rule) && !is_unhealthy(choice.rule))) continue;
         if (!choice.is_near) choice.is_near = choice.instance->zone() == question.zone;
         if (!*choice.is_near) continue;
         ++registered;
@@ -52,6 +54,48 @@ void fail_open(std::vector<Choice>& choices) {
     if (std::none_of(choices.begin(), choices.end(), is_open)) return;
     for (auto& choice : choices)
         if (is_unhealthy(choice.rule)) choice.rule = Rule::chosen;
+}
+
+// Takes the instances of the sites that are not needed out. Returns whether another site is in.
+bool keep_needed_sites(std::vector<Choice>& choices, Scope scope) {
+    std::map<std::int8_t, SiteOffer> by_place;
+    for (const auto& choice : choices) {
+        auto& offer = by_place.try_emplace(choice.standing.place, choice.standing).first->second;
+        if (is_in(choice.rule)) ++offer.healthy;
+    }
+    std::vector<SiteOffer> offers;
+    for (const auto& [place, offer] : by_place) offers.push_back(offer);
+    choose_sites(offers, scope == Scope::all);
+    for (const auto& offer : offers) by_place[offer.standing.place] = offer;
+    bool is_abroad = false;
+    for (auto& choice : choices) {
+        if (!is_in(choice.rule)) continue;
+        const auto& offer = by_place.at(choice.standing.place);
+        if (offer.use <= SiteUse::kept)
+            is_abroad = is_abroad || choice.site != nullptr;
+        else if (offer.standing.is_drained)
+            choice.rule = Rule::site_drained;
+        else
+            choice.rule = offer.use == SiteUse::next ? Rule::next_site : Rule::other_site;
+    }
+    return is_abroad;
+}
+
+// Each site numbers its priorities by itself. So the first of each site get the same number.
+void level_priorities(std::vector<Choice>& choices) {
+    std::map<std::int8_t, std::uint16_t> least;  // by place
+    std::uint16_t least_of_all = priority_max;
+    for (const auto& choice : choices) {
+        if (!is_in(choice.rule)) continue;
+        auto& of_site = least.try_emplace(choice.standing.place, priority_max).first->second;
+        of_site = std::min(of_site, choice.priority);
+        least_of_all = std::min(least_of_all, choice.priority);
+    }
+    for (auto& choice : choices) {
+        if (!is_in(choice.rule)) continue;
+        const auto excess = least.at(choice.standing.place) - least_of_all;
+        choice.priority = static_cast<std::uint16_t>(choice.priority - excess);
+    }
 }
 
 // Priority comes before zone: a stand-by also waits for the instances of other zones.
@@ -111,18 +155,30 @@ std::string explain_drain(const Choice& choice) {
     return "the whole host is drained" + (drain.reason.empty() ? "" : ": " + drain.reason);
 }
 
+std::string explain_site(const Choice& choice) {
+    const auto site = choice.site == nullptr ? "this site" : "site " + choice.site->site;
+    if (choice.rule == Rule::site_drained) return site + " is drained";
+    if (!choice.standing.is_dead) return site + " is not needed: others come first";
+    return site + (choice.site->state == sites::SiteState::lost
+                       ? " is lost"
+                       : " has never accepted a connection from here");
+}
+
 }  // namespace
 
 std::string_view format(Rule rule) {
-    constexpr std::array<std::string_view, 9> names{"chosen",
-                                                    "held",
-                                                    "other zone",
-                                                    "stand-by",
-                                                    "other tag",
-                                                    "warning",
-                                                    "critical",
-                                                    "maintenance",
-                                                    "draining"};
+    constexpr std::array<std::string_view, 12> names{"chosen",
+                                                     "held",
+                                                     "other zone",
+                                                     "stand-by",
+                                                     "other tag",
+                                                     "warning",
+                                                     "critical",
+                                                     "maintenance",
+                                                     "draining",
+                                                     "next site",
+                                                     "other site",
+                                                     "site drained"};
     return names.at(static_cast<std::size_t>(rule));
 }
 
@@ -130,7 +186,8 @@ Question dns_question(const config::DnsConfig& config, const std::string& zone) 
     return {.worst = config.only_passing ? Health::passing : Health::warning,
             .minds_meta = true,
             .zone = config.prefer_zone ? zone : "",
-            .zone_healthy_percent_min = config.zone_healthy_percent_min};
+            .zone_healthy_percent_min = config.zone_healthy_percent_min,
+            .where = {Scope::plain}};
 }
 
 bool may_have_settings(const InstanceView& instance) {
@@ -162,20 +219,50 @@ Rule judge(const InstanceView& instance, const Question& question) {
 }
 
 void select(std::vector<Choice>& choices, const Question& question) {
-    for (auto& choice : choices) choice.rule = judge(*choice.instance, question);
-    const bool by_zone = prefers_zone(choices, question);
+    bool has_sites = false;
+    for (auto& choice : choices) {
+        choice.rule = judge(*choice.instance, question);
+        if (choice.site == nullptr) continue;
+        has_sites = true;
+        if (choice.standing.is_drained && is_in(choice.rule)) choice.rule = Rule::site_drained;
+    }
+    bool by_zone = prefers_zone(choices, question);
     fail_open(choices);
+    if (has_sites && keep_needed_sites(choices, question.where.scope)) {
+        by_zone = false;
+        level_priorities(choices);
+    }
     rank(choices, by_zone);
+}
+
+std::vector<Offered> find_offered(const ServiceView& service, const Where& where) {
+    const auto* const abroad = service.abroad.get();
+    if (where.scope == Scope::site) {
+        const auto* const part = abroad == nullptr ? nullptr : abroad->find(where.site);
+        if (part == nullptr) return {};
+        return {{&part->instances, part, part->standing}};
+    }
+    if (abroad == nullptr || where.scope == Scope::home ||
+        (where.scope == Scope::plain && !abroad->rule))
+        return {{&service.instances}};
+    std::vector<Offered> offered{{&service.instances, nullptr, abroad->home}};
+    for (const auto& part : abroad->parts) {
+        if (part.is_listed || where.scope == Scope::all)
+            offered.push_back({&part.instances, &part, part.standing});
+    }
+    return offered;
 }
 
 void add_choices(const ServiceView& service,
                  const Question& question,
                  std::vector<Choice>& choices) {
-    choices.reserve(choices.size() + service.instances.size());
-    for (const auto& instance : service.instances) {
-        choices.push_back({.instance = &instance});
-        if (question.minds_meta && may_have_settings(instance))
-            read_settings(instance.record.meta(), choices.back());
+    for (const auto& [instances, site, standing] : find_offered(service, question.where)) {
+        choices.reserve(choices.size() + instances->size());
+        for (const auto& instance : *instances) {
+            choices.push_back({.instance = &instance, .site = site, .standing = standing});
+            if (question.minds_meta && may_have_settings(instance))
+                read_settings(instance.record.meta(), choices.back());
+        }
     }
 }
 
@@ -240,6 +327,9 @@ std::string explain(const Choice& choice) {
         case Rule::critical: return explain_health(instance);
         case Rule::maintenance:
         case Rule::draining: return explain_drain(choice);
+        case Rule::next_site:
+        case Rule::other_site:
+        case Rule::site_drained: return explain_site(choice);
     }
     return "";
 }

@@ -16,6 +16,7 @@
 //   dns-addresses = "1"        addresses in an answer, drawn by weight; the lowest counts; "0": all
 
 #include "agent/base/config/config_fwd.hpp"
+#include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/views.hpp"
 
 #include <chrono>
@@ -49,6 +50,10 @@ enum class Rule : std::uint8_t {
     critical,
     maintenance,
     draining,
+    // In no answer, though the instance is healthy:
+    next_site,   // its site is the first that would stand in; a backup for balancers
+    other_site,  // its site is not needed, or is lost
+    site_drained,
 };
 
 constexpr bool is_in(Rule rule) { return rule <= Rule::stand_by; }
@@ -63,9 +68,10 @@ struct Question {
     // registered in it are healthy. Empty: no zone is preferred.
     std::string zone = {};
     unsigned zone_healthy_percent_min = 50;
+    Where where = {};  // Zones count only while no other site is in the answer.
 };
 
-// Returns the question for a DNS query of a service's own name, on an agent in `zone`.
+// Returns the question for a DNS query of a service's plain name, on an agent in `zone`.
 Question dns_question(const config::DnsConfig& config, const std::string& zone);
 
 struct Choice {
@@ -74,6 +80,15 @@ struct Choice {
     bool fail_open = false;            // its dns-none-healthy is "all"
     Rule rule = Rule::chosen;          // written by select()
     std::optional<bool> is_near = {};  // it is in Question::zone; if empty, select() finds out
+    const SitePart* site = nullptr;    // null: it is of this site
+    Standing standing = {};            // of its site
+};
+
+// The instances of one site that a question is about.
+struct Offered {
+    const Instances* instances = nullptr;
+    const SitePart* site = nullptr;  // as in Choice, like the next
+    Standing standing = {};
 };
 
 // False only if its Meta has no key that begins with "dns-". Much cheaper than reading that.
@@ -84,13 +99,15 @@ std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice
 
 // Decides about an instance by itself. select() also minds the others.
 Rule judge(const InstanceView& instance, const Question& question);
-// Appends the service's instances in their order, with their settings.
+// Returns the lists that the question is about: that of this site, then the others in their order.
+std::vector<Offered> find_offered(const ServiceView& service, const Where& where);
+// Appends the instances of these lists in their order, with their settings.
 void add_choices(const ServiceView& service,
                  const Question& question,
                  std::vector<Choice>& choices);
 // Decides about each of `choices`. They belong to one service and have their settings.
 void select(std::vector<Choice>& choices, const Question& question);
-// Decides about every instance of a service, in its order.
+// Decides about every instance that add_choices() appends.
 std::vector<Choice> select(const ServiceView& service, const Question& question);
 
 // The instance's share of the answers and of their load.

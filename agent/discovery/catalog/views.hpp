@@ -17,13 +17,20 @@
 #include <string>
 #include <vector>
 
+namespace agent::sites {
+struct Sites;
+}  // namespace agent::sites
+
 namespace agent::catalog {
+
+struct Abroad;
 
 // A service without instances stays known (its name answers NODATA) until its znode is removed.
 struct ServiceView {
     std::string name;
     CatalogIndex index{};  // newest zxid that changed anything in here, removals included
     Instances instances;
+    std::shared_ptr<const Abroad> abroad = {};  // its instances in other sites: see abroad.hpp
 };
 
 // Returns none for null.
@@ -63,6 +70,9 @@ struct Publication {
     std::vector<Change<NodeView>> nodes;        // by name
     // The names of all services, if the catalog has only some of them; otherwise null.
     std::shared_ptr<const NameList> directory = {};
+    // Only for readers of all sites. Each stays the same object until it changes.
+    std::shared_ptr<const sites::Sites> sites = {};           // null: there are none, and no rules
+    std::shared_ptr<const NameList> imported_directory = {};  // as `directory`, of other sites
 };
 
 using CatalogSubscriber = std::function<void(const std::shared_ptr<const Publication>&)>;
@@ -74,6 +84,7 @@ struct CatalogOptions {
     config::GuardConfig guard = {};
     bool follows_all = true;   // false: only the services and nodes that are chosen
     std::string own_api = {};  // an IP address; it stands for servers that have api_address_tag
+    std::string node = {};     // of this agent; it decides when a site that stood in leaves answers
 };
 
 }  // namespace agent::catalog

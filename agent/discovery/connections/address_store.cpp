@@ -139,7 +139,8 @@ void AddressStore::take(const catalog::Change<catalog::ServiceView>& change) {
     const auto is_named = [&](const auto& pattern) { return catalog::covers(pattern, name); };
     if (options_.follow && std::any_of(options_.always.begin(), options_.always.end(), is_named))
         follow(service);
-    const bool has_instances = change.after && !change.after->instances.empty();
+    const bool has_instances =
+        change.after && (!change.after->instances.empty() || change.after->abroad);
     if (has_instances ? !living_.insert(name).second : living_.erase(name) == 0) return;
     note_lack(service);
     if (changed_) changed_(service);

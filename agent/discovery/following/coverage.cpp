@@ -35,7 +35,7 @@ Presence Coverage::mark(std::string_view name) const {
 Presence Coverage::find_service(std::string_view name) const {
     const auto now = lists();
     if (now->services->contains_any_case(name)) return mark(name);
-    return now->directory->contains_any_case(name) ? Presence::elsewhere : Presence::missing;
+    return now->knows(name) ? Presence::elsewhere : Presence::missing;
 }
 
 Presence Coverage::find_node(std::string_view name) const {
@@ -49,6 +49,7 @@ void Coverage::add_new(const catalog::Publication& publication) { change(publica
 void Coverage::change(const catalog::Publication& publication, bool adds) {
     auto next = *lists();
     if (publication.directory) next.directory = publication.directory;
+    if (publication.imported_directory) next.imported = publication.imported_directory;
     change_list(next.services, publication.services, adds, [](auto& view) { return view.name; });
     change_list(next.nodes, publication.nodes, adds, [](auto& view) { return view.record.name; });
     lists_.store(std::make_shared<const Lists>(std::move(next)));

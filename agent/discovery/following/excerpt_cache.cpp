@@ -45,7 +45,7 @@ ExcerptCache::Publication ExcerptCache::put(const Subject& subject,
     const auto followed = coverage_.lists();
     auto publication = state_;
     Entry entry{asked_at};
-    for (const auto& service : excerpt.services) {
+    for (const auto& service : list_whole(excerpt)) {
         if (followed->services->contains(service->name)) continue;
         entry.services.push_back(service->name);
         services_.add(service->name, service, publication.services);

@@ -127,7 +127,8 @@ struct Following::State : std::enable_shared_from_this<State> {
 
     static coord::Task<void> ask(std::shared_ptr<State> self, Subject subject) {
         net::HttpRequest request;
-        request.url = std::string(excerpt_route) + "?of=" + coord::percent_encode(subject.text());
+        request.url = std::string(excerpt_route) + "?of=" + coord::percent_encode(subject.text()) +
+                      "&" + with_sites_parameter;
         if (self->has_written()) request.header.emplace_back(catch_up_header, "1");
         if (self->is_connected) request.header.emplace_back(net::needs_core_header, "1");
         request.timeout = excerpt_patience;
@@ -193,7 +194,7 @@ struct Following::State : std::enable_shared_from_this<State> {
         const auto lists = coverage.lists();
         show_changes(cache.end([&](const Subject& subject, Clock::time_point asked_at) {
             const bool is_awaited = subject.kind == Kind::service && interest.is_wanted(subject) &&
-                                    lists->directory->contains_any_case(subject.name) &&
+                                    lists->knows(subject.name) &&
                                     !lists->services->contains_any_case(subject.name);
             return now - asked_at >= age_max && !is_awaited;
         }));
@@ -220,7 +221,8 @@ struct Following::State : std::enable_shared_from_this<State> {
         }
         choose(subject);
         if (subject.kind == Kind::service)
-            for (const auto& view : cache.find_service(subject.name)) chosen.assume(view);
+            for (const auto& view : cache.find_service(subject.name))
+                if (const auto here = narrow(view, catalog::Scope::home)) chosen.assume(here);
         return true;
     }
 
@@ -398,7 +400,7 @@ coord::Task<bool> Following::read(std::string service) {
     const auto known = co_await state->know(subject, Keep::followed);
     if (known == Known::too_many) co_return false;
     const auto index = static_cast<coord::Zxid>(state->catalog.index());
-    const auto reached = co_await state->catalog.reached(index, question_patience);
+    const auto reached = co_await state->catalog.reached_with_sites(index, question_patience);
     co_return reached.has_value();
 }
 
@@ -422,8 +424,8 @@ coord::Task<bool> Following::read_for(std::vector<config::SinkConfig> now,
     next.insert(next.end(), now.begin(), now.end());
     follow_sinks(next);
     auto& catalog = state_->catalog;
-    const auto reached =
-        co_await catalog.reached(static_cast<coord::Zxid>(catalog.index()), sinks_patience);
+    const auto reached = co_await catalog.reached_with_sites(
+        static_cast<coord::Zxid>(catalog.index()), sinks_patience);
     if (!reached) follow_sinks(now);
     co_return reached.has_value();
 }

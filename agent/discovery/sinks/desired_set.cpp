@@ -34,21 +34,32 @@ bool is_carried(const DesiredInstance& instance) {
            instance.id.size() + instance.node.size() <= carried_name_bytes_max;
 }
 
-DesiredInstance desired_instance(const catalog::InstanceView& instance, catalog::Rule rule) {
+bool is_backup(catalog::Rule rule) {
+    return rule == catalog::Rule::other_zone || rule == catalog::Rule::stand_by;
+}
+
+bool is_leaving(catalog::Rule rule) {
+    return rule == catalog::Rule::draining || rule == catalog::Rule::site_drained;
+}
+
+DesiredInstance desired_instance(const catalog::Choice& choice) {
+    const auto& instance = *choice.instance;
     const auto& record = instance.record;
     const auto weights = record.weights();
     const auto weight = instance.health == Health::warning ? weights.warning : weights.passing;
     const auto tags = record.tags();
     return {.id = std::string(record.id()),
-            .node = std::string(record.node()),
+            .node = choice.site == nullptr
+                        ? std::string(record.node())
+                        : catalog::node_in_site(record.node(), choice.site->site),
             .address = carried_address(instance.address()),
             .port = record.port(),
             .weight = std::max<std::uint16_t>(weight, 1),
             .zone = std::string(instance.zone()),
             .tags = {tags.begin(), tags.end()},
             .meta = record.meta(),
-            .backup = rule == catalog::Rule::other_zone || rule == catalog::Rule::stand_by,
-            .draining = rule == catalog::Rule::draining || weight == 0};
+            .backup = is_backup(choice.rule) || choice.rule == catalog::Rule::next_site,
+            .draining = is_leaving(choice.rule) || weight == 0};
 }
 
 void keep_distinct(std::vector<std::string>& addresses) {
@@ -142,21 +153,28 @@ bool follows(const std::vector<std::string>& services, std::string_view service)
     });
 }
 
-DesiredService desire(const catalog::ServiceView& service, const config::SinkConfig& sink) {
+DesiredService desire(const catalog::ServiceView& service,
+                      const config::SinkConfig& sink,
+                      const catalog::Where& where) {
     const catalog::Question question{.worst = sink.only_passing ? Health::passing : Health::warning,
                                      .tags = sink.tags,
                                      .minds_meta = true,
-                                     .zone = sink.zone};
+                                     .zone = sink.zone,
+                                     .where = where};
     DesiredService desired{.name = service.name, .instances = {}, .is_registered = true};
     desired.instances.reserve(service.instances.size());
-    for (const auto& choice : catalog::select(service, question)) {
+    const auto choices = catalog::select(service, question);
+    // HAProxy has only one level of backups.
+    const bool takes_next_site = std::ranges::none_of(choices, is_backup, &catalog::Choice::rule);
+    for (const auto& choice : choices) {
         const auto& instance = *choice.instance;
-        if (instance.draining || instance.maintenance)
+        if (choice.site == nullptr && (instance.draining || instance.maintenance))
             desired.drained.push_back(
                 {std::string(instance.record.id()), std::string(instance.record.node())});
-        if (!catalog::is_in(choice.rule) && choice.rule != catalog::Rule::draining) continue;
-        auto wanted = desired_instance(instance, choice.rule);
-        if (!wanted.draining && !wanted.address.empty())
+        const bool is_next = takes_next_site && choice.rule == catalog::Rule::next_site;
+        if (!catalog::is_in(choice.rule) && !is_leaving(choice.rule) && !is_next) continue;
+        auto wanted = desired_instance(choice);
+        if (!wanted.draining && !is_next && !wanted.address.empty())
             desired.addresses.push_back(wanted.address);
         if (is_carried(wanted))
             desired.instances.push_back(std::move(wanted));

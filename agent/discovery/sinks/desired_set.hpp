@@ -6,7 +6,8 @@
 // Thread:  any; values and pure functions.
 // Holds:   select() decides which instances are in the set, as for DNS and HTTP. Draining instances
 //          stay, so that their connections can end. Instances that balancers cannot take are left
-//          out: those without an IP address or a port, or with a name above 250 bytes.
+//          out: those without an IP address or a port, or with a name above 250 bytes. The site
+//          that would stand in next is a backup, unless there are others.
 
 #include "agent/base/config/settings/sinks.hpp"
 #include "agent/discovery/catalog/selection.hpp"
@@ -66,7 +67,9 @@ using DesiredSet = std::vector<std::shared_ptr<const DesiredService>>;
 // own service, "consul": balancers have no use for it.
 bool follows(const std::vector<std::string>& services, std::string_view service);
 
-DesiredService desire(const catalog::ServiceView& service, const config::SinkConfig& sink);
+DesiredService desire(const catalog::ServiceView& service,
+                      const config::SinkConfig& sink,
+                      const catalog::Where& where = {catalog::Scope::plain});
 // Whether the change may alter the result of desire(). A check's new output does not.
 bool concerns_sinks(const catalog::Instances::Change& change);
 

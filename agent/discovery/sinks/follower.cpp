@@ -103,15 +103,23 @@ coord::Task<void> Follower::ended() {
 
 void Follower::take(const catalog::Publication& publication) {
     is_connected_ = publication.connected;
-    for (const auto& change : publication.services) {
-        const auto& name = change.either().name;
-        if (!follows(config_.services, name) || !note(name, change.after)) continue;
+    const auto mark_stale = [&](const std::string& name) {
         if (stale_.empty()) {
             stale_since_ = Clock::now();
             timer_.cancel();
         }
         stale_.insert(name);
         stale_index_ = publication.index;
+    };
+    if (!config_.site.empty()) {
+        const auto where =
+            catalog::find_where(config_.site, publication.sites.get(), options_.datacenter);
+        if (std::exchange(where_, where) != where)
+            for (const auto& [name, view] : views_) mark_stale(name);
+    }
+    for (const auto& change : publication.services) {
+        const auto& name = change.either().name;
+        if (follows(config_.services, name) && note(name, change.after)) mark_stale(name);
     }
     if (is_known_ || !publication.synced || !publication.connected) return;
     refresh();
@@ -138,7 +146,8 @@ bool Follower::note(const std::string& name,
             has_revoked = true;
     }
     if (has_revoked) options_.report(config_.name, {config_.services, released_});
-    return !before || !view || std::ranges::any_of(changes, concerns_sinks);
+    return !before || !view || before->abroad || view->abroad ||
+           std::ranges::any_of(changes, concerns_sinks);
 }
 
 // Computes the desired instances of the services that have changed.
@@ -162,10 +171,23 @@ void Follower::want(CatalogIndex index, Clock::time_point since) {
     timer_.cancel();
 }
 
+// Returns those that exist in the sites of this sink.
+std::vector<std::shared_ptr<const catalog::ServiceView>>
+Follower::find_spellings(std::string_view name) const {
+    std::vector<std::shared_ptr<const catalog::ServiceView>> found;
+    if (!where_) return found;
+    for (const auto& whole : catalog::spellings(views_, name)) {
+        auto view = narrow(whole, where_->scope);
+        if (view && !catalog::find_offered(*view, *where_).empty())
+            found.push_back(std::move(view));
+    }
+    return found;
+}
+
 // Returns whether this changes the instances that the target needs. The target's own files may refer
 // to the name, so it gets the configured spelling, or keeps the one that it has.
 bool Follower::update(std::string_view name) {
-    const auto spellings = catalog::spellings(views_, name);
+    const auto spellings = find_spellings(name);
     const auto united = catalog::unite(spellings);
     const auto named =
         std::find_if(config_.services.begin(), config_.services.end(), [&](const auto& known) {
@@ -178,7 +200,8 @@ bool Follower::update(std::string_view name) {
         services_.erase(found);
         return true;
     }
-    auto desired = united ? desire(*united, config_) : DesiredService{.name = {}, .instances = {}};
+    auto desired =
+        united ? desire(*united, config_, *where_) : DesiredService{.name = {}, .instances = {}};
     if (is_named)
         desired.name = *named;
     else
@@ -360,6 +383,13 @@ Problems Follower::problems() {
         if (has_one) problem.service = followed.front();
     }
     if (!is_known_) return all;
+    if (!where_) {
+        add("sink_site_unknown",
+            Severity::problem,
+            " follows site " + config_.site + ", which is not linked")
+            .next = "roster sites";
+        return all;
+    }
     for (const auto& entry : followed) {
         if (entry.ends_with('*')) continue;
         const auto found = services_.find(catalog::AnyCase{entry});

@@ -59,6 +59,7 @@ struct SinkOptions {
     std::function<void(const std::string& sink, SinkReport)> report = [](const auto&, auto) {};
     // How long a target may take no change, beyond the sink's own waits, before that is a problem.
     std::chrono::milliseconds behind_max{30'000};
+    std::string datacenter = {};  // of this agent
 };
 
 class Follower : public std::enable_shared_from_this<Follower> {
@@ -87,6 +88,8 @@ private:
     void settle(Outcome outcome, CatalogIndex index);
     bool note(const std::string& name, const std::shared_ptr<const catalog::ServiceView>& view);
     void refresh();
+    [[nodiscard]] std::vector<std::shared_ptr<const catalog::ServiceView>>
+    find_spellings(std::string_view name) const;
     bool update(std::string_view name);
     void want(CatalogIndex index, SinkPace::TimePoint since);
     [[nodiscard]] SinkPace::TimePoint next_time() const;
@@ -103,6 +106,8 @@ private:
     boost::asio::io_context& io_;
     boost::asio::steady_timer timer_;
     coord::Awaited<bool> ended_;
+    std::optional<catalog::Where> where_ =
+        catalog::Where{catalog::Scope::plain};  // none: its site is unknown
     catalog::ByAnyCase<std::shared_ptr<const catalog::ServiceView>> views_;  // as registered
     catalog::ByAnyCase<std::shared_ptr<const DesiredService>>
         services_;                 // one for all spellings of a name

@@ -12,11 +12,12 @@ namespace agent::config {
 // A balancer, a file or a program that follows services.
 struct SinkConfig {
     std::string name;
-    std::string kind = "template";            // the name of a row in `sink_kinds`
-    std::vector<std::string> services;        // a name, "prefix*" or "*"
-    std::vector<std::string> tags;            // an instance must have all of them
-    std::string zone;                         // its instances come first
-    bool only_passing = false;                // leave out instances with a warning
+    std::string kind = "template";      // the name of a row in `sink_kinds`
+    std::vector<std::string> services;  // a name, "prefix*" or "*"
+    std::vector<std::string> tags;      // an instance must have all of them
+    std::string zone;                   // its instances come first
+    std::string site;                   // "west", "any" or "all"; empty: as the plain name in DNS
+    bool only_passing = false;          // leave out instances with a warning
     std::chrono::milliseconds wait_min{200};  // how long a change waits for further ones
     std::chrono::milliseconds wait_max{5'000};
     std::chrono::milliseconds timeout{30'000};  // of each command

@@ -1,0 +1,155 @@
+#pragma once
+// What a cluster knows about itself as a site, about the sites that it is linked to, and which
+// services fail over to them.
+//
+// Fed by:  Links, which creates and removes the record of a site; the server that keeps the record,
+//          with its state; operators, with drains and rules.
+// Read by: the catalog, which publishes all of it.
+// Thread:  any; values and pure functions.
+// Holds:   only servers write these znodes. A record changes when something happens, never at
+//          intervals, because each write reaches every agent.
+// Fails:   decoding returns an error message for a malformed znode.
+
+#include "agent/base/model/service.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+namespace agent::sites {
+
+inline constexpr std::string_view sites_root = "/roster/sites";
+inline constexpr std::string_view rules_root = "/roster/failover";
+inline constexpr std::string_view imports_root = "/roster/imported";
+
+inline constexpr std::size_t sites_max = 32;  // besides the own
+inline constexpr std::size_t rules_max = 1000;
+inline constexpr std::size_t imports_max = 500'000;  // of all sites together
+
+// These stand where the name of a site may stand.
+inline constexpr std::string_view any_site = "any";
+inline constexpr std::string_view all_sites = "all";
+
+enum class SiteState : std::uint8_t {
+    linked,  // its changes arrive, and are stored
+    stale,   // they do not, so its instances are the last known ones
+    lost,    // its instances no longer accept connections either
+};
+constexpr std::array<std::string_view, 3> words(SiteState /*type*/) {
+    return {"linked", "stale", "lost"};
+}
+constexpr std::string_view format(SiteState state) {
+    return words(state).at(static_cast<std::size_t>(state));
+}
+
+// Whether the ports of a site's instances have ever accepted a connection from this site.
+enum class Ports : std::uint8_t { untried, accepted, never };
+constexpr std::array<std::string_view, 3> words(Ports /*type*/) {
+    return {"untried", "accepted", "never"};
+}
+
+// The content of /roster/sites/<name>. The own site has only `is_own`.
+struct SiteRecord {
+    bool is_own = false;
+    SiteState state = SiteState::stale;
+    std::int64_t since_ms = 0;  // when it became linked, or was last current; 0: it never was
+    std::string why = {};       // it is not linked
+    bool is_steady = false;     // it is linked, and has not been stale for 30 seconds
+    bool is_draining = false;   // by its own operators
+    Ports ports = Ports::untried;
+    std::uint32_t round_trip_ms = 0;  // rewritten only after a large change
+    std::uint32_t left_out = 0;       // instances that it exports, but that were not imported
+    std::string left_out_why = {};    // of one of them
+    std::string keeper = {};          // the node that has the link, or had it last
+    bool is_compared = false;         // that node has received the site's complete list
+    // The site has stored all that was registered here up to this transaction.
+    std::int64_t confirmed = 0;
+
+    bool operator==(const SiteRecord&) const = default;
+};
+
+// The content of /roster/failover/<service>.
+struct FailoverRule {
+    std::string service = {};  // a name, "prefix*" or "*", in lower case; from the path
+    std::uint16_t min = 1;     // sites are added until so many instances are healthy
+    // The sites in their order. The own site is the first, unless it is listed. Empty: all sites,
+    // by their round trip.
+    std::vector<std::string> to = {};
+
+    bool operator==(const FailoverRule&) const = default;
+};
+
+// clang-format off
+constexpr auto fields_of(const SiteRecord*) {
+    return std::tuple{
+        Field{&SiteRecord::is_own, {.znode = "own"}},
+        Field{&SiteRecord::state, {.znode = "state"}},
+        Field{&SiteRecord::since_ms, {.znode = "since"}},
+        Field{&SiteRecord::why, {.znode = "why"}},
+        Field{&SiteRecord::is_steady, {.znode = "steady"}},
+        Field{&SiteRecord::is_draining, {.znode = "draining"}},
+        Field{&SiteRecord::ports, {.znode = "ports"}},
+        Field{&SiteRecord::round_trip_ms, {.znode = "roundTrip"}},
+        Field{&SiteRecord::left_out, {.znode = "leftOut"}},
+        Field{&SiteRecord::left_out_why, {.znode = "leftOutWhy"}},
+        Field{&SiteRecord::keeper, {.znode = "keeper"}},
+        Field{&SiteRecord::is_compared, {.znode = "compared"}},
+        Field{&SiteRecord::confirmed, {.znode = "confirmed"}},
+    };
+}
+
+constexpr auto fields_of(const FailoverRule*) {
+    return std::tuple{
+        Field{&FailoverRule::min, {.znode = "min"}},
+        Field{&FailoverRule::to, {.znode = "to"}},
+    };
+}
+// clang-format on
+
+struct Site {
+    std::string name;  // in lower case
+    SiteRecord record = {};
+    std::int32_t version = 0;         // of the record's znode; it fences the keeper's writes
+    std::optional<Drain> drain = {};  // by this site's operators: /roster/sites/<name>/drain
+    // Of the own site: the transaction that last wrote /roster/sites/<name>/confirm. All linked
+    // sites are then asked to confirm it.
+    std::int64_t to_confirm = 0;
+
+    [[nodiscard]] bool is_drained() const { return drain || record.is_draining; }
+    bool operator==(const Site&) const = default;
+};
+
+struct Sites {
+    std::vector<Site> all = {};            // by name, with the own
+    std::vector<FailoverRule> rules = {};  // by service
+
+    // These return null if there is none. They ignore case.
+    [[nodiscard]] const Site* find(std::string_view name) const;
+    [[nodiscard]] const Site* own() const;
+    // The rule with the service's name, or else with the longest pattern that covers it.
+    [[nodiscard]] const FailoverRule* rule_of(std::string_view service) const;
+
+    bool operator==(const Sites&) const = default;
+};
+
+// Returns why a site cannot have this name; empty if it can. Names are in lower case.
+std::string find_name_fault(std::string_view name);
+
+inline constexpr std::string_view drain_child = "drain";
+inline constexpr std::string_view confirm_child = "confirm";
+std::string site_path(std::string_view site, std::string_view child = {});
+std::string rule_path(std::string_view service);
+
+std::string encode(const SiteRecord& record);
+std::string encode(const FailoverRule& rule);
+std::string encode_drain(const Drain& drain);
+Parsed<SiteRecord> decode_site(std::string_view json);
+Parsed<FailoverRule> decode_rule(std::string_view service, std::string_view json);
+Parsed<Drain> decode_drain(std::string_view json);
+
+}  // namespace agent::sites

@@ -1,0 +1,214 @@
+#include "agent/discovery/catalog/site_views.hpp"
+
+#include "agent/discovery/catalog/site_choice.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+namespace agent::catalog {
+namespace {
+
+// Whether arrange() has the same result for both.
+bool is_same_order(const sites::Sites& a, const sites::Sites& b) {
+    const auto order_of = [](const sites::Site& site) {
+        const auto& record = site.record;
+        return std::tuple(site.name,
+                          site.is_drained(),
+                          record.state,
+                          record.is_steady,
+                          record.ports == sites::Ports::never,
+                          record.round_trip_ms);
+    };
+    return a.rules == b.rules && std::ranges::equal(a.all, b.all, {}, order_of, order_of);
+}
+
+const sites::Sites& sites_or_none(const std::shared_ptr<const sites::Sites>& sites) {
+    static const sites::Sites none;
+    return sites ? *sites : none;
+}
+
+}  // namespace
+
+std::chrono::milliseconds fail_back_of(std::string_view node) {
+    constexpr std::chrono::milliseconds shortest = std::chrono::seconds(30);
+    constexpr std::size_t spread_ms = 60'000;
+    return shortest + std::chrono::milliseconds(std::hash<std::string_view>()(node) % spread_ms);
+}
+
+// ---- what changes
+
+SiteViews::Service& SiteViews::track(const std::string& name,
+                                     std::shared_ptr<const ServiceView> here) {
+    const auto [found, is_new] = services_.try_emplace(name, Service{here, nullptr});
+    if (is_new) set_here(found->second, std::move(here));
+    changed_.insert(name);
+    return found->second;
+}
+
+void SiteViews::set_here(Service& service, std::shared_ptr<const ServiceView> here) {
+    for (const auto& [before, after] : changed_instances(service.here.get(), here.get())) {
+        if (after != nullptr && is_serving(*after)) ++service.healthy_here;
+        if (before != nullptr && is_serving(*before)) --service.healthy_here;
+    }
+    service.here = std::move(here);
+}
+
+void SiteViews::take_imports() {
+    for (const auto& name : imports_.take_changed()) track(name, options_.find_here(name));
+}
+
+void SiteViews::set_sites(sites::Sites sites, coord::Zxid zxid) {
+    const auto& before = sites_or_none(sites_);
+    if (sites == before) return;
+    if (!is_same_order(sites, before)) {
+        sites_index_ = to_index(zxid);
+        for (const auto& [name, parts] : imports_.services()) track(name, options_.find_here(name));
+    }
+    index_ = std::max(index_, to_index(zxid));
+    is_state_new_ = true;
+    sites_ =
+        sites == sites::Sites() ? nullptr : std::make_shared<const sites::Sites>(std::move(sites));
+}
+
+void SiteViews::set_directory(std::shared_ptr<const NameList> directory) {
+    directory_ = std::move(directory);
+    is_state_new_ = true;
+}
+
+// ---- publications
+
+SiteViews::Published SiteViews::merge(const Published& here, TimePoint now) {
+    // The core was restored from a backup.
+    if (here->index < state_.index) index_ = sites_index_ = {};
+    auto merged = std::make_shared<Publication>(*here);
+    std::erase_if(merged->services, [this](const auto& change) {
+        const auto& name = change.either().name;
+        const bool is_unread = !change.before && options_.is_unread && options_.is_unread(name);
+        if (!is_unread && !services_.contains(name)) return false;
+        set_here(track(name, change.before), change.after);
+        return true;
+    });
+    state_ = {.index = here->index,
+              .synced = here->synced,
+              .connected = here->connected,
+              .exact = here->exact,
+              .age = here->age,
+              .changed_at = here->changed_at,
+              .services = {},
+              .nodes = {},
+              .directory = here->directory};
+    add_changes(*merged, now);
+    return merged;
+}
+
+SiteViews::Published SiteViews::take_changes(TimePoint now) {
+    if (!state_.synced) return nullptr;
+    const bool is_state_new = is_state_new_;
+    auto publication = std::make_shared<Publication>(state_);
+    add_changes(*publication, now);
+    return is_state_new || !publication->services.empty() ? publication : nullptr;
+}
+
+void SiteViews::add_changes(Publication& to, TimePoint now) {
+    if (!to.synced) return;
+    while (!fail_backs_.empty() && fail_backs_.begin()->first <= now) {
+        auto name = std::move(fail_backs_.extract(fail_backs_.begin()).value().second);
+        if (services_.contains(name)) changed_.insert(std::move(name));
+    }
+    const auto of_this_site = static_cast<std::ptrdiff_t>(to.services.size());
+    for (const auto& name : std::exchange(changed_, {})) {
+        auto& service = services_.at(name);
+        if (!service.shown && options_.is_unread && options_.is_unread(name)) {
+            changed_.insert(name);
+            continue;
+        }
+        auto after = build(name, service, now);
+        if (after && after->abroad) index_ = std::max(index_, after->index);
+        if (after != service.shown)
+            to.services.push_back({std::exchange(service.shown, after), after});
+        if (!after || !after->abroad) services_.erase(name);
+    }
+    std::ranges::inplace_merge(
+        to.services, to.services.begin() + of_this_site, {}, [](const auto& one) -> const auto& {
+            return one.either().name;
+        });
+    to.index = std::max(to.index, index_);
+    to.sites = sites_;
+    to.imported_directory = directory_;
+    is_state_new_ = false;
+}
+
+std::shared_ptr<const ServiceView>
+SiteViews::build(const std::string& name, Service& service, TimePoint now) {
+    const auto parts = imports_.services().find(name);
+    if (parts == imports_.services().end() || !sites_) return service.here;
+    auto abroad = arrange(service.here, parts->second, *sites_, sites_->rule_of(name));
+    // What `any` has answered before says nothing about a new rule.
+    const auto& shown = service.shown;
+    if (shown && shown->abroad && shown->abroad->rule != abroad.rule) service.taken.clear();
+    keep_sites(name, service, abroad, now);
+    // The index must not go back with the last instance of one site.
+    const auto before =
+        shown && shown->index <= std::max(index_, state_.index) ? shown->index : CatalogIndex();
+    return make_whole(name, std::move(abroad), std::max(before, sites_index_));
+}
+
+void SiteViews::keep_sites(const std::string& name,
+                           Service& service,
+                           Abroad& abroad,
+                           TimePoint now) {
+    std::map<std::int8_t, std::pair<std::string, Standing*>> by_place{{0, {"", &abroad.home}}};
+    std::vector<SiteOffer> offers{{abroad.home, service.healthy_here}};
+    for (auto& part : abroad.parts) {
+        if (!part.is_listed) continue;
+        by_place[part.standing.place] = {part.site, &part.standing};
+        offers.push_back({part.standing, part.healthy});
+    }
+    std::ranges::sort(offers, {}, [](const SiteOffer& offer) { return offer.standing.place; });
+    choose_sites(offers, false);
+    auto before = std::exchange(service.taken, {});
+    for (const auto& offer : offers) {
+        const auto& [site, standing] = by_place.at(offer.standing.place);
+        const auto was = before.find(site);
+        if (offer.use == SiteUse::needed) {
+            service.taken.emplace(site, TimePoint::max());
+        } else if (was != before.end() && was->second > now && offer.healthy > 0 &&
+                   !standing->is_drained && !standing->is_dead) {
+            const auto until = std::min(was->second, now + options_.fail_back);
+            service.taken.emplace(site, until);
+            fail_backs_.emplace(until, name);
+            standing->is_kept = true;
+        }
+    }
+}
+
+std::optional<SiteViews::TimePoint> SiteViews::next_change() const {
+    return fail_backs_.empty() ? std::nullopt : std::optional(fail_backs_.begin()->first);
+}
+
+std::shared_ptr<const ServiceView> SiteViews::find_whole(std::string_view name) const {
+    const auto found = services_.find(name);
+    return found == services_.end() ? nullptr : found->second.shown;
+}
+
+// ---- a saved catalog
+
+SiteViews::Published
+SiteViews::restore(const SavedCatalog& saved, const Published& here, TimePoint now) {
+    sites_ = saved.sites;
+    for (const auto& view : saved.imported) {
+        imports_.restore(view->name, view->abroad->parts);
+        track(view->name, nullptr);
+    }
+    return merge(here, now);
+}
+
+void SiteViews::save(SavedCatalog& to) const {
+    for (const auto& [name, service] : services_)
+        if (service.shown && service.shown->abroad) to.imported.push_back(service.shown);
+    to.sites = sites_;
+    to.imported_directory = directory_;
+}
+
+}  // namespace agent::catalog
