@@ -1,5 +1,6 @@
 #include "http/server/catalog_view.hpp"
 
+#include "agent/discovery/catalog/abroad.hpp"
 #include "http/server/address_index.hpp"
 
 #include <algorithm>
@@ -118,6 +119,19 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::NodeView>& 
     server_nodes_.insert_or_assign(server, name);
 }
 
+void CatalogView::apply_sites(const agent::catalog::Publication& publication, Touched& touched) {
+    if (sites_ != publication.sites) touched.keys.emplace_back(sites_key);
+    sites_ = publication.sites;
+    for (const auto& change : publication.services) {
+        const auto& name = change.either().name;
+        if (change.after && change.after->abroad)
+            imported_.insert_or_assign(name, change.after);
+        else if (imported_.erase(name) == 0)
+            continue;
+        touched.keys.emplace_back(imports_key);
+    }
+}
+
 Touched CatalogView::apply(const agent::catalog::Publication& publication, TimePoint now) {
     Touched touched;
     const auto index = std::max<std::uint64_t>(1, static_cast<std::uint64_t>(publication.index));
@@ -133,8 +147,14 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     directory_ = publication.directory;
     for (const auto& change : publication.nodes) apply(change, touched);
     if (!touched.keys.empty()) touched.keys.emplace_back(nodes_key);
-    for (const auto& change : publication.services) apply(change, touched);
+    for (const auto& [before, after] : publication.services) {
+        const agent::catalog::Change<agent::catalog::ServiceView> here{
+            narrow(before, agent::catalog::Scope::home),
+            narrow(after, agent::catalog::Scope::home)};
+        if (here.before != here.after) apply(here, touched);
+    }
     if (!touched.keys.empty()) touched.keys.emplace_back(all_key);
+    apply_sites(publication, touched);
     if (is_news || !touched.keys.empty()) touched.keys.emplace_back(overview_key);
     std::sort(touched.keys.begin(), touched.keys.end());
     touched.keys.erase(std::unique(touched.keys.begin(), touched.keys.end()), touched.keys.end());
@@ -190,6 +210,15 @@ CatalogView::find_service(std::string_view name) const {
     const auto [first, last] = services_.equal_range(agent::catalog::AnyCase{name});
     std::vector<std::shared_ptr<const agent::catalog::ServiceView>> spellings;
     for (auto at = first; at != last; ++at) spellings.push_back(at->second.view);
+    return agent::catalog::unite(spellings);
+}
+
+std::shared_ptr<const agent::catalog::ServiceView>
+CatalogView::find_whole(std::string_view name) const {
+    auto spellings = agent::catalog::spellings(imported_, name);
+    const auto [first, last] = services_.equal_range(agent::catalog::AnyCase{name});
+    for (auto at = first; at != last; ++at)
+        if (!imported_.contains(at->first)) spellings.push_back(at->second.view);
     return agent::catalog::unite(spellings);
 }
 

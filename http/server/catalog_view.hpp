@@ -6,7 +6,7 @@
 // Thread:  http. The views themselves are immutable and shared.
 // Holds:   the index is never 0 and never decreases, unless the ensemble was restored. apply()
 //          reports that, and every waiting query is answered. It works only for the changed
-//          instances.
+//          instances. Only sites(), imported() and find_whole() show other sites.
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -31,7 +31,9 @@ std::string kv_key(std::string_view key);
 std::string kv_prefix_key(std::string_view prefix);
 inline constexpr std::string_view services_key = "services";  // names and tags
 inline constexpr std::string_view nodes_key = "nodes";
-inline constexpr std::string_view all_key = "all";  // any change of the catalog
+inline constexpr std::string_view all_key = "all";          // any change of the catalog
+inline constexpr std::string_view sites_key = "sites";      // their records, drains and rules
+inline constexpr std::string_view imports_key = "imports";  // any change of a whole view
 inline constexpr std::string_view journal_key = "journal";
 inline constexpr std::string_view overview_key = "overview";  // also the connection to the core
 inline constexpr std::string_view stream_key = "stream";      // the overview, and the journal
@@ -66,6 +68,8 @@ public:
     using Services = agent::catalog::ByAnyCase<Service>;
     using Nodes = agent::catalog::ByAnyCase<std::shared_ptr<const agent::catalog::NodeView>>;
 
+    using Imported = agent::catalog::ByAnyCase<std::shared_ptr<const agent::catalog::ServiceView>>;
+
     using ServerNodes = std::map<std::string, std::string, std::less<>>;
     using TimePoint = std::chrono::steady_clock::time_point;
 
@@ -77,6 +81,13 @@ public:
     [[nodiscard]] std::shared_ptr<const agent::catalog::ServiceView>
         find_service(std::string_view) const;
     [[nodiscard]] std::shared_ptr<const agent::catalog::NodeView> find_node(std::string_view) const;
+    // Null if there are no sites and no rules.
+    [[nodiscard]] const agent::sites::Sites* sites() const { return sites_.get(); }
+    // The whole views of the services that another site has: see catalog/abroad.hpp.
+    [[nodiscard]] const Imported& imported() const { return imported_; }
+    // As find_service(), but with the instances of other sites.
+    [[nodiscard]] std::shared_ptr<const agent::catalog::ServiceView>
+        find_whole(std::string_view) const;
     // Maps the raft_id of each current or former server of the core to its node's name, so that
     // operators can remove a lost server by name.
     [[nodiscard]] const ServerNodes& server_nodes() const { return server_nodes_; }
@@ -91,7 +102,7 @@ public:
     [[nodiscard]] std::uint64_t service_index(std::string_view service) const;
     // Counts the publications. Unlike the index, it grows with every change.
     [[nodiscard]] std::uint64_t version() const { return version_; }
-    // The version that last touched services_key, nodes_key or all_key.
+    // The version that last touched services_key, nodes_key, all_key, sites_key or imports_key.
     [[nodiscard]] std::uint64_t changed_at(std::string_view key) const;
     [[nodiscard]] ServiceState find_state(std::string_view service) const;
     // Of all services, in their order.
@@ -106,8 +117,11 @@ public:
 private:
     void apply(const agent::catalog::Change<agent::catalog::NodeView>& change, Touched& touched);
     void apply(const agent::catalog::Change<agent::catalog::ServiceView>& change, Touched& touched);
+    void apply_sites(const agent::catalog::Publication& publication, Touched& touched);
 
     Services services_;
+    Imported imported_;
+    std::shared_ptr<const agent::sites::Sites> sites_;
     Nodes nodes_;
     ServerNodes server_nodes_;
     std::shared_ptr<const agent::catalog::NameList> directory_;
@@ -115,7 +129,7 @@ private:
     std::uint64_t index_ = 1;
     std::uint64_t version_ = 0;
     std::map<std::string_view, std::uint64_t> changed_at_{
-        {services_key, 0}, {nodes_key, 0}, {all_key, 0}};
+        {services_key, 0}, {nodes_key, 0}, {all_key, 0}, {sites_key, 0}, {imports_key, 0}};
     bool synced_ = false;
     bool connected_ = false;
     TimePoint connected_at_;  // when it was last connected
