@@ -220,6 +220,7 @@ void Agent::list_parts() {
     parts_.make<registry::ShutdownDrain>(
         io_, registrar_, [this](const auto& service) { return longest_ttl(service); });
     list_sources();
+    if (core_.is_embedded()) parts_.add(exchange_, Parts::Catalog::all_sites);
     parts_.add(sink_reports_);
     parts_.add(polling_sinks_);
     parts_.add(sinks_, Parts::Catalog::all_sites);

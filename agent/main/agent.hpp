@@ -35,6 +35,7 @@
 #include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/discovery/following/following.hpp"
 #include "agent/discovery/gate/gate.hpp"
+#include "agent/discovery/imports/exchange.hpp"
 #include "agent/discovery/nss/name_links.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
@@ -184,6 +185,10 @@ private:
                    observation_,
                    jobs_,
                    acl_};
+    imports::Exchange exchange_{
+        client_,
+        catalog_,
+        {node_.name, [this] { return clock_.now_ms(); }, [this] { return master_.is_elected(); }}};
     dns_updates::DynamicNames dynamic_names_{client_};
     dns_updates::DynamicEntries dynamic_entries_{client_, catalog_, dynamic_names_};
 
