@@ -1,6 +1,7 @@
 #include "agent/discovery/following/following.hpp"
 
 #include "agent/base/net/server_link.hpp"
+#include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/chosen_part.hpp"
 #include "agent/discovery/following/excerpt_cache.hpp"
 #include "agent/discovery/following/interest.hpp"
