@@ -42,6 +42,7 @@
 #include "http/roster/restarts.hpp"
 #include "http/roster/shares.hpp"
 #include "http/roster/sinks.hpp"
+#include "http/roster/sites.hpp"
 
 #include <algorithm>
 
@@ -120,6 +121,10 @@ constexpr Inputs a_server{.values = "id address"};
 constexpr Inputs a_relay{.values = "server"};
 constexpr Inputs a_host{.values = "node"};
 constexpr Inputs a_drain{.values = "node reason until", .flags = "now if_safe"};
+constexpr Inputs a_site{.values = "site"};
+constexpr Inputs a_site_drain{.values = "site reason until"};
+constexpr Inputs a_patience{.values = "within"};
+constexpr Inputs some_rules{.values = "min to", .lists = "service"};
 constexpr Inputs a_restart{.values = "failed reason", .flags = "force renew", .lists = "after"};
 constexpr Inputs a_replacement{.flags = "replace"};
 constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
@@ -292,6 +297,11 @@ constexpr Route table[] = {
      .put = {read_expected, with_parts<put_expected>, a_count},
      .remove = {read_expected, with_parts<delete_expected>}},
 
+    {.pattern = "/v1/roster/failover",
+     .put = {operate, with_parts<put_failover>, some_rules},
+     .remove = {operate, with_parts<delete_failover>, some_services}},
+    {.pattern = "/v1/roster/failover/", .get = {read_service, get_failover, Sight::service}},
+
     {.pattern = "/v1/roster/files", .get = {show_sets, with_parts<get_file_sets>}},
     {.pattern = "/v1/roster/files/",
      .get = {read_set, with_parts<get_file_set>, a_version},
@@ -370,6 +380,13 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/sinks", .get = {read_agent, with_parts<get_sinks>}},
     {.pattern = "/v1/roster/sinks/render/",
      .get = {operate, with_parts<get_sink_rendering>, some_counts}},
+
+    {.pattern = "/v1/roster/site-confirmation",
+     .put = {read_services, with_parts<put_site_confirmation>, a_patience}},
+    {.pattern = "/v1/roster/site-drain",
+     .put = {operate, with_parts<put_site_drain>, a_site_drain},
+     .remove = {operate, with_parts<delete_site_drain>, a_site}},
+    {.pattern = "/v1/roster/sites", .get = {show_services, get_sites, Sight::overview}},
 
     {.pattern = "/v1/session/create", .put = {change_sessions, put_session_create}},
     {.pattern = "/v1/session/destroy/", .put = {change_sessions, put_session_destroy}},

@@ -38,6 +38,7 @@ struct HelpGroups {
     row(look, services)       \
     row(look, members)        \
     row(look, servers)        \
+    row(look, sites)          \
     row(look, journal)        \
     row(look, watch)          \
     row(look, resolve)        \

@@ -125,6 +125,7 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
         if (stands_for_master()) services_.publish(*here);
         if (stands_for_master()) address_keeper_.publish(*here);
         observation_.restore(*here);
+        show_all_sites(*restored_);
     }
     client_.on_state([this](auto state) { on_session_state(state); });
     registrar_.on_checks_changed([this](const auto& ids) {
@@ -218,13 +219,18 @@ void Agent::list_parts() {
     parts_.add(address_);
     parts_.add(reach_);
     parts_.make<registry::ShutdownDrain>(
-        io_, registrar_, [this](const auto& service) { return longest_ttl(service); });
+        io_,
+        registrar_,
+        [this](const auto& service) { return longest_ttl(service); },
+        [this] { return confirm_with_sites(); });
     list_sources();
     if (core_.is_embedded()) parts_.add(exchange_, Parts::Catalog::all_sites);
     parts_.add(sink_reports_);
     parts_.add(polling_sinks_);
     parts_.add(sinks_, Parts::Catalog::all_sites);
+    parts_.add(site_store_);
     if (stands_for_master()) observation_.stand_for_master();
+    catalog_.subscribe_to_all_sites([this](const auto& all) { show_all_sites(*all); });
     parts_.add(observation_);
     if (stands_for_master())
         parts_.make<alerts::MajorityWatch>(
@@ -267,6 +273,36 @@ void Agent::list_sources() {
     if (config_.consul.is_on()) imported.insert(sources::bridge_node);
     parts_.make<sources::AbandonedImports>(
         client_, catalog_, std::move(imported), [this] { return master_.is_elected(); });
+}
+
+// All else that these two get is only of this site.
+void Agent::show_all_sites(const catalog::Publication& publication) {
+    observation_.publish_all_sites(publication);
+    if (!following_) journal_.publish_all_sites(publication);
+}
+
+failover::SiteStoreOptions Agent::site_store_options() {
+    return {.is_master = [this] { return master_.is_elected(); },
+            .clock_ms = [this] { return clock_.is_known() ? clock_.now_ms() : 0; },
+            .note_end =
+                [this](const std::string& site) {
+                    return notes_.make(
+                        {.key = site, .what = "site undrained", .why = "its time has run out"});
+                }};
+}
+
+// A host that shuts down waits a second at most, and goes on whatever the answer is.
+coord::Task<void> Agent::confirm_with_sites() {
+    if (!failover::has_other_sites(catalog_.sites().get())) co_return;
+    if (!jobs_.is_member()) {
+        static_cast<void>(co_await site_store_.confirm(1s));
+        co_return;
+    }
+    net::HttpRequest request;
+    request.method = "PUT";
+    request.url = "/v1/roster/site-confirmation?within=1s";
+    request.timeout = 2s;
+    co_await jobs_.pass_on(std::move(request));
 }
 
 coord::ClientOptions Agent::client_options() {
@@ -629,7 +665,8 @@ http::AgentParts Agent::http_parts() {
         .fleet = {.job_engine = jobs_,
                   .files = version_store_,
                   .coordination = coordination_,
-                  .expectations = expectations_}};
+                  .expectations = expectations_,
+                  .sites = site_store_}};
 }
 
 // How long resolvers may cache an answer with the service.

@@ -33,6 +33,7 @@
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
+#include "agent/discovery/failover/site_store.hpp"
 #include "agent/discovery/following/following.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/imports/exchange.hpp"
@@ -91,6 +92,8 @@ private:
     void list_parts();
     void list_sources();
     void note_open_access();
+    void show_all_sites(const catalog::Publication& publication);
+    coord::Task<void> confirm_with_sites();
 
     [[nodiscard]] coord::ClientOptions client_options();
     [[nodiscard]] catalog::CatalogKeeperOptions keeper_options();
@@ -112,6 +115,7 @@ private:
     [[nodiscard]] jobs::JobEngineOptions job_engine_options();
     [[nodiscard]] std::unique_ptr<jobs::Launcher> make_launcher();
     [[nodiscard]] gate::GateOptions gate_options();
+    [[nodiscard]] failover::SiteStoreOptions site_store_options();
     [[nodiscard]] repair::RepairHooks hooks();
     [[nodiscard]] files::KeeperOptions files_options();
     [[nodiscard]] files::VersionStoreOptions version_store_options();
@@ -214,6 +218,7 @@ private:
         io_, disk_, {config_.data_dir / "journal", [this] { return clock_.now_ms(); }}};
     journal::Notes notes_{
         client_, journal_, {node_.name, [this] { return clock_.now_ms(); }, core_.is_embedded()}};
+    failover::SiteStore site_store_{client_, catalog_, site_store_options()};
     coordination::Coordination coordination_{client_};
     std::unique_ptr<jobs::Launcher> launcher_ = make_launcher();
     gate::Gate gate_{client_, catalog_, gate_options()};

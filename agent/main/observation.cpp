@@ -40,6 +40,9 @@ void Observation::publish(const catalog::Publication& publication) {
     ill_.publish(publication);
     witness_.publish(publication);
     investigation_.publish(publication);
+}
+
+void Observation::publish_all_sites(const catalog::Publication& publication) {
     if (picture_) picture_->apply(publication);
 }
 
@@ -63,11 +66,6 @@ void Observation::publish(const gate::PlannedWork& planned) {
 void Observation::stand_for_master() {
     picture_.emplace(catalog::dns_question(around_.config.dns, around_.config.zone),
                      [this] { return around_.clock.now_ms(); });
-}
-
-void Observation::restore(const catalog::Publication& saved) {
-    ill_.publish(saved);
-    if (picture_) picture_->apply(saved);
 }
 
 void Observation::begin(coord::Zxid fence) {

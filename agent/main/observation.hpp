@@ -62,13 +62,15 @@ public:
     void stop();
     void on_session_state(coord::SessionState state);
     void publish(const catalog::Publication& publication);
+    // Only the alerts get other sites. Call it with the saved catalog, too.
+    void publish_all_sites(const catalog::Publication& publication);
     void publish(const bulletins::Bulletins& bulletins);
     void publish(const expectations::Expectations& expectations);
     void publish(const gate::PlannedWork& planned);
 
     // Call it before the first publication, on an agent that may become the master.
     void stand_for_master();
-    void restore(const catalog::Publication& saved);
+    void restore(const catalog::Publication& saved) { ill_.publish(saved); }
     void begin(coord::Zxid fence);
     void end();
 

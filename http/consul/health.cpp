@@ -55,7 +55,12 @@ void add_virtual_name(const Api& api, const Request& request, Response& response
 
 coord::Task<Response> read_explained(Api& api, const Request& request) {
     auto response = co_await read_list(api, request, Listed::explained_entries);
-    if (response.status == 200) add_virtual_name(api, request, response);
+    if (response.status != 200) co_return response;
+    add_virtual_name(api, request, response);
+    const auto whole = api.catalog.find_whole(request.parameter);
+    if (whole && whole->abroad && whole->abroad->rule &&
+        !request.principal->is_hidden(agent::rights::Resource::service, whole->name))
+        response.header.emplace_back("X-Roster-Failover", "true");
     co_return response;
 }
 

@@ -104,6 +104,30 @@ void append_problems(const agent::overview::Overview& overview,
                            {{"kind", std::string(kinds.at(i))}}});
 }
 
+void append_sites(const Api& api, std::vector<coord::Metric>& samples) {
+    if (api.catalog.sites() == nullptr) return;
+    for (const auto& site : api.catalog.sites()->all) {
+        const auto& record = site.record;
+        samples.push_back({coord::MetricKind::gauge,
+                           "roster_site_drained",
+                           "1 while the site is drained, from here or by its own operators.",
+                           site.is_drained() ? 1.0 : 0.0,
+                           {{"site", site.name}}});
+        if (record.is_own) continue;
+        for (const auto state : words(record.state))
+            samples.push_back({coord::MetricKind::gauge,
+                               "roster_site_state",
+                               "1 for the state that the other site has.",
+                               state == format(record.state) ? 1.0 : 0.0,
+                               {{"site", site.name}, {"state", std::string(state)}}});
+        samples.push_back({coord::MetricKind::gauge,
+                           "roster_site_round_trip_seconds",
+                           "The round trip to the other site, as of its last large change.",
+                           record.round_trip_ms / 1000.0,
+                           {{"site", site.name}}});
+    }
+}
+
 // Whether the overview has the finding's service or host only as out on purpose.
 bool is_planned(const agent::overview::Overview& overview,
                 const agent::bulletins::Finding& finding) {
@@ -189,6 +213,7 @@ std::vector<coord::Metric> collect(const Api& api) {
                        {{"version", api.options.version}, {"commit", api.options.commit}}});
     append_catalog(api, samples);
     append_connections(api, samples);
+    append_sites(api, samples);
     const auto overview = api.picture.look();
     append_problems(overview, samples);
     append_findings(api, overview, samples);

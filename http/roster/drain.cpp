@@ -3,6 +3,7 @@
 #include "agent/base/net/moment.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "agent/base/net/within.hpp"
+#include "agent/discovery/failover/site_store.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "coord/base/encoding.hpp"
@@ -135,28 +136,6 @@ std::optional<Response> refuse_first_release(const Api& api, const DrainTarget& 
             of + "/maintenance" + which + "?enable=" + (out ? "true" : "false") + "'");
 }
 
-std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& request) {
-    agent::Drain drain{.reason = std::string(request.query("reason")),
-                       .by = request.principal->describe()};
-    if (drain.reason.size() > agent::registry::reason_bytes_max)
-        return plain(400,
-                     "The reason exceeds " + std::to_string(agent::registry::reason_bytes_max) +
-                         " bytes");
-    if (request.has("until")) {
-        const auto now_ms = api.options.clock_ms();
-        const auto until_ms = agent::net::parse_query_moment(
-            request.query("until"), now_ms, agent::net::Tense::future);
-        if (!until_ms || *until_ms <= now_ms ||
-            *until_ms - now_ms > agent::net::duration_max.count())
-            return plain(400,
-                         "Invalid value for until: it must be a duration such as 2h, or a time "
-                         "within the next ten years");
-        drain.until_ms = *until_ms;
-    }
-    drain.now = request.has("now");
-    return drain;
-}
-
 json::object encode(const DrainTarget& target) {
     return {{"Node", text(target.node)}, {"ServiceID", text(target.service_id)}};
 }
@@ -243,12 +222,15 @@ coord::Task<agent::registry::Verdict> drain_at_gate(Api& api, std::shared_ptr<Ga
 struct Waits {
     json::array reasons;                 // in words
     std::chrono::milliseconds cached{};  // how long DNS caches may do so
+    std::optional<std::chrono::milliseconds> ttl =
+        {};  // the longest; set once the drain is published
 };
 
 Waits find_waits(const Api& api, const DrainTarget& target) {
     const auto now = api.options.clock_ms();
     bool is_answered = false;
     std::chrono::milliseconds cached{0};
+    std::chrono::milliseconds longest{0};
     for (const auto& [name, service] : api.catalog.services()) {
         std::optional<std::chrono::milliseconds> ttl;
         for (const auto& instance : service.view->instances) {
@@ -257,15 +239,16 @@ Waits find_waits(const Api& api, const DrainTarget& target) {
                                 instance.health == agent::Health::critical;
             is_answered = is_answered || !is_out;
             if (!ttl) ttl = api.options.longest_ttl(*service.view);
+            longest = std::max(longest, *ttl);
             cached = std::max(cached,
                               std::chrono::milliseconds(instance.since_ms - now) + *ttl +
                                   agent::registry::agents_follow_within);
         }
     }
     if (is_answered) return {json::array{"the agent of host \"" + target.node + "\""}, {}};
-    if (cached.count() <= 0) return {};
+    if (cached.count() <= 0) return {{}, {}, longest};
     const auto left = std::chrono::ceil<std::chrono::seconds>(cached);
-    return {json::array{"DNS caches, for " + agent::net::short_duration(left)}, cached};
+    return {json::array{"DNS caches, for " + agent::net::short_duration(left)}, cached, longest};
 }
 
 // The sinks, on any host, that have not released the target yet, in words.
@@ -296,6 +279,28 @@ coord::Task<json::array> find_holding_sinks(SinkApi& api, const DrainTarget& tar
 
 }  // namespace
 
+std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& request) {
+    agent::Drain drain{.reason = std::string(request.query("reason")),
+                       .by = request.principal->describe()};
+    if (drain.reason.size() > agent::registry::reason_bytes_max)
+        return plain(400,
+                     "The reason exceeds " + std::to_string(agent::registry::reason_bytes_max) +
+                         " bytes");
+    if (request.has("until")) {
+        const auto now_ms = api.options.clock_ms();
+        const auto until_ms = agent::net::parse_query_moment(
+            request.query("until"), now_ms, agent::net::Tense::future);
+        if (!until_ms || *until_ms <= now_ms ||
+            *until_ms - now_ms > agent::net::duration_max.count())
+            return plain(400,
+                         "Invalid value for until: it must be a duration such as 2h, or a time "
+                         "within the next ten years");
+        drain.until_ms = *until_ms;
+    }
+    drain.now = request.has("now");
+    return drain;
+}
+
 coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
     if (auto refusal = refuse_hosts(api, request)) co_return std::move(*refusal);
     auto found = co_await search_target(api, request);
@@ -315,6 +320,10 @@ coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
     if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
     out["Waits"] = std::move(waits.reasons);
     out["CachedMs"] = waits.cached.count();
+    if (waits.ttl && agent::failover::has_other_sites(api.catalog.sites())) {
+        out["AskSites"] = true;
+        out["TtlMs"] = (*waits.ttl + agent::registry::agents_follow_within).count();
+    }
     co_return reply(request, out);
 }
 

@@ -154,7 +154,7 @@ coord::Task<std::optional<Response>> pass_to_server(FleetApi& api, const Request
     auto response = co_await api.agent.run<Response>(std::move(work), 3 * passed.timeout);
     if (!response) co_return refuse_late();
     if (response->status == 403 && response->body.find("grant = ") != std::string::npos)
-        response->body += ". The servers decide about jobs: add it there, or use a token";
+        response->body += ". The servers decide about this: add it there, or use a token";
     co_return std::move(*response);
 }
 

@@ -77,22 +77,24 @@ json::object encode_core(const overview::Core& core) {
 }
 
 json::object encode(const overview::Overview& all) {
-    return {{"Well", all.is_well()},
-            {"Text", text(all.text)},
-            {"Services",
-             {{"All", all.services},
-              {"Down", all.down},
-              {"Few", all.few},
-              {"Trouble", all.trouble},
-              {"Off", all.off}}},
-            {"Hosts", {{"All", all.hosts}, {"Absent", all.absent}}},
-            {"Wrong", encode_lines(all.wrong)},
-            {"OnPurpose", encode_lines(all.on_purpose)},
-            {"Soon", encode_lines(all.soon)},
-            {"Notices", encode_lines(all.notices)},
-            {"Core", encode_core(all.core)},
-            {"Master", text(all.master)},
-            {"LeftOut", all.left_out}};
+    json::object out{{"Well", all.is_well()},
+                     {"Text", text(all.text)},
+                     {"Services",
+                      {{"All", all.services},
+                       {"Down", all.down},
+                       {"Few", all.few},
+                       {"Trouble", all.trouble},
+                       {"Off", all.off}}},
+                     {"Hosts", {{"All", all.hosts}, {"Absent", all.absent}}},
+                     {"Wrong", encode_lines(all.wrong)},
+                     {"OnPurpose", encode_lines(all.on_purpose)},
+                     {"Soon", encode_lines(all.soon)},
+                     {"Notices", encode_lines(all.notices)},
+                     {"Core", encode_core(all.core)},
+                     {"Master", text(all.master)},
+                     {"LeftOut", all.left_out}};
+    if (all.sites > 0) out["Sites"] = all.sites;
+    return out;
 }
 
 // An agent that follows only a part answers itself only if no server does.

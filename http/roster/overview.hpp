@@ -16,7 +16,7 @@
 namespace http {
 
 // {"Well", "Text", "Services", "Hosts", "Wrong", "OnPurpose", "Soon", "Notices", "Core", "Master",
-// "LeftOut"}.
+// "LeftOut"}, and "Sites" if there are others.
 // Blocks like every read. Also answers before the agent has read the catalog, and without the core.
 coord::Task<Response> get_overview(StatusApi& api, const Request& request);
 

@@ -20,6 +20,9 @@ class Coordination;
 namespace agent::expectations {
 class ExpectationStore;
 }
+namespace agent::failover {
+class SiteStore;
+}
 namespace agent::files {
 class VersionStore;
 }
@@ -58,6 +61,7 @@ struct FleetParts {
     agent::files::VersionStore& files;
     agent::coordination::Coordination& coordination;
     agent::expectations::ExpectationStore& expectations;
+    agent::failover::SiteStore& sites;
 };
 
 using ClusterApi = ApiWith<agent::authority::ClusterDoor>;

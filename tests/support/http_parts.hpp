@@ -8,6 +8,7 @@
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
+#include "agent/discovery/failover/site_store.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
@@ -56,7 +57,8 @@ struct HttpParts {
                 .fleet = {.job_engine = job_engine,
                           .files = files,
                           .coordination = coordination,
-                          .expectations = expectations}};
+                          .expectations = expectations,
+                          .sites = site_store}};
     }
     static coord::Task<agent::overview::HostFacts>
     describe_host(std::vector<agent::overview::InstanceAddress> /*clients_of*/) {
@@ -78,6 +80,7 @@ struct HttpParts {
     agent::overview::HostKeeper hosts{client, bulletins, {clock_ms}};
     agent::overview::Questions questions{client, {"host1", clock_ms, describe_host}};
     agent::expectations::ExpectationStore expectations{client, false};
+    agent::failover::SiteStore site_store{client, catalog};
     agent::coordination::Coordination coordination{client};
     boost::asio::thread_pool disk{1};
     agent::journal::Journal journal{io, disk, {"", clock_ms}};

@@ -21,6 +21,7 @@ import cases
 import machines
 import needs
 from bare_hosts import BareHosts
+from fake_sites import FakeSites
 from roster import BINARY, PATIENCE, ROOT, Agent, Reply, wait_until
 
 try:
@@ -273,6 +274,27 @@ class OneAgent(unittest.TestCase, Covering):
             api.expect(404, method, "drain?node=nobody")
             api.expect(400, method, "drain")
         self.expect_covered("services", self.succeeded)
+
+    def test_failover(self):
+        api = self.start()
+        api.expect(409, "PUT", "site-drain")
+        self.enterContext(FakeSites(self.agent, west=20)).put("west", "web", "192.0.2.1")
+        api.until("sites", lambda known: len(known["Sites"]) == 2)
+        self.register("db")
+        api.expect(200, "PUT", "failover?service=web&min=2&to=west")
+        api.expect(400, "PUT", "failover?service=web&min=0")
+        api.until("failover/web")
+        api.expect(200, "PUT", "site-drain?site=east&reason=test&until=1h")
+        api.expect(404, "PUT", "site-drain?site=nowhere")
+        api.until("sites", lambda known: known["Elsewhere"])
+        api.get("overview")
+        api.expect(200, "PUT", "site-confirmation?within=1ms")
+        api.expect(200, "PUT", "drain/db")
+        api.until("drain/db", lambda drain: "AskSites" in drain)
+        api.expect(200, "DELETE", "site-drain")
+        api.expect(200, "DELETE", "failover?service=web")
+        api.expect(404, "DELETE", "failover?service=web")
+        self.expect_covered("failover", self.succeeded)
 
     def test_balancers(self):
         api = self.start(f"[[sink]]\nname = 'edge'\nkind = 'template'\nservices = ['web']\ninto = '{self.folder}/out'\n"

@@ -13,6 +13,7 @@ import unittest
 
 import cases
 from browser import ARROW_DOWN, ARROW_UP, ENTER, ESCAPE, TAB, Browser
+from fake_sites import FakeSites
 from roster import BINARY, Agent, wait_until
 from shop import Shop, register, report
 
@@ -301,6 +302,22 @@ class OneAgent(PageTest):
     def type_in_shell(self, command):
         return subprocess.run([BINARY, *shlex.split(command)[1:]], check=True, capture_output=True, text=True, timeout=60,
                               env={"ROSTER_HTTP_ADDR": f"127.0.0.1:{self.agent.http_port}"}).stdout
+
+    def test_the_menu_has_the_sites_once_there_are_any_and_their_view_follows_them(self):
+        self.start()
+        browser.open(self.url)
+        browser.wait_for("the page is live", lambda: self.state() == "live")
+        self.assertNotIn("Sites", browser.text("#menu"))
+        sites = self.enterContext(FakeSites(self.agent, west=20, north=90))
+        sites.put("west", "web", "192.0.2.1")
+        sites.add_rule("web")
+        browser.wait_text("#menu", "Sites")
+        browser.click("#menu a", "Sites")
+        browser.wait_texts(NAMES, ["east", "north", "west", "web", "web"])
+        sites.set_state("north", "lost")
+        browser.wait_for("north is lost", lambda: "lost" in self.cells("north"))
+        browser.click("#menu a", "Overview")
+        browser.wait_for("the overview says so", lambda: "lost" in self.cells("site north"))
 
     def test_an_empty_agent_says_how_to_begin_and_the_lookup_of_the_first_service_works(self):
         self.start()

@@ -32,7 +32,7 @@ std::string format_why(const Console& console, const JsonReader& line) {
 
 Row row_of_line(const Console& console, const JsonReader& line) {
     const auto kind = line.text("Kind");
-    const auto name = (kind == "host" ? "host " : "") + line.text("Name");
+    const auto name = (kind == "host" || kind == "site" ? kind + " " : "") + line.text("Name");
     const auto level = line.text("Level");
     const auto colour = level == "down" || level == "few" ? Colour::red : Colour::yellow;
     return {level == "off" ? name : paint(console, colour, name),

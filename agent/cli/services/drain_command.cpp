@@ -17,8 +17,10 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
+#include <tuple>
 
 namespace agent::cli {
 namespace {
@@ -29,7 +31,7 @@ constexpr std::chrono::milliseconds asking_pause{200};
 constexpr std::chrono::seconds wait_default{30};
 constexpr std::chrono::seconds wait_after_caches{5};  // unless --wait is given
 
-// The target is a service by its id, the services of a unit, or all of a host.
+// The target is a service by its id, the services of a unit, all of a host, or a site.
 struct DrainOptions {
     std::string command;  // "drain", "undrain"
     std::string http_addr;
@@ -37,6 +39,8 @@ struct DrainOptions {
     std::string node;
     std::string unit;
     bool all = false;
+    bool is_site = false;
+    std::string site;  // empty: this one
 
     bool stopping = false;
     bool now = false;
@@ -55,7 +59,8 @@ void add_parameter(std::string& path, std::string_view key, const std::string& v
 }
 
 std::string path_of(const DrainOptions& options) {
-    std::string path = "/v1/roster/drain";
+    std::string path = options.is_site ? "/v1/roster/site-drain" : "/v1/roster/drain";
+    add_parameter(path, "site", options.site);
     if (!options.id.empty()) path += "/" + coord::percent_encode(options.id);
     add_parameter(path, "node", options.all ? "_agent" : options.node);
     return path;
@@ -68,8 +73,10 @@ struct Target {
     std::vector<std::string> waits;      // why clients may still come
     std::chrono::milliseconds cached{};  // how long DNS caches may still have it
     bool is_host_drained = false;
-    std::int64_t now_ms = 0;   // by the cluster's clock; 0: unknown
-    std::string warning = {};  // of the gate
+    std::int64_t now_ms = 0;          // by the cluster's clock; 0: unknown
+    std::string warning = {};         // of the gate
+    bool asks_sites = false;          // other sites have to confirm the drain
+    std::chrono::milliseconds ttl{};  // how long their DNS caches may have it after that
 };
 
 Target read_target(const JsonReader& in) {
@@ -79,7 +86,9 @@ Target read_target(const JsonReader& in) {
             std::chrono::milliseconds(in.number("CachedMs")),
             in.flag("HostDrained"),
             in.number("NowMs"),
-            in.text("Warning")};
+            in.text("Warning"),
+            in.flag("AskSites"),
+            std::chrono::milliseconds(in.number("TtlMs"))};
 }
 
 std::string format_waits(const Target& target) {
@@ -116,17 +125,76 @@ ask(const DrainOptions& options, const std::string& method, const std::string& p
     return read_object(send(options, method, path), read_target);
 }
 
-// Waits until no new clients come. Returns the exit code.
-int wait_for_clients(const Console& console, const DrainOptions& options) {
+// Waits until the other sites have confirmed a drain, and then for their DNS caches.
+class SiteWait {
+public:
+    void expire_caches(std::chrono::milliseconds ttl) { caches_expire_ = Clock::now() + ttl; }
+
+    void add_waits(const DrainOptions& options, Clock::time_point give_up, Target& to) {
+        if (to.asks_sites && !is_confirmed_) confirm(options, give_up, to);
+        const auto left =
+            std::chrono::ceil<std::chrono::milliseconds>(caches_expire_ - Clock::now());
+        if (left <= to.cached) return;
+        if (to.cached.count() == 0)
+            to.waits.push_back("DNS caches, for " +
+                               net::short_duration(std::chrono::ceil<std::chrono::seconds>(left)));
+        to.cached = left;
+    }
+
+    // A silent site spoils only the drain of a whole site. Returns the exit code.
+    [[nodiscard]] int conclude(const Console& console, const DrainOptions& options) const {
+        if (silent_.empty()) return exit_ok;
+        const auto text =
+            "clients may still come from sites that are stale or lost: " + join(silent_);
+        if (options.is_site)
+            return complain(console, "drain", {exit_late, "it stays drained, but " + text});
+        console.err << "roster drain: warning: " << printable(text) << "\n";
+        return exit_ok;
+    }
+
+private:
+    void confirm(const DrainOptions& options, Clock::time_point give_up, Target& to) {
+        // The response must arrive before systemd ends the unit.
+        const auto end = options.end ? std::min(give_up, *options.end - asking_pause) : give_up;
+        const auto left = std::chrono::floor<std::chrono::milliseconds>(end - Clock::now());
+        const auto path = "/v1/roster/site-confirmation?within=" +
+                          std::to_string(std::max(left, asking_pause).count()) + "ms";
+        const auto answer = read_object(send(options, "PUT", path), [&](const JsonReader& in) {
+            silent_ = read_texts(in, "Silent");
+            return read_texts(in, "Waiting");
+        });
+        if (const auto* failure = std::get_if<ApiFailure>(&answer))
+            return to.waits.push_back("other sites, which cannot be asked: " + failure->message);
+        for (const auto& site : std::get<0>(answer))
+            to.waits.push_back("site " + site + ", which has not confirmed the drain");
+        is_confirmed_ = std::get<0>(answer).empty();
+        if (is_confirmed_)
+            expire_caches(to.ttl);
+        else if (!silent_.empty())
+            to.waits.push_back("sites that are stale or lost: " + join(silent_));
+    }
+
+    bool is_confirmed_ = false;
+    std::vector<std::string> silent_;
+    Clock::time_point caches_expire_ = Clock::now();
+};
+
+// Waits until no new clients come. Returns the exit code. The drain of a `site` is in force already.
+int wait_for_clients(const Console& console,
+                     const DrainOptions& options,
+                     const std::optional<Target>& site = {}) {
     const auto begin = Clock::now();
     const auto wait = net::parse_duration(options.wait);
     auto give_up = begin + wait.value_or(wait_default);
+    SiteWait sites;
+    if (site && !site->asks_sites) sites.expire_caches(site->ttl);
     for (;;) {
-        const auto answer = ask(options, "GET", path_of(options));
+        auto answer = site ? *site : ask(options, "GET", path_of(options));
         if (const auto* failure = std::get_if<ApiFailure>(&answer))
             return complain(console, "drain", *failure);
-        const auto& target = std::get<Target>(answer);
-        if (target.waits.empty()) return exit_ok;
+        auto& target = std::get<Target>(answer);
+        sites.add_waits(options, give_up, target);
+        if (target.waits.empty()) return sites.conclude(console, options);
         const auto now = Clock::now();
         if (!wait && target.cached.count() > 0)
             give_up = std::max(give_up, now + target.cached + wait_after_caches);
@@ -258,7 +326,72 @@ begin_drain(const Console& console, const DrainOptions& options, const std::stri
     return ask(options, "PUT", path);
 }
 
+// "  no rule of failover: db,mail"
+std::string format_unmoved(const JsonReader& in) {
+    constexpr std::size_t named_max = 20;
+    std::map<std::string, std::vector<std::string>> by_reason;
+    for (const auto& [service, why] : read_list(in, "Unmoved", [](const JsonReader& one) {
+             return std::pair(one.text("Service"), one.text("Why"));
+         }))
+        by_reason[why].push_back(service);
+    std::string text;
+    auto more = in.number("LeftOut");
+    for (auto& [why, services] : by_reason) {
+        for (; services.size() > named_max; ++more) services.pop_back();
+        text += "  " + printable(why + ": " + join(services)) + "\n";
+    }
+    if (more > 0) text += "  and " + std::to_string(more) + " more\n";
+    if (text.empty()) return text;
+    return (in.flag("AskSites") ? "These services stay here for this site's own clients:\n"
+                                : "These services have no answers now:\n") +
+           text;
+}
+
+int drain_site(const Console& console, const DrainOptions& options) {
+    auto path = path_of(options);
+    add_parameter(path, "reason", options.reason);
+    add_parameter(path, "until", options.until);
+    const auto read = read_object(send(options, "PUT", path), [](const JsonReader& in) {
+        return std::tuple(read_target(in), in.text("Site"), format_unmoved(in));
+    });
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, "drain", *failure);
+    const auto& [target, site, unmoved] = std::get<0>(read);
+    const InterruptNotice notice("drain",
+                                 "site " + site +
+                                     " stays drained\n  wait again: repeat this command\n"
+                                     "  end it: roster undrain --site " +
+                                     shell_word(site));
+    console.out << "draining site " << printable(site) << "\n" << unmoved << std::flush;
+    warn_of_wrong_clock(console, target);
+    if (net::parse_duration(options.wait) == std::chrono::milliseconds(0)) return exit_ok;
+    if (const auto failed = wait_for_clients(console, options, target); failed != exit_ok)
+        return failed;
+    console.out << "no more new clients"
+                << (!target.asks_sites ? " from this site"
+                    : unmoved.empty()  ? ""
+                                       : " from other sites")
+                << "\n";
+    return exit_ok;
+}
+
+int undrain_site(const Console& console, const DrainOptions& options) {
+    const auto read =
+        read_object(send(options, "DELETE", path_of(options)), [](const JsonReader& in) {
+            return std::pair(in.text("Site"), in.flag("DrainsItself"));
+        });
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, "undrain", *failure);
+    const auto& [site, drains_itself] = std::get<0>(read);
+    console.out << "undrained site " << printable(site) << "\n";
+    if (drains_itself)
+        console.out << "It stays out of service, because its own operators have drained it: run "
+                       "'roster undrain --site' there.\n";
+    return exit_ok;
+}
+
 int drain(const Console& console, const DrainOptions& options) {
+    if (options.is_site) return drain_site(console, options);
     if (options.stopping) return wait_for_clients(console, options);
     if (options.id.empty() && !may_drain_host(console, options))
         return complain(console, "drain", {exit_failed, "nothing was drained"});
@@ -284,6 +417,7 @@ int drain(const Console& console, const DrainOptions& options) {
 }
 
 int undrain(const Console& console, const DrainOptions& options) {
+    if (options.is_site) return undrain_site(console, options);
     const auto target = ask(options, "DELETE", path_of(options));
     if (const auto* failure = std::get_if<ApiFailure>(&target))
         return complain(console, "undrain", *failure);
@@ -320,6 +454,15 @@ int run_for_unit(const Console& console, const DrainOptions& options, Run run) {
     return code;
 }
 
+// A script's variable that is not set must not drain this site instead of another.
+bool has_empty_site(const std::vector<std::string>& words) {
+    const auto is_empty = [](const auto& flag, const auto& next) {
+        return flag == "--site" && next.empty();
+    };
+    return std::ranges::count(words, "--site=") > 0 ||
+           std::ranges::adjacent_find(words, is_empty) != words.end();
+}
+
 std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run run) {
     const auto options = std::make_shared<DrainOptions>();
     options->command = command.get_name();
@@ -335,11 +478,25 @@ std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run 
         ->excludes(id)
         ->excludes(node)
         ->excludes("--all");
+    auto* site = command
+                     .add_option("--site",
+                                 options->site,
+                                 "This whole site; with a name, that site for the clients here")
+                     ->type_name("SITE")
+                     ->expected(0, 1)
+                     ->excludes(id)
+                     ->excludes(node)
+                     ->excludes("--all")
+                     ->excludes("--unit");
     add_http_addr(command, options->http_addr);
-    command.callback([options, run, &choice] {
+    command.callback([options, run, site, &choice] {
+        options->is_site = site->count() > 0;
+        if (options->is_site && has_empty_site(choice.words))
+            throw CLI::ValidationError("--site", "the name must not be empty");
         const bool is_unit = !options->unit.empty();
-        if (options->id.empty() && options->node.empty() && !options->all && !is_unit)
-            throw CLI::RequiredError("ID, --unit, --node or --all");
+        if (options->id.empty() && options->node.empty() && !options->all && !is_unit &&
+            !options->is_site)
+            throw CLI::RequiredError("ID, --unit, --node, --all or --site");
         choice.command = [options, run, is_unit, &console = choice.console] {
             const auto begin = Clock::now();
             if (const auto limit = find_stop_limit()) options->end = begin + *limit;
@@ -367,10 +524,11 @@ std::string duration_until(const std::string& text, std::int64_t now_ms) {
 
 void add_drain_command(CLI::App& app, Choice& choice) {
     auto* out = app.add_subcommand(
-        "drain", "Take a service or host out of service, and wait until no new clients come");
+        "drain", "Take a service, host or site out, and wait until no new clients come");
     const auto options = add_target(*out, choice, drain);
     out->add_flag(
-        "--now", options->now, "Maintenance: also remove its present clients; do not wait");
+           "--now", options->now, "Maintenance: also remove its present clients; do not wait")
+        ->excludes("--site");
     out->add_flag("--stopping",
                   options->stopping,
                   "For ExecStop=: only wait, because the unit's end takes it out of service")
@@ -389,7 +547,8 @@ void add_drain_command(CLI::App& app, Choice& choice) {
         });
     out->add_flag("--force", options->yes, "Do not ask, even if a service or the core needs it");
     out->add_flag("--yes", options->yes, "The same as --force");
-    auto* back = app.add_subcommand("undrain", "Put a drained service or host back into service");
+    auto* back =
+        app.add_subcommand("undrain", "Put a drained service, host or site back into service");
     add_target(*back, choice, undrain);
 }
 

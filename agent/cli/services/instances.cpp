@@ -78,6 +78,7 @@ Instance read_instance(const JsonReader& in) {
         return CheckState{check.text("CheckID"), check.text("Status")};
     }));
     read_inner(in, "Selection", [&](const JsonReader& one) { read_selection(one, instance); });
+    instance.site = in.text("Site");
     return instance;
 }
 

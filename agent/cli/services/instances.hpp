@@ -30,6 +30,7 @@ struct Instance {
     std::string why = {};
     std::int64_t since_ms = 0;
     std::int64_t until_ms = 0;
+    std::string site = {};  // only for a service that fails over
 
     bool operator==(const Instance&) const = default;
 };

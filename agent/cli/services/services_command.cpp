@@ -34,6 +34,7 @@ struct ServicesOptions {
     bool close = false;
     bool clients = false;
     std::string at;
+    std::string site;
 };
 
 struct ServiceSum {
@@ -215,13 +216,37 @@ void print_virtual_name(const Console& console, const net::HttpReply& reply) {
                 << printable(reply.find("X-Roster-Virtual-Address")) << "), on any port.\n";
 }
 
+ApiResult ask_instances(const ServicesOptions& options) {
+    const auto more =
+        options.site.empty() ? "explain" : "dc=" + coord::percent_encode(options.site);
+    return ApiClient(options.http_addr)
+        .get(health_path(options, options.name) + (options.passing ? "&" : "?") + more);
+}
+
+// If the name can fail over, the list has the other sites too.
+std::variant<std::vector<Instance>, ApiFailure> read_instances(const ServicesOptions& options,
+                                                               const ApiResult& reply) {
+    const auto* here = std::get_if<net::HttpReply>(&reply);
+    if (here == nullptr || options.json || here->find("X-Roster-Failover").empty())
+        return read_objects(reply, read_instance);
+    const auto path = "/v1/roster/failover/" + coord::percent_encode(options.name);
+    auto all = read_objects(ApiClient(options.http_addr).get(path), read_instance);
+    if (auto* instances = std::get_if<0>(&all); instances != nullptr && options.passing)
+        std::erase_if(*instances, [](const Instance& one) { return one.health != "passing"; });
+    return all;
+}
+
+void add_site_column(const std::vector<Instance>& instances, std::vector<Row>& rows) {
+    rows.front().insert(rows.front().begin(), "SITE");
+    for (std::size_t i = 0; i < instances.size(); ++i)
+        rows[i + 1].insert(rows[i + 1].begin(), instances[i].site);
+}
+
 int print_instances(const Console& console, const ServicesOptions& options) {
     if (options.clients) return print_clients(console, options);
     if (!options.at.empty()) return print_past(console, options);
-    const auto path = health_path(options, options.name);
-    const auto reply =
-        ApiClient(options.http_addr).get(path + (options.passing ? "&explain" : "?explain"));
-    const auto read = read_objects(reply, read_instance);
+    const auto reply = ask_instances(options);
+    const auto read = read_instances(options, reply);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "services", *failure);
     warn_if_old(console, "services", reply);
@@ -242,10 +267,11 @@ int print_instances(const Console& console, const ServicesOptions& options) {
             if (!failure.empty())
                 return complain(console, "services", {exit_failed, std::move(failure)});
         }
+        if (!instances.front().site.empty()) add_site_column(instances, rows);
         console.out << format_table(rows);
     }
     if (!options.json) print_virtual_name(console, std::get<net::HttpReply>(reply));
-    if (!options.json) print_gone(console, options);
+    if (!options.json && options.site.empty()) print_gone(console, options);
     if (!instances.empty()) return exit_ok;
     const auto* kind = options.passing ? "no passing instances of " : "no instances of ";
     return complain(console, "services", {exit_not_found, kind + options.name});
@@ -390,6 +416,11 @@ void add_services_command(CLI::App& app, Choice& choice) {
         ->excludes(json)
         ->excludes(connections)
         ->excludes(clients);
+    command->add_option("--site", options->site, "The instances in this site, in 'any' or in 'all'")
+        ->type_name("SITE")
+        ->needs(name)
+        ->excludes(clients)
+        ->excludes("--at");
     add_http_addr(*command, options->http_addr);
     command->callback([options, &choice] {
         choice.command = [options, &console = choice.console] {

@@ -12,10 +12,12 @@ namespace agent::registry {
 
 ShutdownDrain::ShutdownDrain(boost::asio::io_context& io,
                              Registrar& registrar,
-                             LongestTtl longest_ttl)
+                             LongestTtl longest_ttl,
+                             Confirm confirm)
     : io_(io),
       registrar_(registrar),
       longest_ttl_(std::move(longest_ttl)),
+      confirm_(std::move(confirm)),
       delay_(
           io,
           {.begins = [this](auto lock) { coord::spawn(io_, "shutdown", drain(std::move(lock))); },
@@ -25,6 +27,7 @@ coord::Task<void> ShutdownDrain::drain(host::ShutdownLock lock) {
     coord::logger("agent").info("draining the host: it is shutting down");
     Drain drain{.reason = "the host is shutting down"};
     if (co_await registrar_.drain_for_shutdown(std::move(drain))) co_return;
+    if (confirm_) co_await confirm_();
     std::chrono::milliseconds last{0};
     for (const auto& [id, service] : registrar_.services())
         last = std::max(last, agents_follow_within + longest_ttl_(service.definition.name));

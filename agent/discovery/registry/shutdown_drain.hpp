@@ -25,8 +25,13 @@ public:
 
     // How long resolvers may cache an answer with the service.
     using LongestTtl = std::function<std::chrono::seconds(const std::string& service)>;
+    // Completes when other sites have the drain, or have had their time.
+    using Confirm = std::function<coord::Task<void>()>;
 
-    ShutdownDrain(boost::asio::io_context& io, Registrar& registrar, LongestTtl longest_ttl);
+    ShutdownDrain(boost::asio::io_context& io,
+                  Registrar& registrar,
+                  LongestTtl longest_ttl,
+                  Confirm confirm = {});
 
     void start() { delay_.start(); }
     void stop() { delay_.stop(); }
@@ -39,6 +44,7 @@ private:
     boost::asio::io_context& io_;
     Registrar& registrar_;
     const LongestTtl longest_ttl_;
+    const Confirm confirm_;
     host::ShutdownDelay delay_;
 };
 

@@ -35,13 +35,15 @@ std::string_view word_of(Subject subject) {
 // It stays while the problem does, whatever its worst instance and its cause are.
 std::string key_of(const Line& line) {
     auto key = fmt::format("{} {}", word_of(line.subject), line.name);
+    // A stale site that is lost has the same problem, only worse.
+    if (line.subject == Subject::site) return line.about.empty() ? key : key + ": " + line.about;
     if (!line.problem.empty())
         return fmt::format("{}: {}{}{}{}",
                            key,
                            line.problem,
                            line.about.empty() ? "" : " ",
                            line.about,
-                           line.host == line.name ? "" : "@" + line.host);
+                           line.host.empty() || line.host == line.name ? "" : "@" + line.host);
     if (line.subject == Subject::core) return line.name + ": " + line.why;
     // A host that is here has a check that fails, or a server that is stuck.
     const bool is_ill_host = line.subject == Subject::host && !is_down(line);
@@ -57,7 +59,8 @@ std::string group_of(const Line& line) { return group_of(line.subject, is_down(l
 bool is_summary(const Alert& alert) {
     return alert.key == group_of(Subject::service, alert.is_down) ||
            alert.key == group_of(Subject::host, alert.is_down) ||
-           alert.key == group_of(Subject::core, alert.is_down);
+           alert.key == group_of(Subject::core, alert.is_down) ||
+           alert.key == group_of(Subject::site, alert.is_down);
 }
 
 std::string kind_of(const Line& line) {
@@ -72,13 +75,14 @@ std::string kind_of(const Line& line) {
 
 Alert alert_of(const Line& line) {
     const bool is_service = line.subject == Subject::service;
+    const auto cause = (line.subject == Subject::site ? "site " + line.name + ": " : "") + line.why;
     Alert alert{.id = key_of(line),
                 .kind = kind_of(line),
                 .service = is_service ? line.name : "",
                 .instance = line.instance,
                 .host = line.host,
                 .since_ms = line.since_ms,
-                .cause = valid_utf8(line.why, cause_bytes_max),
+                .cause = valid_utf8(cause, cause_bytes_max),
                 .evidence = line.evidence,
                 .is_down = is_down(line),
                 .key = key_of(line)};
@@ -203,8 +207,8 @@ void OpenAlerts::review(const overview::Overview& overview,
 std::map<std::string, const Line*> OpenAlerts::note(const overview::Overview& overview, Time now) {
     const auto passed = now - std::exchange(reviewed_, now);
     const auto keep = [now](Problem& problem, const Line& line) {
-        const bool is_condition =
-            !line.problem.empty() || (line.subject == Subject::host && !is_down(line));
+        const bool is_condition = (!line.problem.empty() && !line.host.empty()) ||
+                                  (line.subject == Subject::host && !is_down(line));
         problem.kept_until = now + (is_condition ? reported_in : back_within);
         if (is_down(line)) problem.down_until = problem.kept_until;
     };

@@ -79,6 +79,10 @@ void Journal::publish(const catalog::Publication& publication) {
     add(changes_.of(publication, options_.clock_ms()));
 }
 
+void Journal::publish_all_sites(const catalog::Publication& publication) {
+    add(site_changes_.of(publication, options_.clock_ms()));
+}
+
 void Journal::add(std::vector<Entry> entries) {
     if (!is_loaded_) return keep_early(early_, std::move(entries));
     if (entries.empty()) return;

@@ -12,6 +12,7 @@
 #include "agent/base/model/packed.hpp"
 #include "agent/status/journal/changes.hpp"
 #include "agent/status/journal/segments.hpp"
+#include "agent/status/journal/site_changes.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/compact_map.hpp"
@@ -65,6 +66,8 @@ public:
     // The catalog answers from a file: the next publication shows what this agent has missed.
     void restored() { changes_.restored(); }
     void publish(const catalog::Publication& publication);
+    // Takes only what concerns other sites. Call it with the saved catalog, too.
+    void publish_all_sites(const catalog::Publication& publication);
     void add(std::vector<Entry> entries);
     // In the order of their index. The last run may have taken some already.
     void add_notes(std::vector<Entry> notes);
@@ -90,6 +93,7 @@ private:
     const JournalOptions options_;
     std::vector<NewsSubscriber> subscribers_;
     Changes changes_;
+    SiteChanges site_changes_;
     Segments segments_;  // used on the disk thread only
     boost::asio::thread_pool reading_{1};
     boost::asio::steady_timer timer_;

@@ -31,12 +31,23 @@ std::vector<std::string> names_of(const Overview& overview, Subject subject, Lev
     return names;
 }
 
+// The names of the lines that are wrong for this reason.
+std::vector<std::string> names_with(const Overview& overview, std::string_view problem) {
+    std::vector<std::string> names;
+    for (const auto& line : overview.wrong)
+        if (line.problem == problem) names.push_back(line.name);
+    return names;
+}
+
 std::string of_services(const Overview& overview) {
     const auto down = names_of(overview, Subject::service, Level::down);
     if (!down.empty())
         return name_some(down, overview.down) +
                (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
                " no instance in service.";
+    if (const auto moved = names_with(overview, has_failed_over); !moved.empty())
+        return name_some(moved) + (moved.size() == 1 ? " has" : " have") +
+               " failed over to another site.";
     std::vector<std::string> harmed;
     std::set<std::string_view> known;
     for (const auto& line : overview.wrong)
@@ -82,6 +93,26 @@ std::string of_hosts(const Overview& overview) {
     return text;
 }
 
+std::string of_sites(const Overview& overview) {
+    const auto say = [](const std::vector<std::string>& names, const char* one, const char* more) {
+        if (names.empty()) return std::string();
+        return names.size() == 1 ? " Site " + names.front() + one
+                                 : " Sites " + name_some(names) + more;
+    };
+    const auto lost = names_with(overview, site_is_lost);
+    const auto stale = names_with(overview, site_is_stale);
+    auto ill = names_of(overview, Subject::site, Level::trouble);
+    std::erase_if(ill, [&](const auto& name) {
+        return std::ranges::count(lost, name) + std::ranges::count(stale, name) > 0;
+    });
+    std::vector<std::string> drained;
+    for (const auto& line : overview.on_purpose)
+        if (line.subject == Subject::site) drained.push_back(line.name);
+    return say(lost, " is lost.", " are lost.") + say(stale, " is stale.", " are stale.") +
+           say(ill, " has a problem.", " have a problem.") +
+           say(drained, " is drained.", " are drained.");
+}
+
 std::string of_core(const Core& core) {
     if (!core.is_reachable) return " The core is unreachable: this is the last known state.";
     if (core.refuses_writes) return " The core refuses writes.";
@@ -94,7 +125,7 @@ std::string of_core(const Core& core) {
 }  // namespace
 
 std::string headline(const Overview& overview) {
-    return of_services(overview) + of_hosts(overview) + of_core(overview.core);
+    return of_services(overview) + of_hosts(overview) + of_sites(overview) + of_core(overview.core);
 }
 
 }  // namespace agent::overview

@@ -21,8 +21,15 @@
 
 namespace agent::overview {
 
-enum class Subject : std::uint8_t { service, host, core };
-constexpr std::array<std::string_view, 3> words(Subject) { return {"service", "host", "core"}; }
+enum class Subject : std::uint8_t { service, host, core, site };
+constexpr std::array<std::string_view, 4> words(Subject) {
+    return {"service", "host", "core", "site"};
+}
+
+// Values of Line::problem that the headline tells apart.
+inline constexpr const char* site_is_stale = "site_stale";
+inline constexpr const char* site_is_lost = "site_lost";
+inline constexpr const char* has_failed_over = "failed_over";
 
 struct Line {
     Subject subject{};
@@ -71,12 +78,13 @@ struct Overview {
     std::size_t off = 0;
     std::size_t hosts = 0;
     std::size_t absent = 0;
+    std::size_t sites = 0;         // besides this one
     std::vector<Line> wrong;       // the worst first, then the oldest
     std::vector<Line> on_purpose;  // drains, planned work and starts
     std::vector<Line> soon;        // expected problems
     std::vector<Line> notices;     // worth a look, but no client is harmed
     std::size_t left_out = 0;
-    std::array<std::size_t, 3> problems = {};  // lines of `wrong` by subject, also those left out
+    std::array<std::size_t, 4> problems = {};  // lines of `wrong` by subject, also those left out
     Core core;
     std::string master;
 

@@ -64,7 +64,8 @@ Line line_of(const bulletins::AbsentHost& host) {
 // How well a finding fits a line; 0: it is about something else.
 int closeness(const Line& line, const bulletins::Finding& finding) {
     const bool is_summary = finding.hosts > 1;
-    if (finding.ended_ms != 0 || line.subject == Subject::core) return 0;
+    if (finding.ended_ms != 0 || line.subject == Subject::core || line.subject == Subject::site)
+        return 0;
     if (line.subject == Subject::service) {
         if (!line.problem.empty()) return 0;
         if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
@@ -130,9 +131,12 @@ const Check* find_worst(const std::vector<Check>& checks) {
 
 void Picture::apply(const catalog::Publication& publication) {
     is_connected_ = publication.connected && publication.synced;
-    for (const auto& [before, after] : publication.services) {
-        const auto& name = (after ? after : before)->name;
+    sites_.apply(publication);
+    for (const auto& change : publication.services) {
+        const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
+        const auto after = narrow(change.after, catalog::Scope::home);
+        if (after == narrow(change.before, catalog::Scope::home)) continue;
         if (after && !after->instances.empty()) {
             const bool is_new = std::exchange(services_[name].view, after) == nullptr;
             changed_.insert(name);
@@ -497,6 +501,20 @@ void Picture::add_findings(const Reader& reader, Overview& to) const {
     }
 }
 
+void Picture::add_sites(const Reader& reader, std::size_t lines_max, Overview& to) const {
+    const auto find_service = [&](const std::string& name) -> std::optional<Line> {
+        if (!sees(reader.sees_service, name)) return std::nullopt;
+        Line line{.subject = Subject::service, .name = name};
+        if (const auto found = services_.find(name); found != services_.end()) {
+            line.serving = found->second.sum.serving;
+            line.all = found->second.sum.all;
+        }
+        return line;
+    };
+    sites_.add_failovers(find_service, lines_max / 2, to);
+    sites_.add_sites(reader.sees_all_services, to);
+}
+
 // Each change costs the servers once for every agent that follows all.
 void Picture::add_advice(Overview& to) const {
     constexpr std::size_t followers_max = 1000;
@@ -522,6 +540,7 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     Overview overview;
     add_services(reader, overview);
     add_missed(reader, lines_max, overview);
+    sites_.lower_levels(overview);
     add_hosts(reader, overview);
     add_own_host(reader, overview);
     add_nameless(reader, overview);
@@ -529,6 +548,7 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     move_planned(reader, overview);
     add_drains(reader, overview);
     add_permits(reader, overview);
+    add_sites(reader, lines_max, overview);
     for (const auto& line : overview.on_purpose) await_deadline(line.until_ms);
     for (const auto& line : overview.wrong)
         ++overview.problems.at(static_cast<std::size_t>(line.subject));

@@ -1,7 +1,8 @@
 #pragma once
 // Tells whether everything is well. If not: what is wrong, since when and why, and what to do.
 //
-// Fed by:  the catalog's publications, the master's bulletins, the gate's planned work, and HostWatch.
+// Fed by:  the catalog's publications of all sites, the master's bulletins, the gate's planned work,
+//          and HostWatch.
 // Read by: /v1/roster/overview, for `roster status`, the web page and monitoring; Alerter.
 // Thread:  the reader's. All times are absolute; the clock only ends excuses.
 // Holds:   every agent has the same picture of the same catalog, plus what it knows of its own
@@ -13,6 +14,7 @@
 #include "agent/status/overview/missed_services.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
+#include "agent/status/overview/site_lines.hpp"
 
 #include <cstddef>
 #include <functional>
@@ -107,6 +109,7 @@ private:
     void add_nameless(const Reader& reader, Overview& to) const;
     void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
+    void add_sites(const Reader& reader, std::size_t lines_max, Overview& to) const;
     void add_advice(Overview& to) const;
     void add_findings(const Reader& reader, Overview& to) const;
 
@@ -122,6 +125,7 @@ private:
     std::set<std::string> changed_;             // services to sum up
     std::set<std::string, std::less<>> noted_;  // services that are not well
     MissedServices expected_;
+    SiteLines sites_;
     std::set<std::string> nameless_;  // services that DNS cannot answer for
     bulletins::Bulletins bulletins_;
     OwnState own_;

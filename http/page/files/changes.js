@@ -42,7 +42,8 @@ export function verbOf(entry) {
   return ['none', [Change || entry.Request, entry.From && ` from ${entry.From}`, To && `${entry.From ? ' to' : ':'} ${To}`]];
 }
 
-function subjectOf({Kind, Service, ServiceID, Node, Key}) {
+function subjectOf({Kind, Service, ServiceID, Node, Key, Change}) {
+  if (Kind === 'cluster' && Key && Change.startsWith('site')) return h('a', {href: addressOf('sites')}, Key);
   if (Service) return link('services', Service);
   if (Kind === 'instance') return h('bdi', ServiceID);
   if (Kind === 'host') return ['host ', link('hosts', Node)];

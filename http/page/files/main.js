@@ -19,6 +19,7 @@ import {forgetReads, isReading, settleReads, showsPart} from './reads.js';
 import {searchView} from './search.js';
 import {servicesView} from './services.js';
 import {filesView} from './sets.js';
+import {hasSites, sitesView} from './sites.js';
 import {clock, number, sentence} from './words.js';
 
 const badge = (tone, figure) => Boolean(figure) && h(`span.badge.${tone}`, tone !== 'well' && mark(tone), figure);
@@ -28,16 +29,17 @@ function tally(all, failing, warning) {
   return failing + warning ? [badge('failing', failing), badge('warning', warning)] : badge('well', number(all));
 }
 
-function hostTally({Hosts, Wrong}) {
-  const hosts = level => new Set(Wrong.filter(line => line.Kind === 'host' && line.Level === level).map(line => line.Name)).size;
-  return tally(Hosts.All, hosts('down'), hosts('trouble'));
+function tallyOf(kind, all, wrong) {
+  const named = level => new Set(wrong.filter(line => line.Kind === kind && line.Level === level).map(line => line.Name)).size;
+  return tally(all, named('down'), named('trouble'));
 }
 
-// `under`: the entry of the menu for a view that has none.
+// `under`: the entry of the menu for a view that has none. `isListed`: whether the menu has the entry now.
 const VIEWS = new Map(Object.entries({
   overview: {paint: overviewView},
   services: {paint: servicesView, badge: ({Services}) => tally(Services.All, Services.Down + Services.Few, Services.Trouble)},
-  hosts: {paint: hostsView, badge: hostTally},
+  hosts: {paint: hostsView, badge: ({Hosts, Wrong}) => tallyOf('host', Hosts.All, Wrong)},
+  sites: {paint: sitesView, badge: ({Sites, Wrong}) => tallyOf('site', Sites + 1, Wrong), isListed: hasSites},
   core: {paint: coreView, badge: () => badge(coreState().tone, coreState().figure)},
   balancers: {paint: balancersView, badge: () => badge('failing', failingBalancers().length)},
   changes: {paint: changesView},
@@ -55,7 +57,7 @@ const element = id => document.getElementById(id);
 const searchField = element('search').elements[0];
 
 function menu(current) {
-  const entries = [...VIEWS].filter(([, view]) => !view.under).map(([name, view]) => {
+  const entries = [...VIEWS].filter(([, view]) => !view.under && (view.isListed?.() ?? true)).map(([name, view]) => {
     const isCurrentView = name === (VIEWS.get(current)?.under ?? current);
     return h('li', h('a', {href: addressOf(name), 'aria-current': isCurrentView && 'page'}, h('span.label', sentence(name)),
       live.state === 'live' && view.badge?.(live.overview)));

@@ -39,6 +39,7 @@ export function verdict() {
 
 function nameOf({Kind, Name}) {
   if (Kind === 'core') return h('a', {href: addressOf('core')}, 'core');
+  if (Kind === 'site') return [quiet('site '), h('a', {href: addressOf('sites')}, Name)];
   return Kind === 'host' ? [quiet('host '), link('hosts', Name)] : link('services', Name);
 }
 
@@ -87,7 +88,7 @@ function why(line, census) {
     census && inCommon(census.Common),
     line.Finding !== 'check_failed' && [...Map.groupBy(line.Evidence, ({Says}) => Says)].slice(0, 3).map(([says, witnesses]) =>
       h('span.evidence', `Seen from ${witnesses.map(({By}) => By).join(', ')}: `, h('bdi', says))),
-    line.Level === 'off' && line.Kind === 'host' && h('span.evidence', command(line.Next)),
+    line.Level === 'off' && ['host', 'site'].includes(line.Kind) && h('span.evidence', command(line.Next)),
   ];
 }
 

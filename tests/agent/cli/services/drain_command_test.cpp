@@ -96,9 +96,9 @@ TEST(DrainCommand, says_if_the_host_stays_drained) {
 }
 
 TEST(DrainCommand, needs_to_know_what_to_drain) {
-    EXPECT_EQ(
-        tests::run_command({"drain"}).err,
-        "roster drain: ID, --unit, --node or --all is required\nTry 'roster drain --help'.\n");
+    EXPECT_EQ(tests::run_command({"drain"}).err,
+              "roster drain: ID, --unit, --node, --all or --site is required\nTry 'roster drain "
+              "--help'.\n");
     EXPECT_EQ(tests::run_command({"drain"}).code, agent::cli::exit_usage);
     EXPECT_EQ(tests::run_command({"drain", "web", "--all"}).code, agent::cli::exit_usage);
     EXPECT_EQ(tests::run_command({"drain", "web", "--wait", "long"}).code, agent::cli::exit_usage);

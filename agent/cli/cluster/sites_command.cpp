@@ -1,0 +1,237 @@
+// Tested by: tests/system/site_status_test.py
+#include "agent/cli/commands.hpp"
+#include "agent/cli/reply.hpp"
+#include "agent/cli/table.hpp"
+#include "agent/cli/whole_number.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <optional>
+
+namespace agent::cli {
+namespace {
+
+constexpr const char* how_to_link = R"(No other site is linked. To link two clusters, run
+  on a server of this one:    roster sites invite --name east
+  on a server of the other:   roster sites join --name west
+)";
+
+struct SitesOptions {
+    std::string http_addr;
+    bool json = false;
+    bool only_rules = false;
+
+    std::vector<std::string> services;
+    std::uint16_t min = 1;
+    std::optional<std::string> to;
+    bool unsets = false;
+};
+
+int refuse_sites(const Console& console, ApiFailure failure) {
+    if (failure.message.starts_with("Invalid URL path"))
+        failure = {exit_failed, "the agent or its servers have an earlier release: upgrade them"};
+    return complain(console, "sites", failure);
+}
+
+// ---- the lists
+
+std::string remarks_on_site(const Console& console, const JsonReader& site) {
+    std::string all;
+    const auto add = [&all](const std::string& text, const std::string& why) {
+        all += (all.empty() ? "" : "; ") + text + (why.empty() ? "" : ": " + why);
+    };
+    const auto state = site.text("State");
+    if (state != "own" && state != "linked") {
+        all = site.number("SinceMs") == 0 ? "never linked" : "";
+        if (const auto why = site.text("Why"); !why.empty()) all += (all.empty() ? "" : ": ") + why;
+    }
+    if (site.has("Drain")) {
+        read_inner(site, "Drain", [&](const JsonReader& drain) {
+            const auto by = drain.text("By");
+            add(by.empty() ? "drained" : "drained by " + by, drain.text("Reason"));
+            all += format_end(console, drain.number("UntilMs"));
+        });
+    }
+    if (site.flag("DrainsItself")) add("drained by its own operators", "");
+    if (site.text("Ports") == "never") add("its ports have never accepted a connection", "");
+    if (const auto count = site.number("LeftOut"); count > 0)
+        add(std::to_string(count) + " left out", site.text("LeftOutWhy"));
+    return or_dash(all);
+}
+
+Row row_of_site(const Console& console, const JsonReader& site) {
+    const auto state = site.text("State");
+    const auto colour = state == "linked" ? Colour::green
+                        : state == "lost" ? Colour::red
+                                          : Colour::yellow;
+    const bool was_linked = site.number("SinceMs") != 0;
+    return {site.text("Name"),
+            state == "own" ? "this site" : paint(console, colour, state),
+            format_since(console, site.number("SinceMs")),
+            was_linked ? std::to_string(site.number("RoundTripMs")) + "ms" : "-",
+            std::to_string(site.number("Services")),
+            std::to_string(site.number("Instances")),
+            or_dash(site.text("Server")),
+            remarks_on_site(console, site)};
+}
+
+std::string format_order(const JsonReader& rule) {
+    const auto to = read_texts(rule, "To");
+    return to.empty() ? "all sites, the nearest first" : join(to);
+}
+
+Row row_of_rule(const JsonReader& rule) {
+    return {rule.text("Service"), std::to_string(rule.number("Min")), format_order(rule)};
+}
+
+Row row_of_failover(const JsonReader& in) {
+    return {in.text("Service"),
+            (in.flag("AlsoHere") ? "here and " : "") + join(read_texts(in, "Sites")),
+            in.text("Why")};
+}
+
+std::string format_titled(Row title, std::vector<Row> rows) {
+    rows.insert(rows.begin(), std::move(title));
+    return format_table(std::move(rows));
+}
+
+std::string format_rules(const JsonReader& in) {
+    auto rules = read_list(in, "Rules", row_of_rule);
+    if (rules.empty()) return "No service fails over: see 'roster sites failover --help'.\n";
+    auto text = format_titled({"RULE", "MIN", "TO"}, std::move(rules));
+    if (auto rows = read_list(in, "Elsewhere", row_of_failover); !rows.empty())
+        text += "\n" + format_titled({"SERVICE", "RUNS IN", "WHY"}, std::move(rows));
+    if (const auto more = in.number("LeftOut"); more > 0)
+        text += std::to_string(more) + " more are not shown.\n";
+    return text;
+}
+
+std::string format_sites(const Console& console, const JsonReader& in) {
+    auto rows =
+        read_list(in, "Sites", [&](const JsonReader& site) { return row_of_site(console, site); });
+    const bool is_linked = rows.size() > 1;
+    const bool has_rules = !in.list("Rules").empty();
+    if (!is_linked) return how_to_link + (has_rules ? "\n" + format_rules(in) : "");
+    return format_titled({"SITE",
+                          "STATE",
+                          "SINCE",
+                          "ROUND TRIP",
+                          "SERVICES",
+                          "INSTANCES",
+                          "SERVER",
+                          "REMARK"},
+                         std::move(rows)) +
+           "\n" + format_rules(in);
+}
+
+int list_sites(const Console& console, const SitesOptions& options) {
+    const auto reply = ApiClient(options.http_addr).get("/v1/roster/sites");
+    const auto read = read_object(reply, [&](const JsonReader& in) {
+        require(in, "Sites");
+        return std::pair(options.only_rules ? format_rules(in) : format_sites(console, in),
+                         in.flag("Complete"));
+    });
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return refuse_sites(console, *failure);
+    const auto& [text, is_complete] = std::get<0>(read);
+    warn_if_old(console, "sites", reply);
+    if (!is_complete)
+        console.err << "roster sites: warning: no server's agent answers, so this has only the "
+                       "services that this host follows\n";
+    if (options.json) return print_json(console, reply);
+    console.out << text;
+    return exit_ok;
+}
+
+// ---- rules
+
+std::string failover_path(const SitesOptions& options) {
+    std::string query;
+    for (const auto& service : options.services)
+        query += (query.empty() ? "?service=" : "&service=") + coord::percent_encode(service);
+    if (!options.unsets) query += "&min=" + std::to_string(options.min);
+    if (options.to) query += "&to=" + coord::percent_encode(*options.to);
+    return "/v1/roster/failover" + query;
+}
+
+int unset_rules(const Console& console, const SitesOptions& options) {
+    const auto reply = ApiClient(options.http_addr).send("DELETE", failover_path(options));
+    if (const auto* failure = std::get_if<ApiFailure>(&reply))
+        return refuse_sites(console, *failure);
+    for (const auto& service : options.services)
+        console.out << "removed the rule for " << printable(service) << "\n";
+    return exit_ok;
+}
+
+int set_rules(const Console& console, const SitesOptions& options) {
+    const auto read = read_objects(
+        ApiClient(options.http_addr).put(failover_path(options), {}),
+        [](const JsonReader& rule) { return std::pair(row_of_rule(rule), rule.flag("Offered")); });
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return refuse_sites(console, *failure);
+    std::vector<Row> rows;
+    for (const auto& [row, is_offered] : std::get<0>(read)) {
+        rows.push_back(row);
+        if (!is_offered)
+            console.err << "roster sites: warning: no other site " << (options.to ? "of --to " : "")
+                        << "has " << printable(row.front()) << " now\n";
+    }
+    console.out << format_titled({"RULE", "MIN", "TO"}, std::move(rows));
+    return exit_ok;
+}
+
+void add_failover_command(CLI::App& sites, Choice& choice) {
+    auto* command = sites.add_subcommand(
+        "failover", "Let other sites stand in for services, or list these rules");
+    command->footer("The plain name, its virtual address and the balancers then lead to further\n"
+                    "sites while too few instances are healthy here. A rule replaces the earlier\n"
+                    "one. A service has the rule with its name, or else the longest pattern.");
+    const auto options = std::make_shared<SitesOptions>();
+    options->only_rules = true;
+    auto* services =
+        command->add_option("service", options->services, "Names, or patterns such as 'api-*'")
+            ->type_name("SERVICE");
+    auto* min =
+        command->add_option("--min", options->min, "Add sites until so many are healthy [1]")
+            ->type_name("COUNT")
+            ->transform(whole_number(1, 65535))
+            ->needs(services);
+    auto* to = command
+                   ->add_option("--to",
+                                options->to,
+                                "Only these sites, in this order: east,west [all, nearest first]")
+                   ->type_name("SITES")
+                   ->needs(services);
+    command->add_flag("--unset", options->unsets, "Remove the rules")
+        ->needs(services)
+        ->excludes(min)
+        ->excludes(to);
+    command->add_flag("--json", options->json, "Print the API's JSON")->excludes(services);
+    add_http_addr(*command, options->http_addr);
+    command->callback([options, &choice] {
+        choice.command = [options, &console = choice.console] {
+            if (options->services.empty()) return list_sites(console, *options);
+            return options->unsets ? unset_rules(console, *options) : set_rules(console, *options);
+        };
+    });
+}
+
+}  // namespace
+
+void add_sites_command(CLI::App& app, Choice& choice) {
+    auto* command = app.add_subcommand("sites", "List and link other sites, and fail over to them");
+    const auto options = std::make_shared<SitesOptions>();
+    command->add_flag("--json", options->json, "Print the API's JSON");
+    add_http_addr(*command, options->http_addr);
+    command->require_subcommand(0, 1);
+    add_failover_command(*command, choice);
+    command->callback([command, options, &choice] {
+        if (!command->get_subcommands().empty()) return;
+        choice.command = [options, &console = choice.console] {
+            return list_sites(console, *options);
+        };
+    });
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,24 @@
+#pragma once
+// Checks the rules of failover that an operator asks for.
+//
+// Fed by:  /v1/roster/failover.
+// Thread:  any; pure functions.
+// Fails:   each function returns why the input is refused; empty if it is not.
+
+#include "agent/cluster/sites/site.hpp"
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace agent::failover {
+
+inline constexpr std::size_t services_at_once_max = 100;
+inline constexpr std::size_t pattern_bytes_max = 255;
+
+// Names or patterns, in lower case.
+std::string find_services_fault(const std::vector<std::string>& services);
+// The order of a rule, in lower case.
+std::string find_order_fault(const std::vector<std::string>& to, const sites::Sites& known);
+
+}  // namespace agent::failover

@@ -1,0 +1,171 @@
+// Tested by: tests/system/site_status_test.py
+#include "agent/discovery/failover/site_store.hpp"
+
+#include "coord/recipe/update_znode.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::failover {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds between_requests{100};
+constexpr std::chrono::milliseconds between_looks{10};
+constexpr std::chrono::seconds read_back_within{5};
+
+coord::Task<void> pause_briefly(boost::asio::io_context& io) {
+    boost::asio::steady_timer pause(io, between_looks);
+    co_await pause.async_wait(coord::use_tuple);
+}
+
+Confirmation sort_sites(const sites::Sites* sites, coord::Zxid asked) {
+    Confirmation found;
+    if (sites == nullptr) return found;
+    for (const auto& site : sites->all) {
+        const auto& record = site.record;
+        if (record.is_own) continue;
+        if (record.confirmed >= static_cast<std::int64_t>(asked))
+            found.confirmed.push_back(site.name);
+        else
+            (record.state == sites::SiteState::linked ? found.waiting : found.silent)
+                .push_back(site.name);
+    }
+    return found;
+}
+
+bool has_run_out(const std::optional<Drain>& drain, std::int64_t now_ms) {
+    return drain && drain->until_ms != 0 && drain->until_ms <= now_ms;
+}
+
+coord::Task<coord::Error> commit_one(coord::Client& client, coord::Op op, coord::Note note) {
+    std::vector<coord::Op> ops;
+    ops.push_back(std::move(op));
+    return coord::commit_all(client, std::move(ops), std::move(note));
+}
+
+// Unlike update_znode(), it does not create the record of a site that has just been removed.
+coord::Task<coord::Error>
+put_child(coord::Client& client, std::string path, std::string data, coord::Note note) {
+    coord::Op set = coord::SetDataOp{path, data};
+    coord::Op create = coord::CreateOp{path, data};
+    auto error = co_await commit_one(client, set, note);
+    if (error == coord::Errc::no_node) error = co_await commit_one(client, create, note);
+    if (error == coord::Errc::node_exists) error = co_await commit_one(client, set, note);
+    co_return error;
+}
+
+}  // namespace
+
+bool has_other_sites(const sites::Sites* sites) {
+    return sites != nullptr &&
+           std::ranges::any_of(sites->all, [](const auto& site) { return !site.record.is_own; });
+}
+
+SiteStore::SiteStore(coord::Client& client, catalog::Catalog& catalog, SiteStoreOptions options)
+    : client_(client), catalog_(catalog), options_(std::move(options)), next_look_(client.io()) {}
+
+void SiteStore::start() { coord::spawn(client_.io(), "site drains", end_drains()); }
+
+void SiteStore::stop() {
+    is_stopped_ = true;
+    next_look_.cancel();
+}
+
+// ---- rules and drains
+
+coord::Task<coord::Error> SiteStore::set_rule(std::string service,
+                                              std::optional<sites::FailoverRule> rule,
+                                              coord::Note note) {
+    coord::ZnodeEdit edit = [rule](std::optional<std::string>& content, const coord::Stat&) {
+        content = rule ? std::optional(encode(*rule)) : std::nullopt;
+    };
+    return coord::update_znode(client_,
+                               sites::rule_path(service),
+                               std::move(edit),
+                               coord::CreateMode::persistent,
+                               std::move(note));
+}
+
+coord::Task<coord::Error>
+SiteStore::set_drain(std::string site, std::optional<Drain> drain, coord::Note note) {
+    const auto path = sites::site_path(site, sites::drain_child);
+    if (drain) co_return co_await put_child(client_, path, sites::encode_drain(*drain), note);
+    coord::Op remove = coord::RemoveOp{path};
+    const auto error = co_await commit_one(client_, remove, note);
+    co_return error == coord::Errc::no_node ? coord::Error() : error;
+}
+
+coord::Task<bool> SiteStore::catch_up() {
+    const auto synced = co_await client_.sync(std::string(sites::sites_root));
+    if (!synced) co_return false;
+    const auto read = co_await catalog_.reached_with_sites(client_.last_zxid(), read_back_within);
+    co_return read.has_value();
+}
+
+coord::Task<void> SiteStore::end_drains() {
+    while (!is_stopped_) {
+        if (const auto known = catalog_.sites(); known && options_.is_master()) {
+            for (const auto& site : known->all)
+                if (has_run_out(site.drain, options_.clock_ms())) co_await end_drain(site.name);
+        }
+        if (is_stopped_) break;
+        next_look_.expires_after(std::chrono::seconds(1));
+        co_await next_look_.async_wait(coord::use_tuple);
+    }
+}
+
+// An operator may have extended it meanwhile. After a failure, the next look tries again.
+coord::Task<void> SiteStore::end_drain(std::string site) {
+    const auto path = sites::site_path(site, sites::drain_child);
+    const auto read = co_await client_.get_data(path);
+    if (!read || !has_run_out(sites::decode_drain(read->data).value, options_.clock_ms()))
+        co_return;
+    coord::Op remove = coord::RemoveOp{path, read->stat.version};
+    static_cast<void>(co_await commit_one(client_, remove, options_.note_end(site)));
+}
+
+// ---- confirmation
+
+coord::Task<coord::Result<Confirmation>> SiteStore::confirm(std::chrono::milliseconds patience) {
+    if (!has_other_sites(catalog_.sites().get())) co_return Confirmation();
+    const auto deadline = SteadyClock::now() + patience;
+    const auto asked = co_await share_request();
+    if (!asked) co_return asked.error();
+    for (;;) {
+        auto found = sort_sites(catalog_.sites().get(), *asked);
+        if (found.waiting.empty() || SteadyClock::now() >= deadline) co_return found;
+        co_await pause_briefly(client_.io());
+    }
+}
+
+// Any write that begins after the call will do.
+coord::Task<coord::Result<coord::Zxid>> SiteStore::share_request() {
+    const auto wanted = begun_ + 1;
+    while (done_ < wanted) {
+        if (begun_ > done_ || SteadyClock::now() < not_before_) {
+            co_await pause_briefly(client_.io());
+            continue;
+        }
+        ++begun_;
+        not_before_ = SteadyClock::now() + between_requests;
+        last_ = co_await write_request();
+        ++done_;
+    }
+    co_return last_;
+}
+
+coord::Task<coord::Result<coord::Zxid>> SiteStore::write_request() {
+    const auto known = catalog_.sites();
+    const auto* const own = known ? known->own() : nullptr;
+    if (own == nullptr) co_return coord::Errc::no_node;
+    const auto path = sites::site_path(own->name, sites::confirm_child);
+    const auto error = co_await put_child(client_, path, std::string(), std::nullopt);
+    if (error) co_return error;
+    const auto written = co_await client_.exists(path);
+    if (!written) co_return written.error();
+    co_return written->mzxid;
+}
+
+}  // namespace agent::failover

@@ -1,0 +1,79 @@
+#include "agent/status/journal/site_changes.hpp"
+
+#include "agent/cluster/sites/site.hpp"
+#include "agent/discovery/failover/failover.hpp"
+#include "agent/status/journal/changes.hpp"
+
+#include <utility>
+
+namespace agent::journal {
+namespace {
+
+// `before` is null for a new site.
+void compare_site(const sites::Site* before, const sites::Site& after, std::vector<Entry>& to) {
+    const auto& record = after.record;
+    if (record.is_own) return;
+    // The version begins at 0 again if the site is removed and linked again.
+    const Entry about{.origin = static_cast<std::uint64_t>(record.since_ms + after.version),
+                      .key = after.name};
+    if (before == nullptr ? record.since_ms != 0 : before->record.state != record.state) {
+        auto& entry = to.emplace_back(about);
+        entry.what = "site";
+        if (before != nullptr && before->record.since_ms != 0)
+            entry.from = format(before->record.state);
+        entry.to = format(record.state);
+        entry.why = record.why;
+    }
+    if (record.is_draining != (before != nullptr && before->record.is_draining)) {
+        auto& entry = to.emplace_back(about);
+        entry.what = record.is_draining ? "site drained" : "site undrained";
+        entry.why = "by its own operators";
+    }
+}
+
+void compare_failover(const catalog::Change<catalog::ServiceView>& service,
+                      std::vector<Entry>& to) {
+    const auto before = failover::find_failover(service.before.get());
+    const auto after = failover::find_failover(service.after.get());
+    const auto from = before ? name_sites(*before) : "";
+    const auto now = after ? name_sites(*after) : "";
+    if (from == now) return;
+    // A view without other sites may be older than the one before it.
+    const auto& view = after ? service.after : service.before;
+    to.push_back({.origin = static_cast<std::uint64_t>(view->index),
+                  .kind = Subject::service,
+                  .service = view->name,
+                  .what = after ? "failed over" : "failover ended",
+                  .from = from,
+                  .to = now,
+                  .why = after ? explain(*after) : ""});
+}
+
+}  // namespace
+
+std::vector<Entry> SiteChanges::of(const catalog::Publication& publication, std::int64_t now_ms) {
+    const auto before = std::exchange(sites_, publication.sites);
+    std::vector<Entry> entries;
+    if (!std::exchange(begun_, begun_ || publication.synced)) return entries;
+    if (sites_ && sites_ != before) {
+        for (const auto& site : sites_->all)
+            compare_site(before ? before->find(site.name) : nullptr, site, entries);
+    }
+    for (const auto& service : publication.services) compare_failover(service, entries);
+    if (entries.size() > changes_at_once_max) {
+        const auto more = entries.size() - changes_at_once_max;
+        entries.resize(changes_at_once_max);
+        entries.push_back({.origin = static_cast<std::uint64_t>(publication.index),
+                           .what = "left out",
+                           .to = std::to_string(more) + " changes",
+                           .why = "too many at once"});
+    }
+    for (auto& entry : entries) {
+        entry.time_ms = now_ms;
+        entry.index = static_cast<std::uint64_t>(publication.index);
+        cut_texts(entry);
+    }
+    return entries;
+}
+
+}  // namespace agent::journal

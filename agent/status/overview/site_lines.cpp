@@ -1,0 +1,175 @@
+#include "agent/status/overview/site_lines.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace agent::overview {
+namespace {
+
+using failover::Cause;
+
+Line site_line(const std::string& site, std::string problem, std::string about, std::string why) {
+    return {.subject = Subject::site,
+            .name = site,
+            .why = std::move(why),
+            .next = "roster sites",
+            .problem = std::move(problem),
+            .about = std::move(about)};
+}
+
+Line silence_line(const sites::Site& site) {
+    const auto& record = site.record;
+    auto line = site_line(site.name, site_is_stale, "", "stale");
+    if (record.state == sites::SiteState::lost) {
+        line = site_line(site.name, site_is_lost, "", "lost");
+        line.level = Level::down;
+    } else if (record.since_ms == 0) {
+        line = site_line(site.name, "site_never_linked", "", "it has never been linked");
+    }
+    if (!record.why.empty()) line.why += ": " + record.why;
+    line.since_ms = record.since_ms;
+    return line;
+}
+
+Line drain_line(const sites::Site& site) {
+    auto line = site_line(site.name, "", "", "drained by its own operators");
+    line.level = Level::off;
+    if (!site.drain) return line;
+    line.why = explain_with_author(*site.drain);
+    if (line.why.empty()) line.why = "drained";
+    line.until_ms = site.drain->until_ms;
+    line.next = "roster undrain --site" + (site.record.is_own ? "" : " " + site.name);
+    return line;
+}
+
+// The lines that the services have of their own, by name.
+std::map<std::string, Line> find_own_lines(const std::vector<Line>& lines) {
+    std::map<std::string, Line> found;
+    for (const auto& line : lines)
+        if (line.subject == Subject::service && line.problem.empty())
+            found.emplace(line.name, line);
+    return found;
+}
+
+// `is_wrong`, `is_planned`: the service has such a line of its own.
+std::vector<Line>& list_for_failover(const failover::Failover& failover,
+                                     const Line& line,
+                                     bool is_wrong,
+                                     bool is_planned,
+                                     Overview& in) {
+    if (failover.cause == Cause::dead) return in.wrong;
+    if (failover.cause == Cause::returning) return in.notices;
+    if (failover.cause != Cause::too_few) return in.on_purpose;
+    if (is_wrong) return in.wrong;
+    if (is_planned || line.all >= failover.min) return in.on_purpose;
+    return line.all == 0 ? in.notices : in.wrong;  // Some services never run here.
+}
+
+void describe_failover(const failover::Failover& failover, Line& line) {
+    const bool is_dead = failover.cause == Cause::dead;
+    const auto* const verb = is_dead               ? "is left with"
+                             : failover.is_home_in ? "also runs in"
+                                                   : "runs in";
+    line.why = fmt::format("{} site{} {}: {}",
+                           verb,
+                           failover.sites.size() == 1 ? "" : "s",
+                           name_sites(failover),
+                           explain(failover));
+    line.problem = is_dead ? "only_dead_sites" : has_failed_over;
+    line.next = "roster sites";
+}
+
+}  // namespace
+
+void SiteLines::apply(const catalog::Publication& publication) {
+    sites_ = publication.sites;
+    for (const auto& change : publication.services) {
+        if (auto found = failover::find_failover(change.after.get()))
+            elsewhere_.insert_or_assign(change.after->name, std::move(*found));
+        else
+            elsewhere_.erase(change.either().name);
+    }
+}
+
+void SiteLines::lower_levels(Overview& of) const {
+    for (auto& line : of.wrong) {
+        if (line.subject != Subject::service || line.level != Level::down) continue;
+        const auto found = elsewhere_.find(line.name);
+        if (found == elsewhere_.end() || found->second.cause == Cause::dead) continue;
+        line.level = Level::few;
+        --of.down;
+        ++of.few;
+    }
+}
+
+void SiteLines::add_failovers(const FindService& find, std::size_t lines_max, Overview& to) const {
+    if (elsewhere_.empty()) return;
+    const auto wrong = find_own_lines(to.wrong);
+    const auto planned = find_own_lines(to.on_purpose);
+    std::map<const std::vector<Line>*, std::size_t> added;
+    for (const auto& [service, failover] : elsewhere_) {
+        auto line = find(service);
+        if (!line) continue;
+        describe_failover(failover, *line);
+        const auto own = wrong.find(service);
+        const bool is_wrong = own != wrong.end();
+        auto& list = list_for_failover(failover, *line, is_wrong, planned.contains(service), to);
+        if (&list == &to.on_purpose) line->level = Level::off;
+        if (is_wrong && &list == &to.wrong) line->since_ms = own->second.since_ms;
+        if (failover.cause == Cause::dead && !is_wrong && !planned.contains(service)) {
+            line->level = Level::down;
+            ++to.down;
+            if (line->all == 0) ++to.services;
+        }
+        if (added[&list]++ < lines_max) {
+            list.push_back(std::move(*line));
+            continue;
+        }
+        ++to.left_out;
+        if (&list == &to.wrong) ++to.problems.at(static_cast<std::size_t>(Subject::service));
+    }
+}
+
+void SiteLines::add_sites(bool sees_all_services, Overview& to) const {
+    if (!sites_) return;
+    for (const auto& site : sites_->all) {
+        const auto& record = site.record;
+        if (site.is_drained()) to.on_purpose.push_back(drain_line(site));
+        if (record.is_own) continue;
+        ++to.sites;
+        if (record.state != sites::SiteState::linked) to.wrong.push_back(silence_line(site));
+        if (record.ports == sites::Ports::never)
+            to.wrong.push_back(site_line(site.name,
+                                         "site_unreachable",
+                                         "ports",
+                                         "its instances have never accepted a connection from "
+                                         "here: check routes and firewalls"));
+        if (record.left_out == 0) continue;
+        auto why = fmt::format("{} of its instances {} left out",
+                               record.left_out,
+                               record.left_out == 1 ? "is" : "are");
+        if (sees_all_services && !record.left_out_why.empty()) why += ": " + record.left_out_why;
+        to.wrong.push_back(site_line(site.name, "imports_left_out", "imports", std::move(why)));
+    }
+    add_rules(sees_all_services, to);
+}
+
+// A line for each site that rules name, but that was removed.
+void SiteLines::add_rules(bool sees_all_services, Overview& to) const {
+    std::set<std::string_view> told;
+    for (const auto& rule : sites_->rules) {
+        for (const auto& site : rule.to) {
+            if (sites_->find(site) != nullptr || !told.insert(site).second) continue;
+            const auto which = sees_all_services ? "the rule for " + rule.service : "a rule";
+            auto& line = to.wrong.emplace_back(site_line(
+                site, "site_unknown", "rules", "it was removed, but " + which + " still names it"));
+            line.next = "roster sites failover";
+        }
+    }
+}
+
+}  // namespace agent::overview

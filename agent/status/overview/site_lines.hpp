@@ -1,0 +1,44 @@
+#pragma once
+// The lines of the overview about sites, and about the services that run in another one.
+//
+// Fed by:  Picture, with the catalog's publications of all sites.
+// Read by: Picture.
+// Thread:  the reader's. No clock.
+// Holds:   these lines have no host, because they are facts of the tree. Every reader sees that a
+//          site is silent. Services take only a part of each list, so that they hide no site.
+
+#include "agent/cluster/sites/site.hpp"
+#include "agent/discovery/failover/failover.hpp"
+#include "agent/status/overview/overview.hpp"
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace agent::overview {
+
+class SiteLines {
+public:
+    // Returns the line of a service with its numbers here; nothing if the reader may not see it.
+    using FindService = std::function<std::optional<Line>(const std::string&)>;
+
+    void apply(const catalog::Publication& publication);
+
+    // A service that another site stands in for is not down. Call it before excuses are applied.
+    void lower_levels(Overview& of) const;
+    // Call it when the lines of the services are complete.
+    void add_failovers(const FindService& find, std::size_t lines_max, Overview& to) const;
+    // `sees_all_services`: the reasons may name services.
+    void add_sites(bool sees_all_services, Overview& to) const;
+
+private:
+    void add_rules(bool sees_all_services, Overview& to) const;
+
+    std::shared_ptr<const sites::Sites> sites_;
+    std::map<std::string, failover::Failover, std::less<>> elsewhere_;  // by service
+};
+
+}  // namespace agent::overview

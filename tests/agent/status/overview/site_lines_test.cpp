@@ -1,0 +1,96 @@
+#include "agent/status/overview/site_lines.hpp"
+
+#include "agent/status/overview/picture.hpp"
+#include "tests/support/whole_views.hpp"
+
+#include <gtest/gtest.h>
+
+namespace agent::overview {
+namespace {
+
+class SiteLinesTest : public testing::Test, public support::ThreeSites {
+protected:
+    using Told = std::multiset<std::string>;
+
+    Overview look(const std::vector<Health>& here, const Reader& reader = {}) {
+        picture.apply(publish(here));
+        return picture.look(reader);
+    }
+    static Told told(const std::vector<Line>& lines) {
+        Told all;
+        for (const auto& line : lines)
+            all.insert(line.problem.empty() ? line.name : line.name + " " + line.problem);
+        return all;
+    }
+
+    Picture picture{{}};
+};
+
+TEST_F(SiteLinesTest, linked_sites_add_no_line_and_no_service) {
+    sites.rules.clear();
+
+    const auto overview = look({});
+
+    EXPECT_TRUE(overview.is_well());
+    EXPECT_EQ(overview.sites, 2U);
+    EXPECT_EQ(overview.services, 0U);
+    EXPECT_TRUE(overview.notices.empty());
+}
+
+TEST_F(SiteLinesTest, a_silent_site_is_wrong_for_every_reader_even_if_it_is_drained) {
+    west().record.state = sites::SiteState::stale;
+    west().drain = Drain();
+    north().record = {};
+    const auto nothing = [](std::string_view) { return false; };
+
+    const auto overview = look({Health::critical}, {nothing, nothing, false, false, false});
+
+    EXPECT_EQ(told(overview.wrong), (Told{"west site_stale", "north site_never_linked"}));
+    EXPECT_EQ(told(overview.on_purpose), Told{"west"});
+}
+
+TEST_F(SiteLinesTest, names_closed_ports_instances_that_are_left_out_and_removed_sites) {
+    west().record.ports = sites::Ports::never;
+    west().record.left_out = 2;
+    west().record.left_out_why = "secret has a loopback address";
+    rule().to = {"south"};
+
+    const auto overview = look({Health::passing}, {.sees_all_services = false});
+
+    EXPECT_EQ(told(overview.wrong),
+              (Told{"west site_unreachable", "west imports_left_out", "south site_unknown"}));
+    for (const auto& line : overview.wrong) EXPECT_EQ(line.why.find("secret"), std::string::npos);
+}
+
+TEST_F(SiteLinesTest, a_service_that_another_site_stands_in_for_is_wrong_but_not_down) {
+    const auto overview = look({Health::critical});
+
+    EXPECT_EQ(told(overview.wrong), (Told{"web", "web failed_over"}));
+    EXPECT_EQ(overview.down, 0U);
+    EXPECT_EQ(overview.few, 1U);
+    EXPECT_TRUE(look({Health::passing}).is_well());
+}
+
+TEST_F(SiteLinesTest, a_service_of_other_sites_is_a_notice_until_they_are_lost) {
+    EXPECT_EQ(told(look({}).notices), Told{"web failed_over"});
+
+    west().record.state = north().record.state = sites::SiteState::lost;
+
+    EXPECT_TRUE(told(look({}).wrong).contains("web only_dead_sites"));
+    EXPECT_EQ(look({}).down, 1U);
+    EXPECT_EQ(look({Health::critical}).down, 1U);
+}
+
+TEST_F(SiteLinesTest, fewer_instances_than_the_rule_asks_for_are_wrong_unless_the_site_is_drained) {
+    rule().min = 2;
+    EXPECT_EQ(told(look({Health::passing}).wrong), Told{"web failed_over"});
+
+    east().drain = Drain();
+    const auto drained = look({Health::passing});
+
+    EXPECT_TRUE(drained.is_well());
+    EXPECT_EQ(told(drained.on_purpose), (Told{"east", "web failed_over"}));
+}
+
+}  // namespace
+}  // namespace agent::overview
