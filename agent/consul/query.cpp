@@ -59,6 +59,10 @@ void each_text(Service& service, Use use) {
     for (auto* texts : {&service.tags, &service.failover.datacenters}) {
         for (auto& text : *texts) use(text);
     }
+    for (auto& target : service.failover.targets) {
+        use(target.peer);
+        use(target.datacenter);
+    }
     for (auto* meta : {&service.node_meta, &service.service_meta}) {
         for (auto& [key, text] : *meta) use(text);
     }
@@ -85,9 +89,11 @@ std::optional<std::string> find_fault_alone(const PreparedQuery& query) {
         return "Bad DNS TTL '" + query.ttl + "': time: invalid duration \"" + query.ttl + "\"";
     if (!pattern.type.empty() && pattern.type != "name_prefix_match")
         return "Bad Template: unknown type '" + pattern.type + "'";
-    if (query.service.failover.nearest < 0)
-        return "Bad NearestN '" + std::to_string(query.service.failover.nearest) +
-               "', must be >= 0";
+    const auto& failover = query.service.failover;
+    if (failover.nearest < 0)
+        return "Bad NearestN '" + std::to_string(failover.nearest) + "', must be >= 0";
+    if (!failover.targets.empty() && (failover.nearest != 0 || !failover.datacenters.empty()))
+        return "Targets cannot be populated with NearestN or Datacenters";
     std::string fault;
     each_text(query.service, [&](const std::string& text) {
         const auto last = text.rfind("${");

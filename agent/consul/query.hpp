@@ -20,10 +20,19 @@
 
 namespace agent::consul {
 
-// Only stored for clients: there are no other datacenters to fail over to.
+// Both name a site.
+struct FailoverTarget {
+    std::string peer;
+    std::string datacenter;
+
+    bool operator==(const FailoverTarget&) const = default;
+};
+
+// The sites that are tried if this one has no instance: see query_failover.hpp.
 struct QueryFailover {
     int nearest = 0;
     std::vector<std::string> datacenters;
+    std::vector<FailoverTarget> targets = {};  // instead of both
 
     bool operator==(const QueryFailover&) const = default;
 };
@@ -64,10 +73,18 @@ struct PreparedQuery {
 // Whether the query wants this instance, by its tags, metadata and health.
 bool asks_for(const ServiceQuery& query, const catalog::InstanceView& instance);
 
+constexpr auto fields_of(const FailoverTarget*) {
+    return std::tuple{
+        Field{&FailoverTarget::peer, {"", "Peer", "peer"}},
+        Field{&FailoverTarget::datacenter, {"", "Datacenter", "datacenter"}},
+    };
+}
+
 constexpr auto fields_of(const QueryFailover*) {
     return std::tuple{
         Field{&QueryFailover::nearest, {"", "NearestN", "nearest"}},
         Field{&QueryFailover::datacenters, {"", "Datacenters", "datacenters"}},
+        Field{&QueryFailover::targets, {"", "Targets", "targets"}},
     };
 }
 

@@ -311,7 +311,7 @@ class WithoutAcls(Case):
                           {"Template": {"Type": "name_prefix_match"}, "Service": {"Service": "${name.full}"}}):
                 self.assertEqual(consul.request("POST", "/v1/query", query).status, 200)
 
-            self.assert_says(self.run_import(consul), "query far: its failover has no effect", "query far: its token is left out", "query mesh: left out",
+            self.assert_says(self.run_import(consul), "query far: it fails over only to sites", "query far: its token is left out", "query mesh: left out",
                              "query brief: left out: it ends with its session", "service proxy@a printer: left out", "external nodes: 1 copied\n")
             self.assertNotRegex(self.run_import(consul), "copied|different")
 

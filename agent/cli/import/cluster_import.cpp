@@ -180,7 +180,7 @@ void import_queries(ImportRun& run) {
             continue;
         const auto& failover = member_at(member_at(query, "Service"), "Failover");
         if (!pick_members(failover, {"NearestN", "Datacenters", "Targets"}).empty())
-            run.report.note(item.name, "its failover has no effect");
+            run.report.note(item.name, "it fails over only to sites that 'roster sites' lists");
         if (!text_at(query, "Token").empty())
             run.report.note(item.name, "its token is left out: callers need their own rights");
     }

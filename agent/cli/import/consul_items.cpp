@@ -251,7 +251,12 @@ json::object query_form(const json::value& query) {
     auto service = pick_members(
         asked,
         {"Service", "OnlyPassing", "IgnoreCheckIDs", "Near", "Tags", "NodeMeta", "ServiceMeta"});
-    service["Failover"] = pick_members(member_at(asked, "Failover"), {"NearestN", "Datacenters"});
+    auto failover = pick_members(member_at(asked, "Failover"), {"NearestN", "Datacenters"});
+    json::array targets;
+    for (const auto& target : list_at(member_at(asked, "Failover"), "Targets"))
+        targets.emplace_back(pick_members(target, {"Peer", "Datacenter"}));
+    if (!targets.empty()) failover["Targets"] = std::move(targets);
+    service["Failover"] = std::move(failover);
     form["Service"] = std::move(service);
     form["DNS"] = pick_members(member_at(query, "DNS"), {"TTL"});
     form["Template"] =

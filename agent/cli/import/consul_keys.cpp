@@ -29,7 +29,8 @@ constexpr auto key_reasons = std::to_array<KeyReason>({
      "'roster join'"},
     {"*_wan,*_wan_ipv4,*_wan_ipv6,retry_join_wan*,gossip_wan.*,serf_wan*,translate_wan_addrs,"
      "primary_*,acl_datacenter,peering.*,acl.enable_token_replication,enable_acl_replication",
-     "a cluster is one datacenter"},
+     "datacenters are linked with 'roster sites invite' and 'roster sites join', and none is "
+     "primary"},
     {"retry_join*,start_join,retry_interval,retry_max,rejoin_after_leave,auto_config.*",
      "a host joins once, with 'roster invite' and 'roster join', or by [cluster]"},
     {"encrypt*,disable_keyring_file,auto_encrypt.*",
