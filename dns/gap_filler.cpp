@@ -57,7 +57,7 @@ struct GapFiller::State : std::enable_shared_from_this<State> {
         if (self->is_stopped) co_return;
         QueryName name;
         Place place;
-        if (read_name(query.name(), 0, name)) self->responder.grammar().locate(name, place);
+        if (read_name(query.name(), 0, name)) self->responder.find_place(name, place);
         bool is_filled = true;
         if (const std::string service(Grammar::virtual_service(place.key)); !service.empty()) {
             const bool is_local = Responder::is_local(query.client, query.source->transport());

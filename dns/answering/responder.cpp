@@ -49,9 +49,11 @@ bool has_own_key(const Place& place) {
     return place.end != place.apex_at && Grammar::is_free(text(place.key));
 }
 
+bool is_abroad(const Place& place) { return !place.site.empty() && place.site != home_site; }
+
 // The parents of names that are not in the table (RFC 8020).
 bool is_always_there(Octets key, const ResponderOptions& options) {
-    return text(key) == Grammar::one_label ||
+    return text(key) == Grammar::one_label || text(key) == Grammar::peer_label ||
            (options.virtuals != nullptr && text(key) == Grammar::virtual_label);
 }
 
@@ -140,15 +142,31 @@ void Responder::look_up(Exchange& exchange) const {
     auto& place = exchange.place;
     if (place.key.empty()) return;
     const auto& name = exchange.query.name;
-    exchange.answers =
-        find_exact(name, place, table_.find(place.zone->space, place.key, exchange.hash));
-    if (exchange.answers == nullptr) {
-        exchange.answers = find_wildcard(name, place);
-        exchange.is_wildcard = exchange.answers != nullptr;
-    }
+    if (exchange.is_home_only && place.zone->space == Space::forward) place.site = home_site;
+    const bool is_plain =
+        table_.sites() == nullptr || (place.end == place.apex_at && place.site.empty());
+    exchange.answers = find_name(name,
+                                 place,
+                                 is_plain ? table_.find(place.zone->space, place.key, exchange.hash)
+                                          : find_key(place));
+    exchange.is_wildcard = place.is_wildcard;
     if (exchange.answers == nullptr) return;
     if (const auto* answer = find_answer(*exchange.answers, exchange.query.type))
         answer->prefetch();
+}
+
+// Returns the answers of a name, given those of its key: its own, those in a site, or a wildcard's.
+const Answers*
+Responder::find_name(const QueryName& name, Place& place, const Answers* found) const {
+    const auto* answers = find_exact(name, place, found);
+    if (answers != nullptr && !answers->is_mere_parent()) return answers;
+    const bool may_have_site =
+        place.zone->space == Space::forward && place.end == place.apex_at && place.site.empty();
+    if (may_have_site) find_with_site(name, place, answers);
+    if (answers != nullptr || place.key.empty() || is_abroad(place)) return answers;
+    answers = find_wildcard(name, place);
+    place.is_wildcard = answers != nullptr;
+    return answers;
 }
 
 // Returns the answers of a name, given those of its key. They differ for <service>.one, and for a
@@ -176,7 +194,7 @@ const Answers* Responder::find_one(Place& place) const {
     };
     const auto key = place.key;
     if (!Grammar::map_one_to_service(place)) return nullptr;
-    const auto* service = is_taken() ? nullptr : table_.find(Space::forward, place.key);
+    const auto* service = is_taken() ? nullptr : find_key(place);
     if (service != nullptr) return service;
     place.key = key;
     place.one = false;
@@ -449,8 +467,7 @@ void Responder::find(Trail& trail) const {
     grammar_.locate(trail.name, place);
     trail.answers = nullptr;
     if (place.key.empty()) return;
-    trail.answers = find_exact(trail.name, place, table_.find(place.zone->space, place.key));
-    if (trail.answers == nullptr) trail.answers = find_wildcard(trail.name, place);
+    trail.answers = find_name(trail.name, place, find_key(place));
 }
 
 bool Responder::Trail::note(Octets octets) {
@@ -471,8 +488,9 @@ bool Responder::follow(Trail& trail, ReplyDraft& draft, Random& random) const {
         const std::size_t cname_at = draft.at();
         if (trail.place.one) trail.addresses = Addresses::one;
         const bool leads_on = answer_place(trail, draft, random);
-        // If the core is unreachable, the last known answers are marked as stale (RFC 8914 §4.4).
-        if (table_.freshness() == Freshness::stale) {
+        // If the core or the site is unreachable, the last known answers are marked as stale
+        // (RFC 8914 §4.4).
+        if (table_.freshness() == Freshness::stale || trail.place.is_stale) {
             draft.explain(draft.rcode() == Rcode::name_error ? ExtendedError::stale_name_error
                                                              : ExtendedError::stale_answer);
         }
@@ -513,12 +531,14 @@ bool Responder::answer_place(const Trail& trail, ReplyDraft& draft, Random& rand
         if (found != nullptr && (!place.one || is_address(found->type()))) {
             const auto portion = portion_of(*found, trail.addresses);
             draft.add(Section::answer, *found, draft.anchors, random, portion);
+            if (found->is_stale()) draft.explain(ExtendedError::stale_answer);
             return false;
         }
         const auto* cname = hidden ? nullptr : answers->find(Slot::cname);
         if (cname != nullptr && (leads_to_address(type) || answers->is_alias() || place.one)) {
             const Portion portion{.uncached = trail.addresses == Addresses::one};
             draft.add(Section::answer, *cname, draft.anchors, random, portion);
+            if (cname->is_stale()) draft.explain(ExtendedError::stale_answer);
             return true;
         }
     }

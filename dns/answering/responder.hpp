@@ -84,6 +84,7 @@ struct Exchange {
     std::size_t query_bytes = 0;
     Client client;
     bool template_checked = false;  // for this name: see Reply::unknown_query
+    bool is_home_only = false;      // answers as if there were no other sites
     Reply reply;
 
 private:
@@ -153,6 +154,8 @@ public:
         return transport.loopback || client.address.is_loopback();
     }
     [[nodiscard]] const Grammar& grammar() const { return grammar_; }
+    // As Grammar::locate(), but it also knows the sites.
+    void find_place(const QueryName& name, Place& place) const;
 
 private:
     class Rdata;
@@ -178,6 +181,9 @@ private:
     void read(Exchange& exchange) const;
     void locate(Exchange& exchange) const;
     void look_up(Exchange& exchange) const;
+    const Answers* find_name(const QueryName& name, Place& place, const Answers* found) const;
+    void find_with_site(const QueryName& name, Place& place, const Answers*& answers) const;
+    [[nodiscard]] const Answers* find_key(const Place& place) const;
     const Answers* find_one(Place& place) const;
     const Answers* find_exact(const QueryName& name, Place& place, const Answers* found) const;
     [[nodiscard]] const Answers* find_wildcard(const QueryName& name, const Place& place) const;

@@ -15,7 +15,7 @@ bool Responder::is_gap(Trail& trail) const {
     trail.has_gap = options_.gaps->has(trail.place);
     // The agent may have begun to follow the name since it was looked up.
     if (!trail.has_gap && !trail.place.key.empty() && trail.answers == nullptr) {
-        trail.answers = table_.find(trail.place.zone->space, trail.place.key);
+        trail.answers = find_key(trail.place);
         if (trail.answers == nullptr && trail.place.zone->space == Space::forward)
             trail.answers = find_one(trail.place);
     }

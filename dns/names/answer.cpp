@@ -102,7 +102,8 @@ bool Answer::operator==(const Answer& other) const {
                           a.picked_,
                           a.weighted_,
                           a.answer_bytes_,
-                          a.extra_bytes_);
+                          a.extra_bytes_,
+                          a.is_stale_);
     };
     if (shape(*this) != shape(other)) return false;
     return std::memcmp(this + 1, &other + 1, memory_bytes() - sizeof(Answer)) == 0;
@@ -272,7 +273,8 @@ Answer::Pointer AnswerBuilder::build() const {
     answer->picked_ = picked_ & 0x7FFFU;
     answer->weighted_ = weights.empty() ? 0 : 1;
     answer->answer_bytes_ = static_cast<std::uint32_t>(bytes());
-    answer->extra_bytes_ = static_cast<std::uint32_t>(extra_bytes());
+    answer->extra_bytes_ = extra_bytes() & 0x7FFF'FFFFU;
+    answer->is_stale_ = is_stale_ ? 1 : 0;
     auto* at = reinterpret_cast<std::uint8_t*>(answer + 1);
     const auto put = [&at](const auto& items, std::size_t length) {
         if (length == 0) return;

@@ -65,6 +65,8 @@ public:
     [[nodiscard]] std::uint16_t type() const;
     // The limit set by AnswerBuilder::pick(). 0: none was set.
     [[nodiscard]] std::uint16_t picked() const { return picked_; }
+    // Whether it has instances of a site that is not linked.
+    [[nodiscard]] bool is_stale() const { return is_stale_ != 0; }
     // Returns an answer record, which starts with a pointer to the question's name.
     [[nodiscard]] Octets record(std::size_t i) const;
     [[nodiscard]] std::size_t memory_bytes() const;
@@ -109,7 +111,8 @@ private:
     std::uint16_t picked_ : 15 = 0;
     std::uint16_t weighted_ : 1 = 0;
     std::uint32_t answer_bytes_ = 0;
-    std::uint32_t extra_bytes_ = 0;
+    std::uint32_t extra_bytes_ : 31 = 0;
+    std::uint32_t is_stale_ : 1 = 0;
 };
 
 class AnswerBuilder {
@@ -125,6 +128,7 @@ public:
     void add_extra(std::string_view owner, std::uint16_t type, std::uint32_t ttl, Octets rdata);
     // Limits each reply to `count` random answer records. 0: the agent's default applies.
     void pick(std::uint16_t count) { picked_ = count; }
+    void mark_stale() { is_stale_ = true; }
 
     [[nodiscard]] bool empty() const { return ends_.empty(); }
     [[nodiscard]] std::size_t count() const { return ends_.size(); }
@@ -147,6 +151,7 @@ private:
     std::vector<std::uint8_t> extras_;
     std::vector<Answer::Extra> extra_ends_;
     std::uint16_t picked_ = 0;
+    bool is_stale_ = false;
 };
 
 // Returns the rdata of a TXT record: the text in character strings of at most 255 octets.

@@ -15,6 +15,7 @@ AnswerCompiler::AnswerCompiler(AnswerTable& table, const Grammar& grammar, Compi
                                          }}) {}
 
 void AnswerCompiler::apply(const agent::catalog::Publication& publication) {
+    services_.set_sites(publication.sites);
     for (const auto& node : publication.nodes)
         if (node.after) nodes_.update(node.after);
     for (const auto& service : publication.services)

@@ -1,5 +1,7 @@
 #include "dns/names/answer_table.hpp"
 
+#include "agent/cluster/sites/site.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <cassert>
@@ -91,6 +93,10 @@ Kinds compiled_with(Slot slot) {
 }
 
 }  // namespace
+
+bool is_several_sites(std::string_view site) {
+    return site == agent::sites::any_site || site == agent::sites::all_sites;
+}
 
 Answers::Answers(const Kinds& kinds, bool with_source) {
     std::uint64_t state = 0;
@@ -271,6 +277,7 @@ struct AnswerTable::Garbage {
     std::vector<Node*> nodes;
     std::vector<Node*> shells;  // nodes whose answers have moved to another one
     std::vector<std::unique_ptr<Slots>> slots;
+    std::vector<std::shared_ptr<const agent::sites::Sites>> sites;
 
     ~Garbage() {
         for (auto* node : nodes) Node::destroy(node);
@@ -343,16 +350,53 @@ const Answers* AnswerTable::find(Space space, Octets key, std::uint64_t hash) co
     return below != nullptr ? below : node;
 }
 
+const AnswerTable::Node*
+AnswerTable::find_service(Space space, std::string_view service, std::string_view site) const {
+    std::array<char, 3 * (1 + label_bytes_max)> key;
+    auto* end = key.data();
+    for (const auto label : {service, std::string_view("service"), site}) {
+        if (label.empty()) break;
+        *end = static_cast<char>(label.size());
+        end = std::ranges::copy(label, end + 1).out;
+    }
+    return find_node(space, std::string_view(key.data(), end));
+}
+
 const Answers* AnswerTable::find_below(Octets key) const {
     const auto below = Grammar::split_at_service(text(key));
     if (!below) return nullptr;
-    constexpr std::string_view kind{"\7service"};
-    std::array<char, 1 + label_bytes_max + kind.size()> above;
-    above[0] = static_cast<char>(below->service.size());
-    auto* end = std::ranges::copy(kind, std::ranges::copy(below->service, &above[1]).out).out;
-    const auto* service = find_node(Space::forward, std::string_view(above.data(), end));
+    const auto* service = find_service(Space::forward, below->service);
     const auto* sourced = service == nullptr ? nullptr : service->sourced();
     return sourced == nullptr ? nullptr : sourced->source->find_below(text(key));
+}
+
+const Answers* AnswerTable::find_in_site(Octets key, std::string_view site) const {
+    if (Grammar::is_query(key)) {
+        const auto* query = find_node(Space::forward, text(key));
+        const auto* sourced = query == nullptr ? nullptr : query->sourced();
+        if (sourced == nullptr)
+            return query != nullptr && (site == home_site || query->is_mere_parent()) ? query
+                                                                                      : nullptr;
+        const auto* answers = sourced->source->find_in_site(site);
+        return answers != nullptr ? answers : query;
+    }
+    const auto below = Grammar::split_at_service(text(key));
+    const auto name = below ? below->service : Grammar::service_of(key);
+    if (name.empty()) return site == home_site ? find(Space::forward, key) : nullptr;
+    const auto* service = find_service(Space::sites, name, site);
+    if (service == nullptr) {
+        const bool has_home = site == home_site || is_several_sites(site);
+        return has_home ? find(Space::forward, key) : nullptr;
+    }
+    const auto* sourced = service->sourced();
+    if (sourced == nullptr) return nullptr;
+    return below ? sourced->source->find_below(text(key)) : service;
+}
+
+void AnswerTable::set_sites(std::shared_ptr<const agent::sites::Sites> sites) {
+    if (sites == own_sites_) return;
+    sites_.store(sites.get(), std::memory_order_release);
+    garbage().sites.push_back(std::exchange(own_sites_, std::move(sites)));
 }
 
 AnswerTable::Garbage& AnswerTable::garbage() {

@@ -26,7 +26,15 @@
 #include <memory>
 #include <string_view>
 
+namespace agent::sites {
+struct Sites;
+}  // namespace agent::sites
+
 namespace dns {
+
+// Stands for this site where a function takes a site. No site can have this name.
+inline constexpr std::string_view home_site = "local";
+bool is_several_sites(std::string_view site);  // "any" or "all"
 
 enum class Slot : std::uint8_t { a, aaaa, cname, ptr, txt, srv, svcb, https, dhcid };
 inline constexpr std::size_t slot_count = 9;
@@ -62,6 +70,10 @@ public:
     [[nodiscard]] virtual const Answers* find_below(std::string_view /*key*/) const {
         return nullptr;
     }
+    // The source of a prepared query also has its name with a site. Null: that is the name itself.
+    [[nodiscard]] virtual const Answers* find_in_site(std::string_view /*site*/) const {
+        return nullptr;
+    }
 };
 
 // The answers of one name. Most names have one or two kinds of records, so there are places only
@@ -80,6 +92,11 @@ public:
             if (find(static_cast<Slot>(i)) != nullptr) return true;
         }
         return false;
+    }
+
+    // Whether the name exists only because of others. This compiles nothing.
+    [[nodiscard]] bool is_mere_parent() const {
+        return state_.load(std::memory_order_relaxed) >> has_source_at == 0 && !has_records();
     }
 
     // RFC 1034 §3.6.2: a CNAME alone is followed for every type.
@@ -165,6 +182,7 @@ public:
     // Keeps the name in existence, even without answers, until release() was called as often.
     void retain(Space space, std::string_view key);
     void release(Space space, std::string_view key);
+    void set_sites(std::shared_ptr<const agent::sites::Sites> sites);
     // Ends a round of changes. Replaced answers are freed when no reader can see them any more. A
     // table that was synced once never becomes unsynced again, only stale.
     void commit(Freshness freshness);
@@ -192,6 +210,12 @@ public:
     [[nodiscard]] const Answers* find(Space space, Octets key, std::uint64_t hash) const;
     [[nodiscard]] const Answers* find(Space space, Octets key) const {
         return find(space, key, hash(space, key));
+    }
+    // As find() for a key below the domain, but in one site, in "any", "all" or `home_site`.
+    [[nodiscard]] const Answers* find_in_site(Octets key, std::string_view site) const;
+    // Null if there are none.
+    [[nodiscard]] const agent::sites::Sites* sites() const {
+        return sites_.load(std::memory_order_acquire);
     }
     [[nodiscard]] Freshness freshness() const { return freshness_.load(std::memory_order_acquire); }
     [[nodiscard]] std::uint32_t serial() const { return serial_.load(std::memory_order_acquire); }
@@ -221,6 +245,8 @@ private:
     void insert(Node& node);
     void erase(const Node& node);
     void make_room();
+    [[nodiscard]] const Node*
+    find_service(Space space, std::string_view service, std::string_view site = {}) const;
     [[nodiscard]] const Answers* find_below(Octets key) const;
     Node& open(Space space, std::string_view key, const Kinds& kinds = {});
     Node& replace(const Node& before, Node& after);
@@ -240,6 +266,8 @@ private:
     std::atomic<bool> has_query_templates_{false};
     std::atomic<std::size_t> names_{0};
     std::atomic<std::size_t> wildcards_{0};
+    std::shared_ptr<const agent::sites::Sites> own_sites_;  // for the writer
+    std::atomic<const agent::sites::Sites*> sites_{nullptr};
 };
 
 }  // namespace dns

@@ -1,5 +1,7 @@
 #include "dns/names/compile_backlog.hpp"
 
+#include "agent/discovery/catalog/abroad.hpp"
+
 #include <utility>
 
 namespace dns {
@@ -14,17 +16,35 @@ agent::catalog::Publication without_changes(const agent::catalog::Publication& p
             .changed_at = publication.changed_at,
             .services = {},
             .nodes = {},
-            .directory = publication.directory};
+            .directory = publication.directory,
+            .sites = publication.sites,
+            .imported_directory = publication.imported_directory};
+}
+
+// The changed instances of other sites. `before` and `after` may be null.
+std::size_t count_changed_imports(const agent::catalog::ServiceView* before,
+                                  const agent::catalog::ServiceView* after) {
+    if (after == nullptr || !after->abroad) return 0;
+    std::size_t count = 0;
+    for (const auto& part : after->abroad->parts) {
+        const auto* const was =
+            before != nullptr && before->abroad ? before->abroad->find(part.site) : nullptr;
+        count += was == nullptr ? part.instances.size()
+                                : part.instances.changes_since(was->instances).size();
+    }
+    return count;
 }
 
 }  // namespace
 
 std::size_t
 CompileBacklog::work_of(const coord::Change<agent::catalog::ServiceView>& service) const {
-    const bool is_whole = compiles_whole_ || !service.before || !service.after ||
-                          services_.contains(service.after->name);
-    return 1 + (is_whole ? service.either().instances.size()
-                         : agent::catalog::changed_instances(service).size());
+    const bool is_waiting = service.after && services_.contains(service.after->name);
+    const bool is_whole = compiles_whole_ || !service.before || !service.after || is_waiting;
+    return 1 +
+           count_changed_imports(is_waiting ? nullptr : service.before.get(), service.after.get()) +
+           (is_whole ? service.either().instances.size()
+                     : agent::catalog::changed_instances(service).size());
 }
 
 std::shared_ptr<const CompileBacklog::Publication>

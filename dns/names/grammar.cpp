@@ -40,6 +40,13 @@ std::string_view last_label(std::string_view labels) {
     return last;
 }
 
+// Returns the first label if the key has only that and `kind`; otherwise it is empty.
+std::string_view label_before(Octets key, std::string_view kind) {
+    const auto labels = text(key);
+    if (!labels.ends_with(kind) || key.size() != 1U + key[0] + kind.size()) return {};
+    return labels.substr(1, key[0]);
+}
+
 bool is_underscored(Octets label) { return label[0] == '_'; }
 
 // True for _web._tcp and _web._primary, but not for _dns-sd._udp, the parent of DNS-SD's own names.
@@ -170,12 +177,9 @@ bool Grammar::map_one_to_service(Place& place) {
     return place.one = true;
 }
 
-std::string_view Grammar::virtual_service(Octets key) {
-    const auto labels = text(key);
-    if (!labels.ends_with(virtual_label) || key.size() != 1U + key[0] + virtual_label.size())
-        return {};
-    return labels.substr(1, key[0]);
-}
+std::string_view Grammar::virtual_service(Octets key) { return label_before(key, virtual_label); }
+
+std::string_view Grammar::service_of(Octets key) { return label_before(key, service_label); }
 
 std::optional<BelowService> Grammar::split_at_service(std::string_view key) {
     std::size_t name_at = 0;
@@ -193,7 +197,8 @@ std::optional<BelowService> Grammar::split_at_service(std::string_view key) {
 void Grammar::locate(const QueryName& name, Place& place) const {
     place.kind = Place::Kind::outside;
     place.key = {};
-    place.one = place.is_virtual = false;
+    place.one = place.is_virtual = place.is_wildcard = place.is_stale = false;
+    place.site = {};
     place.underscored = name.labels > 0 && is_underscored(name.label(0));
     const auto whole = text(name.whole());
     const std::string_view apex = forward_.apex;
@@ -213,20 +218,30 @@ void Grammar::locate(const QueryName& name, Place& place) const {
 
 // `labels` is the number of labels before the domain.
 void Grammar::locate_forward(const QueryName& name, std::size_t labels, Place& place) const {
-    using Kind = Place::Kind;
-    place.kind = Kind::apex;
+    place.kind = Place::Kind::apex;
     if (labels == 0) return;
-    std::size_t end = place.apex_at;
     if (labels > 1 && text(name.label(labels - 1)) == "dc" &&
         text(name.label(labels - 2)) == datacenter_label_) {
         --labels;
     }
-    if (text(name.label(labels - 1)) == datacenter_label_) {
-        place.kind = Kind::implied;
-        if (--labels == 0) return;
-        end = name.label_at[labels];
-    }
-    place.end = end;
+    if (text(name.label(labels - 1)) == datacenter_label_) --labels;
+    locate_before(name, labels, place);
+}
+
+SiteSuffix Grammar::split_at_site(const QueryName& name, const Place& place) {
+    std::size_t last = 0;
+    while (last + 1 < name.labels && name.label_at[last + 1] < place.apex_at) ++last;
+    const auto label = text(name.label(last));
+    if (last > 0 && (label == "dc" || label == "peer")) --last;
+    return {text(name.label(last)), last};
+}
+
+void Grammar::locate_before(const QueryName& name, std::size_t labels, Place& place) {
+    using Kind = Place::Kind;
+    place.kind = Kind::implied;
+    place.key = {};
+    if (labels == 0) return;
+    const std::size_t end = place.end = name.label_at[labels];
     const auto kind = text(name.label(labels - 1));
     if (kind == "addr" && labels > 1) {
         const auto address = labels == 2 ? parse_hex(name.label(0)) : std::nullopt;

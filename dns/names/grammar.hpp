@@ -20,6 +20,9 @@
 // asterisk, because that would make it a wildcard (RFC 4592).
 //
 // A free name with the datacenter can have records of its own. Its key then includes the datacenter.
+//
+// A site can stand where the datacenter does. Sites come and go, so locate() takes such a name for a
+// free one, and Responder reads it again: see split_at_site().
 
 #include "dns/wire/ip_address.hpp"
 #include "dns/wire/name.hpp"
@@ -36,8 +39,9 @@
 
 namespace dns {
 
-// The keys of the answer table are relative to the domain (forward) or to "arpa" (reverse).
-enum class Space : std::uint8_t { forward, reverse };
+// The keys of the answer table are relative to the domain (forward) or to "arpa" (reverse). Those of
+// `sites` are <service>.service.<site>; no zone has them.
+enum class Space : std::uint8_t { forward, reverse, sites };
 
 struct Zone {
     Space space = Space::forward;
@@ -62,6 +66,9 @@ struct Place {
     bool underscored = false;  // RFC 8552: for SRV and the like, not a hostname
     bool one = false;          // the name was <service>.one; `key` is now that of the service
     bool is_virtual = false;   // VirtualAnswers claims the name
+    bool is_wildcard = false;  // a wildcard answers for it
+    bool is_stale = false;     // `site` is not linked
+    std::string_view site;     // another one, "any" or "all"; points into the QueryName
     Octets key;                // points into the QueryName or into `composed`
     IpAddress address;
     std::array<std::uint8_t, 272> composed;
@@ -72,6 +79,12 @@ struct BelowService {
     std::string_view labels;   // before those; never empty
     std::string_view service;  // without an underscore
     bool is_browsed = false;   // below _<service>._tcp
+};
+
+// The end of a name, read as .<site>, .<site>.dc or .<site>.peer.
+struct SiteSuffix {
+    std::string_view site;
+    std::size_t labels = 0;  // before it
 };
 
 inline bool has_dot(std::string_view name) { return name.find('.') != std::string_view::npos; }
@@ -86,6 +99,15 @@ public:
 
     // `place` then points into `name`, which must outlive it.
     void locate(const QueryName& name, Place& place) const;
+    // `place` is a key below the domain.
+    static SiteSuffix split_at_site(const QueryName& name, const Place& place);
+    // Locates the first labels of a name below the domain, as if the datacenter came after them.
+    static void locate_before(const QueryName& name, std::size_t labels, Place& place);
+    // The parent of the <site>.peer names. It always exists.
+    static constexpr std::string_view peer_label{"\4peer"};
+    [[nodiscard]] bool is_datacenter(std::string_view label) const {
+        return label == datacenter_label_;
+    }
     // Maps <service>.one to the service. Returns false and changes nothing for any other name.
     static bool map_one_to_service(Place& place);
     // The parent of the <service>.one names. It always exists.
@@ -93,6 +115,8 @@ public:
     static constexpr std::string_view virtual_label{"\7virtual"};
     // Returns the service in the key <service>.virtual; empty for any other key.
     static std::string_view virtual_service(Octets key);
+    // Returns the service in the key <service>.service; empty for any other key.
+    static std::string_view service_of(Octets key);
     static std::optional<BelowService> split_at_service(std::string_view key);
     // Whether the address's reverse name is in our zones.
     [[nodiscard]] bool is_ours(const IpAddress& address) const;

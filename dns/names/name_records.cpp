@@ -182,7 +182,7 @@ void NameRecords::add_txt(const std::map<std::string, std::string>& meta) {
 }
 
 void NameRecords::add_srv(const Selected& selected, const agent::TaggedAddress& at_port) {
-    const auto target = find_target(compilation_.grammar, *selected.instance, at_port.address);
+    const auto target = selected.candidate->target_at(compilation_.grammar, at_port.address);
     if (target) add_srv(selected, at_port.port, *target);
 }
 

@@ -50,6 +50,9 @@ public:
     void pick_addresses(std::uint16_t count) {
         for (const auto slot : {Slot::a, Slot::aaaa}) at(slot).pick(count);
     }
+    void mark_stale() {
+        for (auto& builder : builders_) builder.mark_stale();
+    }
     // Adds one TXT record per entry, as Consul does.
     void add_txt(const std::map<std::string, std::string>& meta);
     // Also adds the target's address as an additional record if the target is in our domain.

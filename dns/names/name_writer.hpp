@@ -29,6 +29,14 @@ public:
     void put_in_table(std::string_view key, std::shared_ptr<const AnswerSource> source) {
         table_.put_source(Space::forward, key, std::move(source));
     }
+    // Without a source, the service does not exist in that site.
+    void put_in_site(std::string_view key, std::shared_ptr<const AnswerSource> source) {
+        source ? table_.put_source(Space::sites, key, std::move(source))
+               : table_.put(Space::sites, key, {});
+    }
+    void set_sites(std::shared_ptr<const agent::sites::Sites> sites) {
+        table_.set_sites(std::move(sites));
+    }
     void remove(Space space, std::string_view key) {
         if (draft_ != nullptr) draft_->remove(space, key);
         table_.remove(space, key);

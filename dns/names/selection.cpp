@@ -104,7 +104,13 @@ const std::optional<Candidate::Ips>& Candidate::ips() const {
 
 const std::optional<Target>& Candidate::target(const Grammar& grammar) const {
     if (target_) return *target_;
-    return target_.emplace(find_target(grammar, *choice.instance, choice.instance->address()));
+    return target_.emplace(target_at(grammar, choice.instance->address()));
+}
+
+// The nodes of other sites have no names here.
+std::optional<Target> Candidate::target_at(const Grammar& grammar, std::string_view address) const {
+    return site == nullptr ? find_target(grammar, *choice.instance, address)
+                           : find_target(grammar, address);
 }
 
 const Tags& Candidate::tags() const {
@@ -128,10 +134,18 @@ bool is_setting(std::string_view meta_key) {
 }
 
 Selection select(const std::vector<const Candidate*>& candidates,
-                 const agent::catalog::Question& question) {
+                 const agent::catalog::Question& question,
+                 const agent::catalog::Abroad* abroad) {
     std::vector<agent::catalog::Choice> choices;
     choices.reserve(candidates.size());
     for (const auto* candidate : candidates) choices.push_back(candidate->choice);
+    for (std::size_t i = 0; abroad != nullptr && i < choices.size(); ++i) {
+        const auto* const site = candidates[i]->site;
+        const bool is_as_before = i > 0 && site == candidates[i - 1]->site;
+        auto& choice = choices[i];
+        if (site != nullptr) choice.site = is_as_before ? choices[i - 1].site : abroad->find(*site);
+        choice.standing = choice.site == nullptr ? abroad->home : choice.site->standing;
+    }
     agent::catalog::select(choices, question);
     Selection selection;
     selection.instances.reserve(choices.size());
@@ -143,6 +157,8 @@ Selection select(const std::vector<const Candidate*>& candidates,
             {candidates[i], choice.instance, choice.priority, candidates[i]->weight, first});
         keep_lowest(selection.ttl, candidates[i]->ttl);
         keep_lowest(selection.addresses, candidates[i]->addresses);
+        if (choice.site != nullptr && choice.site->state != agent::sites::SiteState::linked)
+            selection.is_stale = true;
     }
     return selection;
 }

@@ -44,6 +44,8 @@ public:
     // Returns its lan_addresses(); nothing if one of them is not an IP address.
     [[nodiscard]] const std::optional<Ips>& ips() const;
     [[nodiscard]] const std::optional<Target>& target(const Grammar& grammar) const;
+    [[nodiscard]] std::optional<Target> target_at(const Grammar& grammar,
+                                                  std::string_view address) const;
     [[nodiscard]] const Tags& tags() const;
     // Returns its browse_name() in lower case; empty if it has none.
     [[nodiscard]] const Labels& browse_key(const Grammar& grammar, const Labels& type) const;
@@ -55,6 +57,7 @@ public:
     std::uint16_t port;
     std::optional<BindingSettings> binding = {};
     std::size_t faults = 0;
+    const std::string* site = nullptr;  // null: it is of this site
 
 private:
     mutable std::optional<std::optional<Ips>> ips_;
@@ -83,9 +86,12 @@ struct Selection {
     // The lowest value of all instances; empty: no instance sets it.
     std::optional<std::chrono::seconds> ttl;
     std::optional<std::uint16_t> addresses = {};
+    bool is_stale = false;  // an instance is of a site that is not linked
 };
 
+// `abroad` has the sites of the candidates; null if the question is only about this site.
 Selection select(const std::vector<const Candidate*>& candidates,
-                 const agent::catalog::Question& question);
+                 const agent::catalog::Question& question,
+                 const agent::catalog::Abroad* abroad = nullptr);
 
 }  // namespace dns

@@ -20,6 +20,13 @@ const Tags& named_tags(const ServiceContent& content) {
     return content.tags ? *content.tags : none;
 }
 
+std::shared_ptr<const agent::catalog::ServiceView> find_view(const ServiceContent& content,
+                                                             std::string_view name) {
+    const auto at =
+        std::ranges::find_if(content.views, [&](const auto& one) { return one->name == name; });
+    return at == content.views.end() ? nullptr : *at;
+}
+
 // Sets one spelling of the service; null removes it. Returns the view that it had, or null.
 std::shared_ptr<const agent::catalog::ServiceView>
 exchange_view(ServiceContent& content,
@@ -44,7 +51,11 @@ bool has_invalid_address(const Candidate& candidate) {
 }  // namespace
 
 ServiceNames::ServiceNames(Compilation& compilation, ReverseNames& reverse, AliasLoops loops)
-    : compilation_(compilation), reverse_(reverse), browse_(compilation), loops_(std::move(loops)) {
+    : compilation_(compilation),
+      reverse_(reverse),
+      browse_(compilation),
+      sites_(compilation),
+      loops_(std::move(loops)) {
     compilation_.table.retain(Space::forward, "\7service");
     compilation_.table.retain(Space::forward, "\4addr");
     compilation_.table.retain(Space::forward, "\2dc");
@@ -53,19 +64,34 @@ ServiceNames::ServiceNames(Compilation& compilation, ReverseNames& reverse, Alia
 void ServiceNames::update(const View& view) {
     const auto key = Grammar::service_key(view->name);
     if (!key) return compilation_.counters.unpublishable.add();
-    const auto [service, is_new] = services_.try_emplace(*key);
-    if (is_new) retain_implied("tcp");
-    change(*service, view->name, view);
+    set(*key, view->name, view);
 }
 
 void ServiceNames::remove(std::string_view name) {
-    const auto key = Grammar::service_key(name);
-    const auto service = key ? services_.find(*key) : services_.end();
-    if (service == services_.end()) return;
-    change(*service, name, nullptr);
+    if (const auto key = Grammar::service_key(name)) set(*key, name, nullptr);
+}
+
+// Sets one spelling of the service, with all sites. Null removes it.
+void ServiceNames::set(const Labels& key, std::string_view name, const View& view) {
+    const auto here = narrow(view, agent::catalog::Scope::home);
+    auto service = services_.find(key);
+    const auto home = service == services_.end() ? nullptr : service->second.version;
+    if (sites_.note(key, name, view, home) && find_view(content_of(home), name) == here)
+        return sites_.put(key, home);
+    if (!home && !here) return;
+    if (!home) {
+        service = services_.try_emplace(key).first;
+        retain_implied("tcp");
+    }
+    change(*service, name, here);
     if (service->second.version) return;
     release_implied("tcp");
     services_.erase(service);
+}
+
+void ServiceNames::set_sites(const std::shared_ptr<const agent::sites::Sites>& sites) {
+    known_sites_ = sites;
+    compilation_.table.set_sites(sites);
 }
 
 std::set<Labels> ServiceNames::review_loops(bool others_changed) {
@@ -82,7 +108,7 @@ std::set<Labels> ServiceNames::review_loops(bool others_changed) {
     return changed;
 }
 
-// Sets one spelling of the service. Null removes it.
+// Sets one spelling of the service in this site. Null removes it.
 void ServiceNames::change(Entry& entry, std::string_view name, const View& view) {
     const auto& key = entry.first;
     const auto& before = content_of(entry.second.version);
@@ -174,7 +200,7 @@ void ServiceNames::put(Entry& entry, ServiceContent content) {
     if (compilation_.options.draft != nullptr) undrafted_.try_emplace(key, former);
     if (std::exchange(service.are_tags_changed, false)) {
         const auto& before = content_of(former);
-        content.tags = choose_tags(service);
+        content.tags = choose_tags(service.tags, compilation_);
         for (const auto& tag : named_tags(content))
             if (!before.has_tag(tag)) retain_implied(tag);
         for (const auto& tag : named_tags(before))
@@ -182,29 +208,13 @@ void ServiceNames::put(Entry& entry, ServiceContent content) {
     }
     if (content.views.empty()) {
         service.version = nullptr;
-        return compilation_.table.remove_from_table(Space::forward, key);
+        return sites_.put(key, nullptr);
     }
     compilation_.counters.rebuilt.add();
     service.version =
         std::make_shared<const ServiceVersion>(compilation_, std::move(content), former.get());
-    compilation_.table.put_in_table(key, service.version);
+    sites_.put(key, service.version);
     report_left_out(service);
-}
-
-std::shared_ptr<const Tags> ServiceNames::choose_tags(const Service& service) {
-    const auto count = std::min(service.tags.size(), compilation_.options.tags_max);
-    compilation_.counters.tags_left_out.add(service.tags.size() - count);
-    if (count == 0) return nullptr;
-    Tags tags;
-    tags.reserve(count);
-    // Versions come and go in great numbers, so tags with dots get only the room that is left.
-    for (const bool dotted : {false, true}) {
-        for (auto tag = service.tags.begin(); tag != service.tags.end() && tags.size() < count;
-             ++tag)
-            if (has_dot(tag->first) == dotted) tags.push_back(tag->first);
-    }
-    std::ranges::sort(tags);
-    return std::make_shared<const Tags>(std::move(tags));
 }
 
 // A service may change a hundred times a second, so this logs only once until the service is
@@ -270,8 +280,11 @@ std::shared_ptr<const AnswerSource>
 ServiceNames::source_of(const agent::consul::PreparedQuery& query) const {
     const auto key = Grammar::service_key(query.service.service);
     const auto service = key ? services_.find(*key) : services_.end();
-    return ServiceVersion::source_of(service == services_.end() ? nullptr : service->second.version,
-                                     query);
+    return ServiceVersion::source_of(
+        {service == services_.end() ? nullptr : service->second.version,
+         key ? sites_.find(*key) : nullptr,
+         known_sites_},
+        query);
 }
 
 std::optional<Labels> ServiceNames::reverse_target(const Labels& key) const {

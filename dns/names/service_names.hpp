@@ -6,7 +6,8 @@
 // Thread:  agent.
 // Holds:   a change reads only the changed instances, for what concerns other names and the
 //          operator: tags, reverse names, loops, limits. The answers are compiled when they are asked
-//          for (ServiceVersion); those for zone transfers by draft().
+//          for (ServiceVersion); those for zone transfers by draft(). Other sites are left to
+//          SiteNames.
 // Fails:   names that DNS cannot represent or that exceed a limit are left out and counted.
 
 #include "agent/consul/query.hpp"
@@ -17,6 +18,7 @@
 #include "dns/names/compilation.hpp"
 #include "dns/names/reverse_names.hpp"
 #include "dns/names/service_version.hpp"
+#include "dns/names/site_names.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -35,6 +37,7 @@ public:
 
     void update(const std::shared_ptr<const agent::catalog::ServiceView>& view);
     void remove(std::string_view name);
+    void set_sites(const std::shared_ptr<const agent::sites::Sites>& sites);
     // Republishes the services whose addresses have begun or ceased to form a loop, and returns their
     // keys. `others_changed`: a name other than a service's may have a different target now.
     std::set<Labels> review_loops(bool others_changed);
@@ -71,6 +74,7 @@ private:
     };
     using Entry = std::pair<const Labels, Service>;
 
+    void set(const Labels& key, std::string_view name, const View& view);
     void change(Entry& entry, std::string_view name, const View& view);
     void count(Entry& entry,
                const ServiceContent& content,
@@ -79,7 +83,6 @@ private:
     void count_tags(Service& service, const std::string& name, const Tags& tags, int by);
     void count_all(Entry& entry, const ServiceContent& content, int by);
     void put(Entry& entry, ServiceContent content);
-    [[nodiscard]] std::shared_ptr<const Tags> choose_tags(const Service& service);
     void report_left_out(Service& service) const;
     void retain_implied(std::string_view tag);
     void release_implied(std::string_view tag);
@@ -87,6 +90,8 @@ private:
     Compilation& compilation_;
     ReverseNames& reverse_;
     BrowseNames browse_;
+    SiteNames sites_;
+    std::shared_ptr<const agent::sites::Sites> known_sites_;
     AliasLoops loops_;
     bool aliases_changed_ = false;                     // since review_loops()
     std::map<Labels, Service, std::less<>> services_;  // by key

@@ -55,6 +55,12 @@ keys_of_binding(const BindingSettings& settings, std::uint16_t port, std::string
     return keys;
 }
 
+agent::catalog::Question about(agent::catalog::Question question,
+                               const agent::catalog::Where& where) {
+    question.where = where;
+    return question;
+}
+
 // A, AAAA and CNAME cannot express priorities, so only the first instances get them.
 void add_addresses(const Selection& selection, std::string_view port, NameRecords& records) {
     records.reserve(Slot::a, selection.instances.size());
@@ -79,8 +85,15 @@ void add_addresses(const Selection& selection, std::string_view port, NameRecord
 
 }  // namespace
 
+std::string_view ServiceContent::site() const {
+    if (where.scope == agent::catalog::Scope::any) return agent::sites::any_site;
+    return where.scope == agent::catalog::Scope::all ? agent::sites::all_sites : where.site;
+}
+
 std::size_t ServiceContent::instances() const {
     std::size_t count = 0;
+    if (const auto& abroad = views.empty() ? nullptr : views.front()->abroad)
+        for (const auto& part : abroad->parts) count += part.instances.size();
     for (const auto& view : views) count += view->instances.size();
     return count;
 }
@@ -129,7 +142,7 @@ ServiceRecords::ServiceRecords(Compilation& compilation,
                                const ServiceRecords* earlier)
     : compilation_(compilation),
       content_(content),
-      question_(std::move(question)),
+      question_(about(std::move(question), content.where)),
       looping_(content.looping) {
     std::unordered_map<const Views*, std::shared_ptr<const Block>> known;
     if (earlier != nullptr && earlier->looping_ == looping_) {
@@ -137,31 +150,57 @@ ServiceRecords::ServiceRecords(Compilation& compilation,
     }
     all_.reserve(content.instances());
     for (const auto& view : content.views) {
-        for (const auto& block : view->instances.blocks()) {
-            const auto found = known.find(block.instances.get());
-            blocks_.push_back(found != known.end() ? found->second : read(block.instances));
-            for (const auto& candidate : blocks_.back()->candidates) all_.push_back(&candidate);
+        for (const auto& [instances, site, standing] : find_offered(*view, content.where)) {
+            for (const auto& block : instances->blocks()) {
+                const auto found = known.find(block.instances.get());
+                blocks_.push_back(found != known.end() ? found->second
+                                                       : read(block.instances, site));
+                for (const auto& candidate : blocks_.back()->candidates) all_.push_back(&candidate);
+            }
         }
     }
 }
 
 std::shared_ptr<const ServiceRecords::Block>
-ServiceRecords::read(std::shared_ptr<const Views> instances) const {
+ServiceRecords::read(std::shared_ptr<const Views> instances,
+                     const agent::catalog::SitePart* site) const {
+    const auto& grammar = compilation_.grammar;
     compilation_.counters.instances_read.add(instances->size());
     auto block = std::make_shared<Block>();
+    if (site != nullptr) block->site = site->site;
     block->candidates.reserve(instances->size());
     for (const auto& instance : *instances) {
+        auto copy = site == nullptr ? content_.without_loop(instance) : std::nullopt;
+        if (site != nullptr && has_name_in_domain(grammar, instance)) {
+            copy = without_name_in_domain(grammar, instance);
+            compilation_.counters.unpublishable.add(copy ? 0 : 1);
+            if (!copy) continue;
+        }
         const auto* used = &instance;
-        if (auto copy = content_.without_loop(instance)) {
+        if (copy) {
             block->copies.push_back(
                 std::make_unique<agent::catalog::InstanceView>(std::move(*copy)));
             used = block->copies.back().get();
         }
-        auto& choice = block->candidates.emplace_back(*used).choice;
-        if (!question_.zone.empty()) choice.is_near = used->zone() == question_.zone;
+        auto& candidate = block->candidates.emplace_back(*used);
+        if (site != nullptr) candidate.site = &block->site;
+        if (!question_.zone.empty()) candidate.choice.is_near = used->zone() == question_.zone;
     }
     block->instances = std::move(instances);
     return block;
+}
+
+Selection ServiceRecords::select(const Candidates& candidates,
+                                 const agent::catalog::Question& question) const {
+    return dns::select(candidates, question, content_.views.front()->abroad.get());
+}
+
+// Returns the name that has the addresses of the same sites.
+std::optional<Labels> ServiceRecords::own_target() const {
+    if (content_.site().empty()) return compilation_.grammar.service_target(content_.name());
+    auto labels = Grammar::service_key(content_.name()).value();
+    append_label(labels, content_.site());
+    return compilation_.grammar.fits(labels) ? std::optional(labels) : std::nullopt;
 }
 
 AnswerSet ServiceRecords::compile_own(const Kinds& wanted) {
@@ -355,9 +394,10 @@ Selection ServiceRecords::select_tagged(const Tags& tags) {
 }
 
 AnswerSet ServiceRecords::compile_binding(std::string_view key) {
-    const auto own = compilation_.grammar.service_target(content_.name());
+    const auto own = own_target();
     if (!own) return {};
     NameRecords records(compilation_, ttl_of(selection()));
+    if (selection().is_stale) records.mark_stale();
     for (const auto& binding : bindings_of(selection(), compilation_.grammar)) {
         const auto slot = binding.settings.scheme == web_scheme ? Slot::https : Slot::svcb;
         for (const auto& its_key : keys_of_binding(binding.settings, binding.port, content_.name()))
@@ -389,6 +429,7 @@ AnswerSet ServiceRecords::compile_browsed(std::string_view key,
 NameRecords
 ServiceRecords::collect(const Selection& selection, const Kinds& wanted, std::string_view port) {
     NameRecords records(compilation_, ttl_of(selection));
+    if (selection.is_stale) records.mark_stale();
     if (has(wanted, Slot::a)) add_addresses(selection, port, records);
     if (has(wanted, Slot::srv)) {
         records.reserve(Slot::srv, selection.instances.size());

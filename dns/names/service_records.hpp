@@ -34,8 +34,12 @@ struct ServiceContent {
     AliasLoops::Addresses looping;     // Instances with these addresses get their node's instead.
     std::shared_ptr<const Tags> tags;  // that have a name; null: none
     bool is_browsable = false;
+    agent::catalog::Where where =
+        {};  // Unless it is this site, there is one view, and it is whole.
 
     [[nodiscard]] const std::string& name() const { return views.front()->name; }
+    // Returns the label of `where` in names; empty for this site.
+    [[nodiscard]] std::string_view site() const;
     [[nodiscard]] std::size_t instances() const;
     [[nodiscard]] bool has_tag(std::string_view tag) const;
     // Whether the labels are few enough for a set of tags, and each is a tag.
@@ -72,6 +76,7 @@ private:
     using Views = std::vector<agent::catalog::InstanceView>;
     struct Block {
         std::shared_ptr<const Views> instances;
+        std::string site;                                                   // empty: this one
         std::vector<std::unique_ptr<agent::catalog::InstanceView>> copies;  // see without_loop()
         std::vector<Candidate> candidates;
     };
@@ -83,7 +88,11 @@ private:
     using Ports = std::map<Labels, Candidates, std::less<>>;
     using Instances = std::unordered_map<std::string_view, std::vector<const Selected*>>;  // by key
 
-    [[nodiscard]] std::shared_ptr<const Block> read(std::shared_ptr<const Views> instances) const;
+    [[nodiscard]] std::shared_ptr<const Block> read(std::shared_ptr<const Views> instances,
+                                                    const agent::catalog::SitePart* site) const;
+    [[nodiscard]] Selection select(const Candidates& candidates,
+                                   const agent::catalog::Question& question) const;
+    [[nodiscard]] std::optional<Labels> own_target() const;
     const Selection& selection();
     const Groups& groups();
     const std::set<Tags>& tag_sets();

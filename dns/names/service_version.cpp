@@ -1,5 +1,7 @@
 #include "dns/names/service_version.hpp"
 
+#include "agent/consul/query_failover.hpp"
+
 #include <algorithm>
 #include <atomic>
 #include <functional>
@@ -26,13 +28,20 @@ std::uint64_t next_version_number() {
 // The names below services that one thread has been asked for.
 class NameCache {
 public:
+    struct Key {
+        std::string_view labels;
+        std::uint64_t scope = 0;
+
+        bool operator==(const Key&) const = default;
+    };
+
     static NameCache& of_thread() {
         thread_local NameCache mine;
         return mine;
     }
 
     // Returns null unless it has the name, of this version.
-    const Answers* find(std::string_view key, std::uint64_t version) {
+    const Answers* find(Key key, std::uint64_t version) {
         tidy();
         const auto found = names_.find(key);
         if (found == names_.end() || found->second.version != version) return nullptr;
@@ -40,20 +49,20 @@ public:
     }
 
     // `owned` is `answers`, or null if the version or another name of it owns them.
-    const Answers* add(std::string_view key,
+    const Answers* add(Key key,
                        std::uint64_t version,
                        const Answers* answers,
                        std::unique_ptr<SourcedAnswers> owned) {
-        auto& name = names_[Labels(key)];
+        auto& name = names_[{Labels(key.labels), key.scope}];
         if (name.owned) replaced_.push_back(std::move(name.owned));
         bytes_ -= name.bytes;
         name = {version, 0, answers, std::move(owned)};
-        charge(key, cached_name_overhead_bytes + 2 * key.size());
+        charge(key, cached_name_overhead_bytes + 2 * key.labels.size());
         return answers;
     }
 
     // The cache must have the name.
-    void charge(std::string_view key, std::size_t bytes) {
+    void charge(Key key, std::size_t bytes) {
         names_.find(key)->second.bytes += bytes;
         bytes_ += bytes;
     }
@@ -66,8 +75,21 @@ private:
         const Answers* answers = nullptr;
         std::unique_ptr<SourcedAnswers> owned;
     };
-    struct Hash : std::hash<std::string_view> {
+    struct OwnKey {
+        Labels labels;
+        std::uint64_t scope = 0;
+
+        operator Key() const { return {labels, scope}; }  // NOLINT(*-explicit-*): as string_view
+    };
+    struct Hash {
         using is_transparent = void;
+        std::size_t operator()(Key key) const {
+            return std::hash<std::string_view>()(key.labels) + key.scope;
+        }
+    };
+    struct Equal {
+        using is_transparent = void;
+        bool operator()(Key a, Key b) const { return a == b; }
     };
 
     // Answers are in use until their ReadSection ends.
@@ -80,7 +102,7 @@ private:
         bytes_ = 0;
     }
 
-    std::unordered_map<Labels, Name, Hash, std::equal_to<>> names_;
+    std::unordered_map<OwnKey, Name, Hash, Equal> names_;
     std::vector<std::unique_ptr<SourcedAnswers>> replaced_;
     std::size_t bytes_ = 0;
     std::uint64_t section_ = 0;
@@ -131,7 +153,9 @@ public:
             [&](ServiceRecords& records) { return records.compile_below(key_, wanted); });
         if (service_.keeps_names()) return answers;
         for (const auto& answer : answers.slots)
-            if (answer) NameCache::of_thread().charge(key_, answer->memory_bytes());
+            if (answer)
+                NameCache::of_thread().charge({key_, service_.cache_scope()},
+                                              answer->memory_bytes());
         return answers;
     }
 
@@ -147,20 +171,61 @@ AnswerSet ServiceVersion::compile_with(Compile compile) const {
     return compile(records);
 }
 
+// A prepared query, in the sites of one version.
 class ServiceVersion::QuerySource final : public AnswerSource {
 public:
-    QuerySource(std::shared_ptr<const ServiceVersion> service, agent::consul::PreparedQuery query)
+    using Query = std::shared_ptr<const agent::consul::PreparedQuery>;
+
+    QuerySource(std::shared_ptr<const ServiceVersion> service, Query query)
         : service_(std::move(service)), query_(std::move(query)) {}
 
     [[nodiscard]] AnswerSet compile(const Kinds& wanted) const override {
         if (!service_) return {};
         return service_->compile_with(
-            [&](ServiceRecords& records) { return records.compile_query(query_, wanted); });
+            [&](ServiceRecords& records) { return records.compile_query(*query_, wanted); });
+    }
+    [[nodiscard]] const Answers* find_in_site(std::string_view site) const override {
+        return site == home_site || is_several_sites(site) ? nullptr : &none();
+    }
+    // For a site that lacks the service.
+    static const Answers& none() {
+        static const SourcedAnswers answers(std::make_shared<const QuerySource>(nullptr, nullptr));
+        return answers;
     }
 
 private:
     const std::shared_ptr<const ServiceVersion> service_;
-    const agent::consul::PreparedQuery query_;
+    const Query query_;
+};
+
+// A prepared query whose service another site has. Only its name without a site fails over.
+class ServiceVersion::QuerySourceWithSites final : public AnswerSource {
+public:
+    QuerySourceWithSites(QueriedService service, QuerySource::Query query)
+        : service_(std::move(service)), query_(std::move(query)) {
+        const auto add = [this](std::string_view site, const auto& version) {
+            by_site_.try_emplace(std::string(site),
+                                 std::make_shared<const QuerySource>(version, query_));
+        };
+        add(home_site, service_.home);
+        for (const auto& [site, version] : service_.abroad->by_site) add(site, version);
+    }
+
+    [[nodiscard]] AnswerSet compile(const Kinds& wanted) const override {
+        const auto& [home, abroad, sites] = service_;
+        const auto site =
+            sites ? choose_query_site(query_->service, abroad->whole.get(), *sites).site : "";
+        return QuerySource(site.empty() ? home : abroad->find(site), query_).compile(wanted);
+    }
+    [[nodiscard]] const Answers* find_in_site(std::string_view site) const override {
+        const auto found = by_site_.find(site);
+        return found == by_site_.end() ? &QuerySource::none() : &found->second;
+    }
+
+private:
+    const QueriedService service_;
+    const QuerySource::Query query_;
+    std::map<std::string, SourcedAnswers, std::less<>> by_site_;
 };
 
 ServiceVersion::ServiceVersion(Compilation& compilation,
@@ -185,15 +250,15 @@ AnswerSet ServiceVersion::compile(const Kinds& wanted) const {
 
 const Answers* ServiceVersion::find_below(std::string_view key) const {
     auto& cache = NameCache::of_thread();
-    if (const auto* answers = cache.find(key, number_)) return answers;
+    if (const auto* answers = cache.find({key, cache_scope()}, number_)) return answers;
     const auto has_it = [&](ServiceRecords& records) { return records.has_below(key); };
     if (!content_.may_have_below(key) || !with_records_below(has_it)) return nullptr;
     // All orders of the same tags share their answers.
     const auto usual =
         with_records_below([&](ServiceRecords& records) { return records.usual_key(key); });
-    const auto* answers = usual == key ? nullptr : cache.find(usual, number_);
+    const auto* answers = usual == key ? nullptr : cache.find({usual, cache_scope()}, number_);
     if (answers == nullptr) answers = add_below(usual);
-    return usual == key ? answers : cache.add(key, number_, answers, nullptr);
+    return usual == key ? answers : cache.add({key, cache_scope()}, number_, answers, nullptr);
 }
 
 const Answers* ServiceVersion::add_below(std::string_view key) const {
@@ -203,11 +268,11 @@ const Answers* ServiceVersion::add_below(std::string_view key) const {
         std::unique_lock lock(shared_->mutex);
         const auto& kept = kept_names_.try_emplace(Labels(key), std::move(source)).first->second;
         lock.unlock();
-        return cache.add(key, number_, &kept, nullptr);
+        return cache.add({key, cache_scope()}, number_, &kept, nullptr);
     }
     auto owned = std::make_unique<SourcedAnswers>(std::move(source));
     const auto* answers = owned.get();
-    return cache.add(key, number_, answers, std::move(owned));
+    return cache.add({key, cache_scope()}, number_, answers, std::move(owned));
 }
 
 // The result is valid until the thread's next call.
@@ -226,10 +291,12 @@ ServiceRecords& ServiceVersion::cached_records() const {
     return *(cache.services[first_number_] = std::move(read)).records;
 }
 
-std::shared_ptr<const AnswerSource>
-ServiceVersion::source_of(std::shared_ptr<const ServiceVersion> service,
-                          agent::consul::PreparedQuery query) {
-    return std::make_shared<const QuerySource>(std::move(service), std::move(query));
+std::shared_ptr<const AnswerSource> ServiceVersion::source_of(QueriedService service,
+                                                              agent::consul::PreparedQuery query) {
+    auto shared = std::make_shared<const agent::consul::PreparedQuery>(std::move(query));
+    if (service.abroad)
+        return std::make_shared<const QuerySourceWithSites>(std::move(service), std::move(shared));
+    return std::make_shared<const QuerySource>(std::move(service.home), std::move(shared));
 }
 
 std::size_t ServiceVersion::cached_name_bytes() { return NameCache::of_thread().bytes(); }

@@ -19,8 +19,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <string>
 #include <string_view>
 
 namespace dns {
@@ -31,6 +33,27 @@ inline constexpr std::size_t cached_instances_max = 50'000;
 // A name below a larger service takes too long to compile for a cache, so the version keeps it.
 inline constexpr std::size_t cached_names_service_max = 1000;
 
+class ServiceVersion;
+
+// The versions of a service that another site has.
+struct SiteVersions {
+    std::shared_ptr<const agent::catalog::ServiceView> whole = {};  // with all spellings
+    // Also for "any" and "all". With a rule also for `home_site`: null if this site lacks it.
+    std::map<std::string, std::shared_ptr<const ServiceVersion>, std::less<>> by_site = {};
+
+    [[nodiscard]] std::shared_ptr<const ServiceVersion> find(std::string_view site) const {
+        const auto found = by_site.find(site);
+        return found == by_site.end() ? nullptr : found->second;
+    }
+};
+
+// What a prepared query selects from. Each is null if there is none.
+struct QueriedService {
+    std::shared_ptr<const ServiceVersion> home;
+    std::shared_ptr<const SiteVersions> abroad = {};
+    std::shared_ptr<const agent::sites::Sites> sites = {};
+};
+
 class ServiceVersion final : public AnswerSource {
 public:
     // `earlier`: any earlier version of the service; null if it is new.
@@ -40,19 +63,24 @@ public:
     [[nodiscard]] const Answers* find_below(std::string_view key) const override;
     [[nodiscard]] const ServiceContent& content() const { return content_; }
 
-    // Returns the source of a prepared query's name. `service` is null if there is none.
-    static std::shared_ptr<const AnswerSource>
-    source_of(std::shared_ptr<const ServiceVersion> service, agent::consul::PreparedQuery query);
+    // Returns the source of a prepared query's name.
+    static std::shared_ptr<const AnswerSource> source_of(QueriedService service,
+                                                         agent::consul::PreparedQuery query);
     // The memory that the names in this thread's cache take.
     static std::size_t cached_name_bytes();
 
 private:
     class NameSource;
     class QuerySource;
+    class QuerySourceWithSites;
     struct SharedRecords;
 
     [[nodiscard]] bool keeps_names() const {
         return content_.instances() > cached_names_service_max;
+    }
+    // Tells the names of different sites apart in a thread's cache.
+    [[nodiscard]] std::uint64_t cache_scope() const {
+        return content_.where.scope == agent::catalog::Scope::home ? 0 : first_number_;
     }
     [[nodiscard]] const Answers* add_below(std::string_view key) const;
     [[nodiscard]] ServiceRecords& cached_records() const;

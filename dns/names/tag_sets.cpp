@@ -52,6 +52,22 @@ bool has_all(const Tags& all, const Tags& some) {
     return std::includes(all.begin(), all.end(), some.begin(), some.end());
 }
 
+std::shared_ptr<const Tags> choose_tags(const std::map<std::string, int>& uses,
+                                        Compilation& compilation) {
+    const auto count = std::min(uses.size(), compilation.options.tags_max);
+    compilation.counters.tags_left_out.add(uses.size() - count);
+    if (count == 0) return nullptr;
+    Tags tags;
+    tags.reserve(count);
+    // Versions come and go in great numbers, so tags with dots get only the room that is left.
+    for (const bool dotted : {false, true}) {
+        for (auto tag = uses.begin(); tag != uses.end() && tags.size() < count; ++tag)
+            if (has_dot(tag->first) == dotted) tags.push_back(tag->first);
+    }
+    std::ranges::sort(tags);
+    return std::make_shared<const Tags>(std::move(tags));
+}
+
 std::set<Tags> choose_tag_sets(std::string_view service,
                                const Tags& singles,
                                const std::set<Tags>& groups,

@@ -9,6 +9,8 @@
 
 #include "dns/names/compilation.hpp"
 
+#include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -22,6 +24,10 @@ Tags as_set(Tags labels);
 std::string as_one_tag(const Tags& labels);
 // Whether `all` includes `some`.
 bool has_all(const Tags& all, const Tags& some);
+
+// Returns the tags that get a name; null if there are none. `uses`: the instances that have each.
+std::shared_ptr<const Tags> choose_tags(const std::map<std::string, int>& uses,
+                                        Compilation& compilation);
 
 // Returns the sets of several tags. `singles` are the tags that have a name. `groups` has the
 // different sets of tags that instances have.

@@ -13,6 +13,11 @@ bool is_hostname(std::string_view text) {
                                                    "0123456789-_.") == std::string_view::npos;
 }
 
+bool is_in_domain(const Grammar& grammar, std::string_view address) {
+    const auto host = parse_host_ip(address) ? std::nullopt : parse_hostname(address);
+    return host && fold(*host).ends_with(grammar.domain());
+}
+
 // Converts any text to a label. Long text is cut at a character boundary and gets a hash, so that
 // it stays unique.
 std::string label_of(const std::string& text) {
@@ -48,26 +53,52 @@ std::optional<Labels> parse_hostname(std::string_view text) {
     return parse_name(text);
 }
 
+std::optional<Target> find_target(const Grammar& grammar, std::string_view address) {
+    if (const auto ip = parse_host_ip(address)) {
+        const auto owner = grammar.address_target(*ip);
+        return Target{owner + grammar.domain(), owner, ip};
+    }
+    const auto host = parse_hostname(address);
+    return host ? std::optional(Target{*host, {}, {}}) : std::nullopt;
+}
+
 // Uses the node's name only if the node is published with this address. A lost node is not
 // published.
 std::optional<Target> find_target(const Grammar& grammar,
                                   const agent::catalog::InstanceView& instance,
                                   std::string_view address) {
-    const auto ip = parse_host_ip(address);
-    if (!ip) {
-        const auto host = parse_hostname(address);
-        if (!host) return std::nullopt;
-        return Target{*host, {}, {}};
-    }
-    std::optional<Labels> owner;
     const bool is_lost = instance.hold != agent::catalog::Hold::none;
     if (instance.node && !is_lost && address == instance.node->record.address) {
+        const auto ip = parse_host_ip(address);
         const auto published = agent::catalog::lan_addresses(instance.node->record);
-        if (published[0] == address || published[1] == address)
-            owner = grammar.node_target(instance.record.node());
+        const auto owner = grammar.node_target(instance.record.node());
+        if (ip && owner && (published[0] == address || published[1] == address))
+            return Target{*owner + grammar.domain(), *owner, ip};
     }
-    if (!owner) owner = grammar.address_target(*ip);
-    return Target{*owner + grammar.domain(), *owner, ip};
+    return find_target(grammar, address);
+}
+
+bool has_name_in_domain(const Grammar& grammar, const agent::catalog::InstanceView& instance) {
+    const auto is_in = [&](std::string_view address) { return is_in_domain(grammar, address); };
+    return is_in(instance.address()) ||
+           std::ranges::any_of(agent::catalog::lan_addresses(instance), is_in) ||
+           std::ranges::any_of(instance.record.tagged_addresses(),
+                               [&](const auto& tagged) { return is_in(tagged.second.address); });
+}
+
+std::optional<agent::catalog::InstanceView>
+without_name_in_domain(const Grammar& grammar, const agent::catalog::InstanceView& instance) {
+    auto record = instance.record.unpack();
+    auto& service = record.service;
+    const auto name = fold(service.address);
+    if (name.starts_with(fold(record.node) + ".node.") ||
+        name.starts_with(fold(service.name) + ".service."))
+        service.address.clear();
+    std::erase_if(service.tagged_addresses,
+                  [&](const auto& tagged) { return is_in_domain(grammar, tagged.second.address); });
+    auto copy = instance;
+    copy.record = agent::PackedRecord(record);
+    return has_name_in_domain(grammar, copy) ? std::nullopt : std::optional(std::move(copy));
 }
 
 std::optional<Labels> browse_name(const Grammar& grammar,

@@ -30,9 +30,18 @@ struct Target {
         hash_octets(octets(name), 0x2545'F491'4F6C'DD1D);  // for finding duplicates
 };
 
+// Never returns the name of a node.
+std::optional<Target> find_target(const Grammar& grammar, std::string_view address);
 std::optional<Target> find_target(const Grammar& grammar,
                                   const agent::catalog::InstanceView& instance,
                                   std::string_view address);
+
+// Whether an address of the instance is a name in our domain.
+bool has_name_in_domain(const Grammar& grammar, const agent::catalog::InstanceView& instance);
+// In another site, such a name means something of that site. Returns the instance with its node's
+// address if the name is that of its own node or service, and otherwise nothing.
+std::optional<agent::catalog::InstanceView>
+without_name_in_domain(const Grammar& grammar, const agent::catalog::InstanceView& instance);
 
 // Returns <instance>.<type>, the target of PTR records in DNS-SD; nothing if DNS cannot represent it.
 std::optional<Labels> browse_name(const Grammar& grammar,

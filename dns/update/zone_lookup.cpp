@@ -13,6 +13,7 @@ ZoneRecords records_at(const Responder& responder, const Labels& name, std::uint
     append_u16(message, type);
     append_u16(message, class_in);
     Exchange exchange;
+    exchange.is_home_only = true;
     exchange.query_bytes = message.size();
     message.resize(65'535);
     exchange.buffer = message;

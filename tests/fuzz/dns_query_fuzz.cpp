@@ -4,7 +4,7 @@
 #include "dns/answering/responder.hpp"
 #include "dns/names/answer_compiler.hpp"
 #include "dns/wire/frame_reader.hpp"
-#include "tests/support/publications.hpp"
+#include "tests/support/linked_catalog.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 namespace {
 
-// A small catalog with every kind of record and a chain of CNAMEs.
+// A small catalog with every kind of record, a chain of CNAMEs, and other sites.
 struct Face {
     dns::AnswerTable table;
     dns::Grammar grammar{"roster.internal", "dc1", {"10.0.0.0/8"}};
@@ -46,6 +46,12 @@ struct Face {
                                     {{.node = node, .address = "loop.service.roster.internal"}})})
             step.services.push_back({.after = service});
         compiler.apply(step);
+        support::LinkedCatalog linked;
+        linked.set("east", "db", {{.node = node, .health = agent::Health::critical}});
+        linked.set("west", "db", {{.node = node, .tags = {"primary"}}});
+        linked.sites.rules = {{"db"}};
+        linked.site("west").record.state = agent::sites::SiteState::stale;
+        compiler.apply(linked.publish());
         table.retain(dns::Space::forward, "\1*\4apps");
     }
 };
