@@ -129,7 +129,7 @@ constexpr Inputs a_restart{.values = "failed reason", .flags = "force renew", .l
 constexpr Inputs a_replacement{.flags = "replace"};
 constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
 constexpr Inputs a_join{.flags = "discard", .has_body = true};
-constexpr Inputs a_subject{.values = "of"};
+constexpr Inputs a_subject{.values = "of", .flags = "sites"};
 constexpr Inputs a_version{.values = "version"};
 constexpr Inputs a_count{.values = "count"};
 constexpr Inputs some_services{.lists = "service"};
@@ -454,11 +454,30 @@ bool has_datacenter(std::string_view pattern) {
            pattern != "/v1/catalog/datacenters";
 }
 
+// A link carries only instances.
+bool has_other_sites(std::string_view pattern, const Request& request) {
+    if (request.method != "GET" && request.method != "HEAD") return false;
+    if (pattern == "/v1/query/") return request.parameter.ends_with("/execute");
+    constexpr auto patterns = std::to_array<std::string_view>({"/v1/catalog/connect/",
+                                                               "/v1/catalog/gateway-services/",
+                                                               "/v1/catalog/service/",
+                                                               "/v1/catalog/services",
+                                                               "/v1/health/checks/",
+                                                               "/v1/health/connect/",
+                                                               "/v1/health/ingress/",
+                                                               "/v1/health/service/",
+                                                               "/v1/health/state/",
+                                                               "/v1/roster/prometheus"});
+    return std::ranges::count(patterns, pattern) > 0;
+}
+
 bool is_own_route(std::string_view pattern) { return pattern.starts_with("/v1/roster/"); }
 
 }  // namespace
 
 std::span<const Route> routes() { return table; }
-PathRules path_rules() { return {takes_any_name, has_datacenter, is_own_route, tell_journal}; }
+PathRules path_rules() {
+    return {takes_any_name, has_datacenter, is_own_route, tell_journal, has_other_sites};
+}
 
 }  // namespace http

@@ -1,6 +1,7 @@
 #include "http/server.hpp"
 
 #include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/abroad.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
@@ -130,13 +131,16 @@ listen_on(asio::io_context& io, const std::string& where, agent::net::KeptSocket
 }
 
 // This agent's names: its node, its host, and the names of the node and of the API in DNS.
-CrossOriginRules cross_origin_rules(const ServerOptions& options) {
+CrossOriginRules cross_origin_rules(const ServerOptions& options,
+                                    const agent::sites::Sites* sites = nullptr) {
+    const auto* const site = sites == nullptr ? nullptr : sites->own();
     CrossOriginRules rules{options.config.names, {}};
     rules.names.insert(rules.names.end(), {options.node, options.host});
     const auto servers = std::string(agent::servers_service) + ".service.";
     for (const auto& below : {options.node + ".node.", servers}) {
         rules.names.push_back(below + options.domain);
         rules.names.push_back(below + options.datacenter + "." + options.domain);
+        if (site != nullptr) rules.names.push_back(below + site->name + "." + options.domain);
     }
     std::erase(rules.names, std::string());
     for (const auto& [name, value] : options.config.response_headers) {
@@ -466,9 +470,13 @@ void Server::publish(const std::shared_ptr<const agent::catalog::Publication>& p
     parts_->door.post([&parts = *parts_, publication] {
         const auto touched = parts.catalog.apply(*publication, std::chrono::steady_clock::now());
         parts.picture.apply(*publication);
-        parts.events.add(*publication, parts.catalog.index());
+        parts.events.add(*narrow(publication, agent::catalog::Scope::home), parts.catalog.index());
         if (touched.restored) parts.queries.wake_all();
         parts.queries.touch(touched.keys, parts.catalog.index());
+        if (touched.all_services) {
+            parts.queries.touch_all_with(service_key(""), parts.catalog.index());
+            parts.cross_origin.replace(cross_origin_rules(parts.options, parts.catalog.sites()));
+        }
         parts.queries.touch({std::string(stream_key)}, parts.catalog.index());
     });
 }

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/addresses.hpp"
 #include "agent/base/model/check_rules.hpp"
+#include "agent/consul/query_failover.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/bodies.hpp"
@@ -12,6 +13,7 @@
 #include "http/server/cross_origin.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
+#include "http/server/site_scope.hpp"
 
 #include <boost/json.hpp>
 
@@ -21,16 +23,13 @@ namespace http {
 namespace {
 
 // Returns the error in a catalog registration, in Consul's words; empty if there is none.
-std::string wrong_with(const CatalogRegistration& registration, std::string_view datacenter) {
+std::string wrong_with(const CatalogRegistration& registration) {
     if (registration.node.name.empty()) return "Must provide node";
     if (registration.node.address.empty() && !registration.skip_node_update) {
         return "Must provide address if SkipNodeUpdate is not set";
     }
     if (registration.service && registration.service->name.empty()) {
         return "Must provide service name with ID";
-    }
-    if (!registration.datacenter.empty() && registration.datacenter != datacenter) {
-        return "No path to datacenter";
     }
     auto of_addresses = agent::find_address_fault(registration.node);
     if (of_addresses.empty() && registration.service)
@@ -124,7 +123,10 @@ tell_of_entry(Api& api, const Request& request, const std::string& node, const s
 }  // namespace
 
 coord::Task<Response> get_datacenters(Api& api, const Request& request) {
-    co_return reply(request, json::array{json::string(api.options.datacenter)});
+    json::array names{json::string(api.options.datacenter)};
+    if (const auto* const sites = api.catalog.sites())
+        for (const auto& name : agent::consul::list_nearest(*sites)) names.emplace_back(text(name));
+    co_return reply(request, names);
 }
 
 coord::Task<Response> get_nodes(Api& api, const Request& request) {
@@ -161,10 +163,11 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
     if (!decoded.value) co_return plain(400, std::move(decoded.error));
     agent::mend_addresses(decoded.value->node);
     if (decoded.value->service) agent::mend_addresses(*decoded.value->service);
-    auto wrong = wrong_with(*decoded.value, api.options.datacenter);
-    const int status = wrong.starts_with("No path") ? 500 : 400;
-    if (!wrong.empty()) co_return plain(status, std::move(wrong));
     auto& registration = *decoded.value;
+    if (auto wrong = wrong_with(registration); !wrong.empty())
+        co_return plain(400, std::move(wrong));
+    if (auto refusal = refuse_other_site(api, registration.datacenter))
+        co_return std::move(*refusal);
     // Checks may name any service of the node.
     const auto needed = registration.checks.empty() ? SubjectKind::node : SubjectKind::host;
     if (auto refusal = co_await learn(api, needed, registration.node.name))
@@ -207,9 +210,7 @@ coord::Task<Response> put_catalog_deregister(Api& api, const Request& request) {
     if (!decoded.value) co_return plain(400, std::move(decoded.error));
     auto& entry = *decoded.value;
     if (entry.node.empty()) co_return plain(400, "Must provide node");
-    if (!entry.datacenter.empty() && entry.datacenter != api.options.datacenter) {
-        co_return plain(500, "No path to datacenter");
-    }
+    if (auto refusal = refuse_other_site(api, entry.datacenter)) co_return std::move(*refusal);
     if (const auto known = api.catalog.find_node(entry.node)) entry.node = known->record.name;
     const auto refused = api.gate.refuse(*request.principal,
                                          agent::rights::Resource::node,

@@ -4,6 +4,7 @@
 #include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/list_cache.hpp"
+#include "http/server/site_scope.hpp"
 
 #include <boost/json.hpp>
 
@@ -51,9 +52,12 @@ struct ListChoice {
     std::string status;  // of the checks; empty: any
     bool is_pretty = false;
     std::shared_ptr<const Execution> execution = {};
+    SiteScope sites = {};
 
     [[nodiscard]] bool takes(const ListItem& item) const {
         if (execution && !execution->asks_for(*item.instance)) return false;
+        const bool wants_healthy = execution || wanted.question.worst != agent::Health::critical;
+        if (wants_healthy && item.instance != nullptr && sites.is_out(*item.instance)) return false;
         if (item.instance != nullptr)
             return wanted.asks_for(*item.instance) && !wanted.hides(*item.instance);
         return wanted.has_node_meta(item.node) &&
@@ -62,7 +66,8 @@ struct ListChoice {
 
     [[nodiscard]] bool is_near(const ListItem& item) const {
         if (item.instance != nullptr)
-            return agent::catalog::is_same_name(item.instance->record.node(), wanted.read.near);
+            return agent::catalog::is_same_name(item.instance->record.node(), wanted.read.near) &&
+                   !sites.is_imported(*item.instance);
         return what == Listed::nodes && item.node->record.name == wanted.read.near;
     }
 
@@ -94,6 +99,7 @@ struct ListChoice {
 
     void finish(List& list) const {
         if (!wanted.finish(list)) return;
+        sites.note_silence(list);
         ListOrder order{{}, what == Listed::checks_in_state, execution ? execution->limit : 0};
         if (!wanted.read.near.empty() || order.limit != 0)
             order.is_first = [this](const ListItem& item) { return is_near(item); };
@@ -131,6 +137,26 @@ public:
         }
         if (!service.empty()) add(service, tags);
     }
+    // Adds the services that these sites have, each with the tags that it has there.
+    void
+    add(const CatalogView& catalog, const agent::catalog::Where& where, const Selection& wanted) {
+        const bool is_one = where.scope == agent::catalog::Scope::site;
+        for (const auto& view : catalog.whole_views()) {
+            std::set<std::string_view> tags;
+            bool is_listed = false;
+            const auto take = [&](const CatalogView::Service& service) {
+                tags.insert(service.tags.begin(), service.tags.end());
+                is_listed = true;
+            };
+            if (!is_one && !view->instances.empty()) take(catalog.services().at(view->name));
+            if (view->abroad) {
+                for (const auto& [site, service] : catalog.imports().at(view->name).by_site)
+                    if (!is_one || site == where.site) take(service);
+            }
+            if (is_listed && !wanted.hides(agent::rights::Resource::service, view->name))
+                add(view->name, tags);
+        }
+    }
     void finish(List& list, bool is_pretty) {
         text_ += '}';
         if (is_pretty) text_ = pretty(json::parse(text_));
@@ -156,7 +182,8 @@ public:
     CatalogList(const Api& api, const Request& request, Listed what, Selection wanted)
         : api_(api),
           choice_{what, std::move(wanted), {}, request.has("pretty")},
-          name_(name_of_query(request, {})) {
+          name_(name_of_query(request, {})),
+          site_(request.site) {
         if (is_of_one_service(what)) service_ = request.parameter;
         if (what == Listed::checks_in_state && request.parameter != "any")
             choice_.status = request.parameter;
@@ -165,6 +192,7 @@ public:
         : api_(api),
           choice_{Listed::service_entries, std::move(wanted), {}, request.has("pretty")},
           name_(name_of_query(request, execution.definition)),
+          site_(execution.site),
           service_(execution.service) {
         choice_.execution = std::make_shared<const Execution>(std::move(execution));
     }
@@ -176,15 +204,16 @@ public:
 
     [[nodiscard]] Scope find_scope() const override {
         const auto& catalog = api_.catalog;
-        Scope scope{name_, 0, catalog.index()};
+        const auto sites = find_sites().name();
+        Scope scope{name_ + sites, 0, catalog.index()};
         if (!is_of_one_service(choice_.what)) {
             scope.version = catalog.changed_at(catalog_key());
         } else {
-            const auto service = catalog.find_state(service_);
+            const auto service = find_state();
             // Otherwise it would be one list for each mistyped name.
             if (service.spellings.empty() && !choice_.execution)
-                return {choice_.is_pretty ? "empty, pretty" : "empty", 0, scope.index};
-            scope = {name_ + service.spellings, service.changed_at, service.index};
+                return {(choice_.is_pretty ? "empty, pretty" : "empty") + sites, 0, scope.index};
+            scope = {scope.name + service.spellings, service.changed_at, service.index};
         }
         if (!sees_all()) scope.name.append(" for ").append(name_rights(*choice_.wanted.principal));
         return scope;
@@ -193,14 +222,21 @@ public:
     [[nodiscard]] std::string name_base() const override {
         const auto what = choice_.what;
         if (what == Listed::explained_entries || what == Listed::service_names) return {};
-        const auto spellings = service_.empty() ? "" : api_.catalog.find_state(service_).spellings;
-        return "base " + std::to_string(static_cast<int>(what)) + spellings;
+        const auto spellings = service_.empty() ? "" : find_state().spellings;
+        // Which sites `any` has depends on the question.
+        const auto question = site_ == agent::sites::any_site ? name_ : "";
+        return "base " + std::to_string(static_cast<int>(what)) + find_sites().name() + spellings +
+               question;
     }
 
     [[nodiscard]] Recipe make_base_recipe() const override {
-        auto recipe = find_items();
-        recipe.write = [what = choice_.what](const ListItem& item, auto, std::string& out) {
-            write_whole_item(what, item, out);
+        auto recipe = find_items(ask_for_sites());
+        recipe.write = [what = choice_.what,
+                        sites = find_sites()](const ListItem& item, auto, std::string& out) {
+            if (sites.is_home() || item.instance == nullptr)
+                return write_whole_item(what, item, out);
+            const auto instance = sites.show(*item.instance);
+            write_whole_item(what, {&instance}, out);
         };
         return recipe;
     }
@@ -208,6 +244,7 @@ public:
     [[nodiscard]] Recipe make_recipe() const override {
         const auto choice = std::make_shared<ListChoice>(choice_);  // Its filter has its own time.
         if (sees_all()) choice->wanted.principal.reset();
+        choice->sites = find_sites();
         if (choice->what == Listed::service_names) return make_names_recipe(choice);
         Recipe recipe;
         recipe.write = [choice](const ListItem& item, std::string_view whole, std::string& out) {
@@ -227,8 +264,29 @@ private:
 
     [[nodiscard]] std::string_view catalog_key() const {
         if (choice_.what == Listed::nodes) return nodes_key;
-        return choice_.what == Listed::service_names && !asks_for_instances() ? services_key
-                                                                              : all_key;
+        if (choice_.what == Listed::service_names && !asks_for_instances())
+            return site_.empty() ? services_key : whole_services_key;
+        return site_.empty() ? all_key : whole_key;
+    }
+
+    [[nodiscard]] SiteScope find_sites() const { return {api_.catalog, site_, service_}; }
+
+    // Other sites also decide whether DNS answers with the instances of this one.
+    [[nodiscard]] bool needs_whole() const {
+        return !site_.empty() || choice_.what == Listed::explained_entries;
+    }
+
+    [[nodiscard]] CatalogView::ServiceState find_state() const {
+        const auto& catalog = api_.catalog;
+        return needs_whole() ? catalog.find_whole_state(service_) : catalog.find_state(service_);
+    }
+
+    // Returns which instances count when `any` chooses its sites.
+    [[nodiscard]] SiteScope::IsWanted ask_for_sites() const {
+        if (choice_.execution) return choice_.execution->asks_for;
+        auto question = choice_.wanted.question;
+        question.worst = std::min(question.worst, api_.options.dns_question.worst);
+        return [question](const auto& instance) { return is_in(judge(instance, question)); };
     }
 
     // Whether nothing that the list may have is hidden from the caller.
@@ -238,23 +296,32 @@ private:
         if (!who || !who->is_filtered()) return true;
         if (!who->sees_all(Resource::node)) return false;
         if (service_.empty()) return who->sees_all(Resource::service);
-        const auto [first, last] =
-            api_.catalog.services().equal_range(agent::catalog::AnyCase{service_});
-        return std::none_of(first, last, [&](const auto& spelling) {
-            return who->is_hidden(Resource::service, spelling.first);
+        return std::ranges::none_of(api_.catalog.whole_views(service_), [&](const auto& spelling) {
+            return who->is_hidden(Resource::service, spelling->name);
         });
     }
 
-    [[nodiscard]] Recipe find_items() const {
+    // `is_wanted`: see SiteScope::split().
+    [[nodiscard]] Recipe find_items(SiteScope::IsWanted is_wanted = {}) const {
         const auto& catalog = api_.catalog;
+        const auto sites = find_sites();
         Recipe recipe;
+        if (needs_whole()) {
+            recipe.narrow = [sites, is_wanted = std::move(is_wanted)](Recipe::Services& services) {
+                sites.split(services, is_wanted);
+            };
+        }
         if (is_of_one_service(choice_.what)) {
-            if (auto view = catalog.find_service(service_)) recipe.services = {std::move(view)};
+            auto view =
+                needs_whole() ? catalog.find_whole(service_) : catalog.find_service(service_);
+            if (view) recipe.services = {std::move(view)};
             return recipe;
         }
-        if (choice_.what != Listed::service_names)
+        if (choice_.what != Listed::service_names &&
+            sites.where().scope != agent::catalog::Scope::site)
             for (const auto& [name, node] : catalog.nodes()) recipe.nodes.push_back(node);
-        if (choice_.what != Listed::nodes) recipe.services = catalog.views();
+        if (choice_.what != Listed::nodes)
+            recipe.services = sites.is_home() ? catalog.views() : catalog.whole_views();
         return recipe;
     }
 
@@ -262,16 +329,19 @@ private:
         auto recipe = find_items();
         if (recipe.services.empty()) return recipe;
         recipe.is_by_item = false;
+        // The choices begin with the instances of this site, so a list of only those fits, too.
+        auto question = api_.options.dns_question;
+        if (!site_.empty()) question.where = choice->sites.where();
         recipe.write = [choice = std::move(choice),
                         view = recipe.services.front(),
-                        question = api_.options.dns_question,
+                        question = std::move(question),
                         choices = std::vector<agent::catalog::Choice>(),
                         next =
                             std::size_t{0}](const ListItem& item, auto, std::string& out) mutable {
             if (next == 0) choices = agent::catalog::select(*view, question);
             const auto& in_dns = choices.at(next++);
             if (!choice->takes(item)) return;
-            auto entry = encode_service_entry(*item.instance);
+            auto entry = encode_service_entry(choice->sites.show(*item.instance));
             if (choice->wanted.filter.matches(entry))
                 write_element(out, encode_explained(std::move(entry), in_dns), choice->is_pretty);
         };
@@ -285,7 +355,8 @@ private:
         ServiceNames names;
         // Listed even if the core is an existing ensemble: Consul's clients expect it.
         const auto servers = text(agent::servers_service);
-        if (!api_.catalog.find_service(agent::servers_service) &&
+        if (choice->sites.where().scope != agent::catalog::Scope::site &&
+            !api_.catalog.find_service(agent::servers_service) &&
             !wanted.hides(Resource::service, agent::servers_service) &&
             wanted.filter.matches({{"ServiceName", servers}, {"ServiceTags", json::array()}}))
             names.add(agent::servers_service, std::vector<std::string>());
@@ -298,8 +369,12 @@ private:
                 if (selection.hides(Resource::service, instance.record.service()) ||
                     !selection.asks_for(instance) || filter.is_over())
                     return;
-                if (filter.empty() || filter.matches(encode_catalog_service(instance))) out += '1';
+                if (filter.empty() ||
+                    filter.matches(encode_catalog_service(choice->sites.show(instance))))
+                    out += '1';
             };
+        } else if (!site_.empty()) {
+            names.add(api_.catalog, choice->sites.where(), wanted);
         } else {
             for (const auto& [name, service] : api_.catalog.services())
                 if (!service.view->instances.empty() && !wanted.hides(Resource::service, name))
@@ -307,6 +382,7 @@ private:
         }
         recipe.finish = [choice, names = std::move(names)](List& list) mutable {
             if (!choice->wanted.finish(list)) return;
+            choice->sites.note_silence(list);
             names.add(list.sections);
             names.finish(list, choice->is_pretty);
         };
@@ -317,6 +393,7 @@ private:
     const Api& api_;
     ListChoice choice_;
     std::string name_;
+    std::string site_;     // as in Request
     std::string service_;  // empty: the list is of the whole catalog
 };
 

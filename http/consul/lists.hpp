@@ -36,6 +36,7 @@ struct Execution {
     std::string service;
     std::function<bool(const agent::catalog::InstanceView&)> asks_for;
     std::size_t limit = 0;  // 0: none
+    std::string site = {};  // as in Request
     std::string opening = {};
     std::string closing = {};
 };

@@ -2,10 +2,12 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/consul/consul_store.hpp"
+#include "agent/consul/query_failover.hpp"
 #include "coord/base/uuid.hpp"
 #include "http/consul/lists.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/consul_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/learn.hpp"
@@ -63,6 +65,14 @@ bool hides_query(const Principal& who, const agent::consul::PreparedQuery& query
 
 Response not_found() { return plain(404, "Query not found"); }
 
+// Go's client adds its `dc` to every request, so a query fails over also with that of this site.
+agent::consul::QuerySite
+find_query_site(const Api& api, const Request& request, const agent::consul::ServiceQuery& query) {
+    const auto* const sites = api.catalog.sites();
+    if (!request.site.empty() || sites == nullptr) return {request.site};
+    return choose_query_site(query, api.catalog.find_whole(query.service).get(), *sites);
+}
+
 // It only needs the right to read the service.
 coord::Task<Answer> execute(Api& api, const Request& request, std::string name) {
     const auto index = api.consul.index();
@@ -74,14 +84,17 @@ coord::Task<Answer> execute(Api& api, const Request& request, std::string name) 
     if (!number.empty() && std::from_chars(number.data(), end, execution.limit).ptr != end)
         co_return Answer{index,
                          plain(500, "Bad limit: \"" + std::string(number) + "\" is not a number")};
-    execution.definition = json::serialize(encode_query(*query));
+    const auto [site, failovers] = find_query_site(api, request, query->service);
+    execution.site = site;
     execution.service = query->service.service;
     execution.asks_for = [asked = query->service](const auto& one) { return asks_for(asked, one); };
     execution.opening =
         R"({"Service":)" + json::serialize(text(execution.service)) + R"(,"Nodes":[)";
     execution.closing = R"(],"DNS":{"TTL":)" + json::serialize(text(query->ttl)) +
-                        R"(},"Datacenter":)" + json::serialize(text(api.options.datacenter)) +
-                        R"(,"Failovers":0})";
+                        R"(},"Datacenter":)" +
+                        json::serialize(text(site.empty() ? api.options.datacenter : site)) +
+                        R"(,"Failovers":)" + std::to_string(failovers) + "}";
+    execution.definition = json::serialize(encode_query(*query)) + execution.closing;
     Selection wanted;
     wanted.principal = request.principal;
     wanted.read.near =

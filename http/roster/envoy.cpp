@@ -1,5 +1,6 @@
 #include "http/roster/envoy.hpp"
 
+#include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
 #include "http/server/api.hpp"
@@ -117,21 +118,24 @@ public:
         : api_(api), cluster_(std::move(cluster)) {}
 
     [[nodiscard]] Scope find_scope() const override {
-        const auto service = api_.catalog.find_state(cluster_);
+        const auto& catalog = api_.catalog;
+        const bool has_rule =
+            catalog.sites() != nullptr && catalog.sites()->rule_of(cluster_) != nullptr;
+        const auto service =
+            has_rule ? catalog.find_whole_state(cluster_) : catalog.find_state(cluster_);
         // The version of a missing service is the catalog's index.
         const bool is_missing = service.spellings.empty();
         return {"envoy " + std::to_string(cluster_.size()) + " " + cluster_ + service.spellings,
-                is_missing ? api_.catalog.version() : service.changed_at,
-                api_.catalog.service_index(cluster_)};
+                is_missing ? catalog.version() : service.changed_at,
+                is_missing ? catalog.index() : service.index};
     }
 
     [[nodiscard]] Recipe make_recipe() const override {
         constexpr std::size_t quick_instances_max = 50;
-        const auto view = api_.catalog.find_service(cluster_);
+        const auto view = narrow(api_.catalog.find_whole(cluster_), agent::catalog::Scope::plain);
         Recipe recipe;
-        recipe.is_slow = view && view->instances.size() > quick_instances_max;
-        recipe.finish = [view, cluster = cluster_, index = api_.catalog.service_index(cluster_)](
-                            List& list) {
+        recipe.is_slow = view && count_with_imports(*view) > quick_instances_max;
+        recipe.finish = [view, cluster = cluster_, index = find_scope().index](List& list) {
             const auto service =
                 view ? agent::sinks::desire(*view, {}) : agent::sinks::DesiredService{};
             list.extra =

@@ -4,6 +4,7 @@
 #include "http/server/address_index.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
+#include "http/server/list_writer.hpp"
 #include "http/server/workers.hpp"
 
 #include <algorithm>
@@ -16,6 +17,17 @@ struct Excerpt {
     void add_service(std::string_view name) {
         for (const auto& service : agent::catalog::spellings(from.services(), name))
             services.push_back(service.view);
+    }
+    // Makes the views whole, and adds what only other sites have of the subject.
+    void add_sites(const agent::following::Subject& subject) {
+        if (subject.kind == agent::following::Subject::Kind::service) {
+            services = from.whole_views(subject.name);
+            return;
+        }
+        for (auto& service : services) {
+            const auto whole = from.imported().find(service->name);
+            if (whole != from.imported().end()) service = whole->second;
+        }
     }
     void add_node(std::string_view name) {
         for (const auto& node : agent::catalog::spellings(from.nodes(), name))
@@ -74,11 +86,16 @@ coord::Task<Response> get_excerpt(Api& api, const Request& request) {
     Response response;
     response.content_type = "application/octet-stream";
     auto excerpt = cut_out(api.catalog, *subject);
+    const bool has_sites = request.has(agent::following::with_sites_parameter);
+    if (has_sites) excerpt.add_sites(*subject);
+    const auto sites = has_sites ? api.catalog.share_sites() : nullptr;
     constexpr std::size_t quick_instances_max = 500;
     std::size_t instances = 0;
-    for (const auto& service : excerpt.services) instances += service->instances.size();
+    for (const auto& service : excerpt.services) instances += count_with_imports(*service);
     const Workers::Step write = [&] {
-        response.body = encode(agent::catalog::collect(std::move(excerpt.services), excerpt.nodes));
+        auto collected = agent::catalog::collect(std::move(excerpt.services), excerpt.nodes);
+        if (!collected.imported.empty()) collected.sites = sites;
+        response.body = encode(collected);
         return true;
     };
     if (instances > quick_instances_max)

@@ -2,12 +2,14 @@
 
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/selection.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 #include "http/server/list_cache.hpp"
 #include "http/server/read.hpp"
+#include "http/server/site_scope.hpp"
 
 #include <boost/json.hpp>
 
@@ -29,7 +31,7 @@ std::string label_of(std::string_view key) {
     return "__meta_roster_meta_" + label;
 }
 
-json::object encode_target(const agent::catalog::InstanceView& instance) {
+json::object encode_target(const agent::catalog::InstanceView& instance, bool is_imported) {
     const auto& record = instance.record;
     const agent::net::HostPort endpoint{std::string(instance.address()), record.port()};
     std::string tags = ",";  // as for Consul: every tag is between two commas
@@ -40,6 +42,7 @@ json::object encode_target(const agent::catalog::InstanceView& instance) {
                         {"__meta_roster_zone", text(instance.zone())},
                         {"__meta_roster_health", format(instance.health)},
                         {"__meta_roster_tags", text(tags)}};
+    if (is_imported) labels["__meta_roster_site"] = text(record.datacenter());
     for (const auto& [key, value] : record.meta()) labels[label_of(key)] = text(value);
     return {{"targets", json::array{text(format(endpoint))}}, {"labels", std::move(labels)}};
 }
@@ -47,7 +50,10 @@ json::object encode_target(const agent::catalog::InstanceView& instance) {
 class PrometheusTargets : public ListQuery {
 public:
     PrometheusTargets(const CatalogView& catalog, const Request& request)
-        : catalog_(catalog), name_(name_of_query(request, {})), is_pretty_(request.has("pretty")) {
+        : catalog_(catalog),
+          name_(name_of_query(request, {})),
+          site_(request.site),
+          is_pretty_(request.has("pretty")) {
         for (const auto& name : request.all("service")) services_.insert(agent::fold_case(name));
         const auto& who = *request.principal;
         using agent::rights::Resource;
@@ -57,20 +63,31 @@ public:
     }
 
     [[nodiscard]] Scope find_scope() const override {
-        return {name_, catalog_.changed_at(all_key), catalog_.index()};
+        return {name_ + SiteScope(catalog_, site_).name(),
+                catalog_.changed_at(site_.empty() ? all_key : whole_key),
+                catalog_.index()};
     }
 
     [[nodiscard]] Recipe make_recipe() const override {
         Recipe recipe;
-        if (services_.empty()) recipe.services = catalog_.views();
+        if (services_.empty())
+            recipe.services = site_.empty() ? catalog_.views() : catalog_.whole_views();
         for (const auto& name : services_)
-            for (const auto& service : agent::catalog::spellings(catalog_.services(), name))
-                recipe.services.push_back(service.view);
-        recipe.write = [who = who_,
-                        is_pretty = is_pretty_](const ListItem& item, auto, std::string& out) {
+            std::ranges::move(catalog_.whole_views(name), std::back_inserter(recipe.services));
+        const SiteScope sites(catalog_, site_);
+        recipe.narrow = [sites](Recipe::Services& services) {
+            sites.split(services, [](const auto& one) {
+                return is_in(judge(one, agent::catalog::Question()));
+            });
+        };
+        recipe.write = [sites, who = who_, is_pretty = is_pretty_](
+                           const ListItem& item, auto, std::string& out) {
             const auto& record = item.instance->record;
             if (record.port() != 0 && !(who && who->is_hidden(record.service(), record.node())))
-                write_element(out, encode_target(*item.instance), is_pretty);
+                write_element(
+                    out,
+                    encode_target(sites.show(*item.instance), sites.is_imported(*item.instance)),
+                    is_pretty);
         };
         recipe.finish = [who = who_, is_pretty = is_pretty_](List& list) {
             if (who) list.extra = who->from;
@@ -82,6 +99,7 @@ public:
 private:
     const CatalogView& catalog_;
     std::string name_;
+    std::string site_;  // as in Request
     bool is_pretty_;
     std::set<std::string, agent::catalog::AnyCaseOrder> services_;  // empty: all
     Who who_;                                                       // null: sees everything

@@ -91,7 +91,7 @@ BlockingQueries::Seen* BlockingQueries::find_seen(const std::string& name) {
 
 std::uint64_t
 BlockingQueries::settle(const std::string& name, Answer& answer, std::uint64_t newest) {
-    const auto print = fingerprint(answer.response);
+    const auto print = fingerprint(answer.response) + (answer.silent_since_ms ? 1 : 0);
     auto* seen = find_seen(name);
     if (seen == nullptr) {
         recent_[name] = {print, answer.index};
@@ -210,6 +210,13 @@ void BlockingQueries::touch(const std::string& key, std::uint64_t newest, TimePo
 void BlockingQueries::touch(const std::vector<std::string>& keys, std::uint64_t newest) {
     const auto until = std::chrono::steady_clock::now() + evaluation_max;
     for (const auto& key : keys) touch(key, newest, until);
+}
+
+void BlockingQueries::touch_all_with(std::string_view prefix, std::uint64_t newest) {
+    std::vector<std::string> keys;
+    for (const auto& [key, groups] : parked_)
+        if (key.starts_with(prefix)) keys.push_back(key);
+    touch(keys, newest);
 }
 
 void BlockingQueries::touch_kv(const std::vector<std::string>& keys, std::uint64_t newest) {

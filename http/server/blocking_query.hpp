@@ -25,6 +25,7 @@
 #include <optional>
 #include <random>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
@@ -35,6 +36,8 @@ struct Answer {
     std::uint64_t index = 1;  // newest zxid that touched the scope of the query
     Response response;
     bool is_behind = false;  // its scope has changed again while it was made
+    // If it is about a site that is not linked: when that was last current, in ms since 1970.
+    std::optional<std::int64_t> silent_since_ms = {};
 };
 
 struct Query {
@@ -77,6 +80,7 @@ public:
     void touch(const std::vector<std::string>& keys, std::uint64_t newest);
     // For keys of the key-value store: also wakes the queries on each key's prefixes.
     void touch_kv(const std::vector<std::string>& keys, std::uint64_t newest);
+    void touch_all_with(std::string_view prefix, std::uint64_t newest);
     void wake_all();  // after a restore, or to stop
 
     [[nodiscard]] bool full() const {

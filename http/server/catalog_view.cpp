@@ -4,6 +4,9 @@
 #include "http/server/address_index.hpp"
 
 #include <algorithm>
+#include <iterator>
+#include <ranges>
+#include <tuple>
 
 namespace http {
 namespace {
@@ -58,6 +61,35 @@ bool count_tags(CatalogView::Service& service, TagUses more) {
     }
     for (; next != more.end(); ++next) add(std::string(next->first), next->second);
     return true;
+}
+
+// Returns whether a site or one of its tags has come or gone. `before` may be null.
+bool count_imports(CatalogView::Imports& imports,
+                   const agent::catalog::ServiceView* before,
+                   const agent::catalog::ServiceView& after) {
+    bool is_new = std::erase_if(imports.by_site, [&](const auto& site) {
+                      return after.abroad->find(site.first) == nullptr;
+                  }) > 0;
+    for (const auto& part : after.abroad->parts) {
+        const auto* const was = before == nullptr ? nullptr : before->abroad->find(part.site);
+        const auto& instances =
+            was == nullptr ? agent::catalog::instances_of(nullptr) : was->instances;
+        auto& service = imports.by_site[part.site];
+        TagUses tags;
+        for (const auto& instance : part.instances.changes_since(instances))
+            count_instance(instance, service.counts, tags);
+        is_new = count_tags(service, std::move(tags)) || was == nullptr || is_new;
+    }
+    return is_new;
+}
+
+// What lists show of the sites.
+auto states_of(const agent::sites::Sites* sites) {
+    std::vector<std::tuple<std::string, agent::sites::SiteState, bool>> states;
+    if (sites == nullptr) return states;
+    for (const auto& site : sites->all)
+        states.emplace_back(site.name, site.record.state, site.is_drained());
+    return states;
 }
 
 bool is_same_on_node(const agent::catalog::InstanceView& a, const agent::catalog::InstanceView& b) {
@@ -119,17 +151,36 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::NodeView>& 
     server_nodes_.insert_or_assign(server, name);
 }
 
+// Call this after the changes of this site.
 void CatalogView::apply_sites(const agent::catalog::Publication& publication, Touched& touched) {
-    if (sites_ != publication.sites) touched.keys.emplace_back(sites_key);
-    sites_ = publication.sites;
+    auto& keys = touched.keys;
+    if (sites_ != publication.sites) {
+        touched.all_services = states_of(sites_.get()) != states_of(publication.sites.get());
+        keys.emplace_back(sites_key);
+        sites_ = publication.sites;
+    }
+    bool are_names_new = touched.all_services || std::ranges::count(keys, services_key) > 0;
+    bool are_imports_new = false;
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
-        if (change.after && change.after->abroad)
-            imported_.insert_or_assign(name, change.after);
-        else if (imported_.erase(name) == 0)
+        if (change.after && change.after->abroad) {
+            const auto before = std::exchange(imported_[name], change.after);
+            auto& imports = imports_[name];
+            imports.changed_at = version_;
+            are_names_new = count_imports(imports, before.get(), *change.after) || are_names_new;
+        } else if (imported_.erase(name) > 0) {
+            imports_.erase(name);
+            are_names_new = true;
+        } else {
             continue;
-        touched.keys.emplace_back(imports_key);
+        }
+        are_imports_new = true;
+        keys.push_back(service_key(name));
     }
+    if (are_names_new) keys.emplace_back(whole_services_key);
+    if (are_imports_new) keys.emplace_back(imports_key);
+    if (are_imports_new || touched.all_services || std::ranges::count(keys, all_key) > 0)
+        keys.emplace_back(whole_key);
 }
 
 Touched CatalogView::apply(const agent::catalog::Publication& publication, TimePoint now) {
@@ -215,11 +266,39 @@ CatalogView::find_service(std::string_view name) const {
 
 std::shared_ptr<const agent::catalog::ServiceView>
 CatalogView::find_whole(std::string_view name) const {
-    auto spellings = agent::catalog::spellings(imported_, name);
-    const auto [first, last] = services_.equal_range(agent::catalog::AnyCase{name});
+    return agent::catalog::unite(whole_views(name));
+}
+
+std::vector<std::shared_ptr<const agent::catalog::ServiceView>>
+CatalogView::whole_views(std::string_view service) const {
+    auto spellings = agent::catalog::spellings(imported_, service);
+    const auto [first, last] = services_.equal_range(agent::catalog::AnyCase{service});
     for (auto at = first; at != last; ++at)
         if (!imported_.contains(at->first)) spellings.push_back(at->second.view);
-    return agent::catalog::unite(spellings);
+    return spellings;
+}
+
+std::vector<std::shared_ptr<const agent::catalog::ServiceView>> CatalogView::whole_views() const {
+    std::vector<std::shared_ptr<const agent::catalog::ServiceView>> all;
+    std::ranges::set_union(imported_ | std::views::values,
+                           views(),
+                           std::back_inserter(all),
+                           agent::catalog::AnyCaseOrder(),
+                           &agent::catalog::ServiceView::name,
+                           &agent::catalog::ServiceView::name);
+    return all;
+}
+
+CatalogView::ServiceState CatalogView::find_whole_state(std::string_view service) const {
+    auto state = find_state(service);
+    const auto [first, last] = imported_.equal_range(agent::catalog::AnyCase{service});
+    for (auto at = first; at != last; ++at) {
+        const auto& [name, view] = *at;
+        state.spellings.append(" +").append(std::to_string(name.size())).append(" ").append(name);
+        state.changed_at = std::max(state.changed_at, imports_.at(name).changed_at);
+        state.index = std::max(state.index, static_cast<std::uint64_t>(view->index));
+    }
+    return state;
 }
 
 std::shared_ptr<const agent::catalog::NodeView>

@@ -6,7 +6,7 @@
 // Thread:  http. The views themselves are immutable and shared.
 // Holds:   the index is never 0 and never decreases, unless the ensemble was restored. apply()
 //          reports that, and every waiting query is answered. It works only for the changed
-//          instances. Only sites(), imported() and find_whole() show other sites.
+//          instances. It shows other sites only where it says so.
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -34,6 +34,9 @@ inline constexpr std::string_view nodes_key = "nodes";
 inline constexpr std::string_view all_key = "all";          // any change of the catalog
 inline constexpr std::string_view sites_key = "sites";      // their records, drains and rules
 inline constexpr std::string_view imports_key = "imports";  // any change of a whole view
+// As services_key and all_key, with all sites and their states.
+inline constexpr std::string_view whole_services_key = "whole services";
+inline constexpr std::string_view whole_key = "whole";
 inline constexpr std::string_view journal_key = "journal";
 inline constexpr std::string_view overview_key = "overview";  // also the connection to the core
 inline constexpr std::string_view stream_key = "stream";      // the overview, and the journal
@@ -45,7 +48,8 @@ using StatusCounts = std::array<std::size_t, status_names.size()>;
 
 struct Touched {
     std::vector<std::string> keys;
-    bool restored = false;  // the index decreased: earlier results are void
+    bool restored = false;      // the index decreased: earlier results are void
+    bool all_services = false;  // the state of a site has changed, which any list of it shows
 };
 
 class AddressIndex;
@@ -58,6 +62,11 @@ public:
         StatusCounts counts{};
         std::vector<std::ptrdiff_t> tag_uses = {};  // as `tags`
         std::uint64_t changed_at = 0;               // see version()
+    };
+    // What is derived from a whole view.
+    struct Imports {
+        std::map<std::string, Service, std::less<>> by_site;  // only their tags and counts
+        std::uint64_t changed_at = 0;
     };
     // Of a service with all its spellings.
     struct ServiceState {
@@ -83,11 +92,21 @@ public:
     [[nodiscard]] std::shared_ptr<const agent::catalog::NodeView> find_node(std::string_view) const;
     // Null if there are no sites and no rules.
     [[nodiscard]] const agent::sites::Sites* sites() const { return sites_.get(); }
+    [[nodiscard]] const std::shared_ptr<const agent::sites::Sites>& share_sites() const {
+        return sites_;
+    }
     // The whole views of the services that another site has: see catalog/abroad.hpp.
     [[nodiscard]] const Imported& imported() const { return imported_; }
-    // As find_service(), but with the instances of other sites.
+    [[nodiscard]] const agent::catalog::ByAnyCase<Imports>& imports() const { return imports_; }
+    // As find_service(), find_state() and views(), but with the instances of other sites.
     [[nodiscard]] std::shared_ptr<const agent::catalog::ServiceView>
         find_whole(std::string_view) const;
+    [[nodiscard]] ServiceState find_whole_state(std::string_view service) const;
+    [[nodiscard]] std::vector<std::shared_ptr<const agent::catalog::ServiceView>>
+    whole_views() const;
+    // Returns the spellings that find_whole() unites.
+    [[nodiscard]] std::vector<std::shared_ptr<const agent::catalog::ServiceView>>
+    whole_views(std::string_view service) const;
     // Maps the raft_id of each current or former server of the core to its node's name, so that
     // operators can remove a lost server by name.
     [[nodiscard]] const ServerNodes& server_nodes() const { return server_nodes_; }
@@ -102,7 +121,7 @@ public:
     [[nodiscard]] std::uint64_t service_index(std::string_view service) const;
     // Counts the publications. Unlike the index, it grows with every change.
     [[nodiscard]] std::uint64_t version() const { return version_; }
-    // The version that last touched services_key, nodes_key, all_key, sites_key or imports_key.
+    // The version that last touched this key of the catalog or of the sites.
     [[nodiscard]] std::uint64_t changed_at(std::string_view key) const;
     [[nodiscard]] ServiceState find_state(std::string_view service) const;
     // Of all services, in their order.
@@ -121,6 +140,7 @@ private:
 
     Services services_;
     Imported imported_;
+    agent::catalog::ByAnyCase<Imports> imports_;  // as `imported_`
     std::shared_ptr<const agent::sites::Sites> sites_;
     Nodes nodes_;
     ServerNodes server_nodes_;
@@ -128,8 +148,13 @@ private:
     std::shared_ptr<AddressIndex> addresses_;
     std::uint64_t index_ = 1;
     std::uint64_t version_ = 0;
-    std::map<std::string_view, std::uint64_t> changed_at_{
-        {services_key, 0}, {nodes_key, 0}, {all_key, 0}, {sites_key, 0}, {imports_key, 0}};
+    std::map<std::string_view, std::uint64_t> changed_at_{{services_key, 0},
+                                                          {nodes_key, 0},
+                                                          {all_key, 0},
+                                                          {sites_key, 0},
+                                                          {imports_key, 0},
+                                                          {whole_services_key, 0},
+                                                          {whole_key, 0}};
     bool synced_ = false;
     bool connected_ = false;
     TimePoint connected_at_;  // when it was last connected

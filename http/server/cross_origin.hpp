@@ -32,6 +32,7 @@ class CrossOrigin {
 public:
     explicit CrossOrigin(CrossOriginRules rules) : rules_(std::move(rules)) {}
 
+    void replace(CrossOriginRules rules) { rules_ = std::move(rules); }
     // Returns the response if the request is refused.
     std::optional<Response> refuse(const Request& request);
     [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }

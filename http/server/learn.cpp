@@ -16,7 +16,7 @@ bool needs_no_question(const Api& api, const following::Subject& subject, follow
     const auto presence = api.stores.following->coverage().find_service(subject.name);
     if (keep == following::Keep::followed) return false;
     return presence == following::Presence::missing ||
-           (presence == following::Presence::followed && api.catalog.find_service(subject.name));
+           (presence == following::Presence::followed && api.catalog.find_whole(subject.name));
 }
 
 }  // namespace

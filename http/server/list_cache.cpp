@@ -79,8 +79,10 @@ coord::Task<Answer> ListCache::fetch(std::shared_ptr<const ListQuery> query) {
         if (own->has(wanted)) {
             query->on_result(*own->list);
             const bool is_behind = !own->has(scope.version);
-            Answer answer{
-                is_behind ? wanted_index : scope.index, respond_with(*own->list), is_behind};
+            Answer answer{is_behind ? wanted_index : scope.index,
+                          respond_with(*own->list),
+                          is_behind,
+                          own->list->silent_since_ms};
             release(std::move(base));
             release(std::move(own));
             co_return answer;

@@ -1,5 +1,7 @@
 #include "http/server/list_writer.hpp"
 
+#include "agent/discovery/catalog/abroad.hpp"
+
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -163,13 +165,20 @@ void SeriesHash::add(const SeriesHash& more) {
     factor *= more.factor;
 }
 
+std::size_t count_with_imports(const agent::catalog::ServiceView& service) {
+    auto count = service.instances.size();
+    if (service.abroad)
+        for (const auto& part : service.abroad->parts) count += part.instances.size();
+    return count;
+}
+
 bool Recipe::is_large() const {
     constexpr std::size_t items_max = 5'000;
     constexpr std::size_t names_max = 1'000;
     if (base) return base->items > items_max;
     if (nodes.size() + services.size() > names_max) return true;
     std::size_t items = 0;
-    for (const auto& service : services) items += service->instances.size();
+    for (const auto& service : services) items += count_with_imports(*service);
     return items > items_max;
 }
 

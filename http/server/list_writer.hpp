@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -68,11 +69,15 @@ struct List {
     std::uint64_t version = 0;  // see ListQuery::Scope
     ListSections sections = {};
     std::size_t items = 0;
-    std::shared_ptr<const Body> body = {};   // null for a base
-    std::size_t own_bytes = 0;               // what `finish` has added to the sections
-    int status = 200;                        // Any other is a refusal, which is not kept.
-    std::shared_ptr<const void> extra = {};  // for the handler
+    std::shared_ptr<const Body> body = {};             // null for a base
+    std::size_t own_bytes = 0;                         // what `finish` has added to the sections
+    int status = 200;                                  // Any other is a refusal, which is not kept.
+    std::shared_ptr<const void> extra = {};            // for the handler
+    std::optional<std::int64_t> silent_since_ms = {};  // as in Answer
 };
+
+// The instances of this site, and of the others if the view is whole.
+std::size_t count_with_imports(const agent::catalog::ServiceView& service);
 
 struct Recipe {
     using Services = std::vector<std::shared_ptr<const agent::catalog::ServiceView>>;

@@ -44,6 +44,8 @@ struct Request {
     bool is_local = false;                       // received on a unix socket
     std::shared_ptr<const Principal> principal;  // the caller
     std::string parameter;  // the path after the route's pattern; set by the Router
+    // Another site, "any" or "all"; empty: this one. The Router takes it out of the query.
+    std::string site = {};
     // Unknown fields of the body. The Router reports them to the client.
     mutable std::vector<std::string> ignored_fields = {};
     // The handler has recorded in the journal who did it, so the Router does not.

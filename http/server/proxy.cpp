@@ -89,6 +89,7 @@ agent::net::HttpRequest to_pass_on(const Api& api, const Request& request) {
                       coord::percent_encode(value);
     };
     if (wait.count() > 0) add("wait", std::to_string(wait.count()) + "ms");
+    if (!request.site.empty()) add("dc", request.site);
     for (const auto& [key, value] : request.target.query) {
         const bool means_here = value == "_agent" && (key == "near" || key == "node");
         if (key != "token") add(key, means_here ? api.options.node : value);

@@ -70,6 +70,19 @@ Response share(const Answer& answer) {
     return response;
 }
 
+Response refuse_silent_site() { return plain(500, "Remote DC has no server currently reachable"); }
+
+// Makes the headers about the core say the same of a site that is not linked.
+void tell_silence(const Api& api, std::int64_t since_ms, Response& response) {
+    const auto now_ms = api.options.clock_ms ? api.options.clock_ms() : since_ms;
+    for (auto& [name, value] : response.header) {
+        if (name == "X-Consul-KnownLeader") value = "false";
+        if (name == "X-Consul-LastContact")
+            value = std::to_string(std::max<std::int64_t>(
+                std::stoll(value), now_ms - std::max<std::int64_t>(since_ms, 0)));
+    }
+}
+
 coord::Task<Answer> evaluate_now(const Query& query) { co_return query.evaluate(); }
 
 coord::Task<Answer> find_answer(const Query& query) {
@@ -85,8 +98,8 @@ const void* rights_of(const Request& request) {
 }  // namespace
 
 std::string name_of_query(const Request& request, std::string_view view) {
-    static constexpr std::array<std::string_view, 8> of_waiting{
-        "index", "wait", "token", "stale", "consistent", "cached", "hash", "dc"};
+    static constexpr std::array<std::string_view, 7> of_waiting{
+        "index", "wait", "token", "stale", "consistent", "cached", "hash"};
     std::string name;
     name.reserve(100);
     const auto add = [&name](std::string_view part) {
@@ -94,6 +107,7 @@ std::string name_of_query(const Request& request, std::string_view view) {
     };
     add(request.target.path);
     add(view);
+    add(request.site);
     for (const auto& [key, value] : request.target.query) {
         if (std::ranges::find(of_waiting, key) != of_waiting.end()) continue;
         add(key);
@@ -182,6 +196,7 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
     }
     const auto name = name_of_query(request, request.principal ? request.principal->view() : "");
     auto answer = co_await find_answer(query);
+    if (options.consistent && answer.silent_since_ms) co_return refuse_silent_site();
     const auto seen = api.queries.settle(name, answer, newest_of(api, query));
     // An index above all of ours comes from another agent, or from before a restore.
     // The same result may have an index that is ahead of the catalog's: see settle().
@@ -198,11 +213,12 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
         answer = {};  // Keeps a parked query small; the result is computed again later.
         const auto changed = co_await api.queries.park(std::move(parking));
         if (changed && !options.consistent) {
-            answer = {changed->index, share(*changed)};
+            answer = {changed->index, share(*changed), false, changed->silent_since_ms};
         } else {
             if (!co_await verified(api, options, nothing_more))
                 co_return plain(500, "No cluster leader");
             answer = co_await find_answer(query);
+            if (options.consistent && answer.silent_since_ms) co_return refuse_silent_site();
             const auto now = api.queries.settle(name, answer, newest_of(api, query));
             if (now == seen) {
                 answer.index = std::max(answer.index, options.index);
@@ -211,6 +227,7 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
     }
     add_read_headers(
         api, options.consistent ? "consistent" : "stale", answer.index, answer.response);
+    if (answer.silent_since_ms) tell_silence(api, *answer.silent_since_ms, answer.response);
     answer.response.header.emplace_back("X-Consul-Query-Backend", "blocking-query");
     if (options.cached) {
         answer.response.header.emplace_back("X-Cache", "HIT");

@@ -35,7 +35,8 @@ struct ReadOptions {
 // what its caller may see. The name is unique, and short because thousands are remembered.
 std::string name_of_query(const Request& request, std::string_view view);
 
-// Refuses a request for another datacenter, namespace, partition or peer.
+// Refuses a request for another datacenter, namespace, partition or peer. A site that the route can
+// answer for is no longer in the query: see take_site().
 std::optional<Response> refuse_scope(const Request& request, std::string_view datacenter);
 
 // Returns a Response if it refuses the request. `datacenter` is this agent's.

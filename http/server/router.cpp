@@ -7,6 +7,7 @@
 #include "http/server/learn.hpp"
 #include "http/server/proxy.hpp"
 #include "http/server/read.hpp"
+#include "http/server/site_scope.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -56,7 +57,11 @@ std::optional<Response> refuse_input(const Api& api,
                                      Request& request) {
     const auto pattern = route.pattern;
     if (rules.has_datacenter(pattern)) {
+        const bool has_sites = rules.has_sites != nullptr && rules.has_sites(pattern, request);
+        if (auto refusal = take_site(api, request, has_sites)) return refusal;
         if (auto refusal = refuse_scope(request, api.options.datacenter)) return refusal;
+    } else {
+        forget_own_site(api, request);
     }
     if (!method.inputs && !rules.is_strict(pattern)) return std::nullopt;
     // An empty variable in "drain/$ID?node=a" must not drain the whole host.

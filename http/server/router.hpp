@@ -62,9 +62,10 @@ struct Route {
 // What the table's owner knows about whole groups of paths.
 struct PathRules {
     bool (*takes_any_name)(const Request&);            // even one with control characters
-    bool (*has_datacenter)(std::string_view pattern);  // refuses other datacenters
+    bool (*has_datacenter)(std::string_view pattern);  // does not ignore ?dc
     bool (*is_strict)(std::string_view pattern);       // takes only its Inputs
     coord::Task<void> (*tell_journal)(Api&, const Request&);
+    bool (*has_sites)(std::string_view pattern, const Request&) = nullptr;  // answers for others
 };
 
 class Router {

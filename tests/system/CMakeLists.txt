@@ -29,11 +29,11 @@ script_test(system.end_to_end_test main end_to_end_test.py -v OnTheEmbeddedCore)
 script_test(system.apache.end_to_end_test all end_to_end_test.py -v OnApacheZooKeeper)
 
 option(ROSTER_TEST_ASKED "Run all tests of DNS and HTTP also with agents that follow what they are asked for" OFF)
-set(ASKED dns_names dns_routes dns_stranger consul_clients guard
+set(ASKED dns_names dns_routes dns_stranger consul_clients guard site_names
   bad_input command_line dns_secondaries dns_update drain end_to_end forwarder haproxy host_resolvers journal lock
   name_links names nss_roster one_address page page_input page_tls rights stub_resolvers)
 if(NOT ROSTER_TEST_ASKED)
-  list(SUBLIST ASKED 0 5 ASKED)
+  list(SUBLIST ASKED 0 6 ASKED)
 endif()
 foreach(name ${ASKED})
   script_test(system.asked.${name}_test all ${name}_test.py -v)
