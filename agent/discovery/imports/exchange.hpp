@@ -9,6 +9,7 @@
 // Fails:   the record of a site says what is wrong with it.
 
 #include "agent/cluster/sites/link.hpp"
+#include "agent/cluster/sites/site.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "coord/client/client.hpp"
 

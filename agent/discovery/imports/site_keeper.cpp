@@ -85,7 +85,9 @@ coord::Task<void> SiteKeeper::use(sites::ExportTerms terms, std::shared_ptr<site
 
 // It reads on after the end: closing a socket with unread bytes could discard our last frame.
 coord::Task<void> SiteKeeper::receive(Open link) {
-    while (const auto frame = co_await link->link->read()) {
+    for (;;) {
+        const auto frame = co_await link->link->read();
+        if (!frame) break;
         parts_->received.add(frame->size());
         if (link->ending) continue;
         if (std::exchange(link->is_greeted, true)) {
@@ -212,7 +214,7 @@ coord::Task<bool> SiteKeeper::step() {
         version_.reset();
         if (link_ && link_->conversation) end(link_, {"", "another of its servers has the link"});
     }
-    const auto link = link_;
+    auto link = link_;
     if (link && link->is_greeted && !link->conversation) {
         co_await begin(link);
         co_return true;
@@ -230,7 +232,8 @@ coord::Task<bool> SiteKeeper::step() {
                 return self->probe(ports);
             });
     }
-    co_return co_await write(link && link->conversation ? link : nullptr);
+    if (link && !link->conversation) link = nullptr;
+    co_return co_await write(link);
 }
 
 bool SiteKeeper::is_still_keeper() const {
