@@ -6,6 +6,8 @@
 #include "agent/cluster/rights/acl_table.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/name_list.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/catalog/site_views.hpp"
 #include "agent/discovery/following/coverage.hpp"
 #include "agent/discovery/following/excerpt_cache.hpp"
 #include "agent/discovery/following/interest.hpp"
@@ -102,7 +104,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     fuzz::expect(agent::catalog::decode_catalog(encode(*read.value)).value.has_value());
     follow_saved(*read.value);
     agent::catalog::CatalogTree tree({.guard = {.hold_max = std::chrono::milliseconds(0)}});
-    tree.restore(*read.value, 0);
+    agent::catalog::SiteViews views({{}, [&](auto name) { return tree.find_service(name); }});
+    const auto restored = views.restore(*read.value, tree.restore(*read.value, 0), {});
+    for (const auto& [before, after] : restored->services)
+        agent::catalog::select(*after, {.minds_meta = true, .where = {agent::catalog::Scope::any}});
     // All of it is gone.
     tree.settled(coord::Zxid{1}, coord::Zxid{1}, true, agent::catalog::Guard::TimePoint());
     fuzz::expect(read.value->services.empty() ||

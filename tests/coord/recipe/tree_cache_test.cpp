@@ -100,6 +100,20 @@ protected:
 INSTANTIATE_TEST_SUITE_P(Apache, TreeCacheTest, testing::Values(Oracle::apache));
 INSTANTIATE_TEST_SUITE_P(Core, TreeCacheTest, testing::Values(Oracle::core));
 
+TEST_P(TreeCacheTest, may_leave_its_root_missing_and_follows_it_when_it_comes) {
+    cache = std::make_unique<TreeCache>(*watcher, root, 1, reported.callbacks());
+    cache->take_missing_root_as_empty();
+    cache->start();
+    await_synced();
+    EXPECT_FALSE(run_task(io, writer->exists(root)));
+
+    create("");
+    create("/a", "1");
+    await_reached();
+
+    EXPECT_THAT(reported.znodes(), ElementsAre(Pair(root + "/a", "1")));
+}
+
 TEST_P(TreeCacheTest, creates_its_root_and_is_synced_with_nothing) {
     root += "/deep/er";
     follow(2);

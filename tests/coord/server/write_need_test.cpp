@@ -65,7 +65,12 @@ TEST(WriteNeed, each_purpose_has_more_space_than_the_previous_one) {
 }
 
 TEST(WriteNeed, keys_and_data_of_other_programs_are_data) {
-    for (const auto* path : {"/roster/kv/a", "/roster/queues/q/item", "/app/a", "/servicesx", "/a"})
+    for (const auto* path : {"/roster/kv/a",
+                             "/roster/imported/web/1@a@b",
+                             "/roster/queues/q/item",
+                             "/app/a",
+                             "/servicesx",
+                             "/a"})
         EXPECT_EQ(create(path, 10).purpose, Purpose::data) << path;
     EXPECT_EQ(create("/roster/journal/host1-0000000000", 10).purpose, Purpose::data);
     EXPECT_EQ(set("/roster/kv/a", 10, 1).purpose, Purpose::data);

@@ -4,6 +4,7 @@
 //   simulation_test --gtest_filter=*clients    only whole servers with their clients; *raft: only replicas
 //   simulation_test --gtest_filter=*followers  only servers with machines that follow a subtree
 //   simulation_test --gtest_filter=*members    only servers that replace and admit others
+//   simulation_test --gtest_filter=*exports    only two linked sites
 //   SEED=4711 simulation_test                  repeats one history
 //   SEED=4711 TRACE=1 simulation_test          and prints every step
 //   simulation_test --start 100000 --minutes 30    other seeds, for a given time
@@ -13,6 +14,7 @@
 #include "tests/coord/simulation/follower_history.hpp"
 #include "tests/coord/simulation/member_history.hpp"
 #include "tests/coord/simulation/server_history.hpp"
+#include "tests/coord/simulation/site_history.hpp"
 #include "tests/support/opaque_history.hpp"
 #include "tests/support/seed_run.hpp"
 
@@ -34,6 +36,7 @@ constexpr SeedRun replicas_by_default{.seeds_min = 2000, .seeds_max = 2000};
 constexpr SeedRun servers_by_default{.seeds_min = 600, .seeds_max = 600};
 constexpr SeedRun followers_by_default{.seeds_min = 150, .seeds_max = 150};
 constexpr SeedRun members_by_default{.seeds_min = 150, .seeds_max = 150};
+constexpr SeedRun sites_by_default{.seeds_min = 100, .seeds_max = 100};
 
 struct Wishes {
     std::optional<std::uint64_t> seed;
@@ -207,6 +210,12 @@ TEST(Simulation, the_next_leader_finishes_every_change_of_members) {
     run([](SimulatedWorld& world) { MemberHistory(world).run(); },
         members_by_default,
         {"lost disk replaced", "server invited", "member demoted", "leader lost between steps"});
+}
+
+TEST(Simulation, after_any_faults_imports_equal_exports) {
+    run([](SimulatedWorld& world) { SiteHistory(world).run(); },
+        sites_by_default,
+        {"kill", "links compete", "link deaf", "link closed", "sites cut", "site stale"});
 }
 
 TEST(Simulation, no_fault_makes_replicas_break_a_promise_of_raft) {

@@ -192,6 +192,7 @@ void TreeModel::close(Draft& draft) {
 Errc TreeModel::write(Draft& draft, OpCode op, Decoder& in, Encoder& reply) {
     switch (op) {
         case OpCode::create:
+        case OpCode::create_container:  // No history lasts until one is removed.
         case OpCode::create2: return create(draft, op, CreateRequest::decode(in, op), reply);
         case OpCode::remove: return remove(draft, RemoveRequest::decode(in));
         case OpCode::check: return check(draft, RemoveRequest::decode(in));
@@ -207,7 +208,8 @@ Errc TreeModel::write_all(Draft& draft, std::string& reply) {
     std::vector<Errc> errors;
     bool good = true;
     for (auto header = MultiHeader::decode(in); !header.done; header = MultiHeader::decode(in)) {
-        if (good) MultiHeader{header.op, false, 0}.encode(out);
+        const auto result = header.op == OpCode::create_container ? OpCode::create2 : header.op;
+        if (good) MultiHeader{result, false, 0}.encode(out);
         Draft nothing{draft.zxid, draft.command};
         const auto error = write(good ? draft : nothing, header.op, in, out);
         errors.push_back(good ? error : Errc::runtime_inconsistency);

@@ -1,0 +1,130 @@
+#include "agent/discovery/imports/importer.hpp"
+
+#include "tests/support/imports.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace agent::imports {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+class ImporterTest : public testing::Test {
+protected:
+    static Copy copy_of(const std::string& id, const std::string& address = "192.0.2.1") {
+        return {key_of("web", id, "host1"),
+                support::import_znode({.site = "east", .id = id, .address = address}).data};
+    }
+    Importer make() {
+        stored.take_changed();
+        return {{"east", {"10.0.0.1"}, [this] { return room; }}, stored.services()};
+    }
+    // Returns "+1" for a created instance, "=1" for a changed one and "-1" for a removed one.
+    static std::vector<std::string> write(Importer& importer) {
+        std::vector<std::string> writes;
+        for (const auto& one : importer.next_batch())
+            writes.push_back("+=-"[static_cast<int>(one.kind)] +
+                             catalog::parse_import_path(one.path).value().id);
+        importer.written();
+        return writes;
+    }
+    static Frame complete_with(std::vector<Copy> copies) {
+        return {.number = 1, .put = std::move(copies), .complete = std::vector<std::uint32_t>{0}};
+    }
+
+    catalog::ImportTree stored;
+    std::size_t room = 100;
+};
+
+TEST_F(ImporterTest, removes_nothing_before_the_complete_list) {
+    for (const auto* id : {"1", "2"}) stored.put(support::import_znode({"east", id}));
+    stored.put(support::import_znode({"north", "3"}));
+    auto importer = make();
+
+    EXPECT_EQ(importer.take({.number = 1, .put = {copy_of("1", "192.0.2.2"), copy_of("4")}}), "");
+    EXPECT_EQ(importer.stored(), 0);
+    EXPECT_THAT(write(importer), ElementsAre("=1", "+4"));
+    EXPECT_EQ(importer.stored(), 1);
+
+    auto last = complete_with({copy_of("4")});
+    last.number = 2;
+    EXPECT_EQ(importer.take(last), "");
+    EXPECT_FALSE(importer.is_compared());
+    EXPECT_THAT(write(importer), ElementsAre("-2"));
+    EXPECT_TRUE(importer.is_compared());
+    EXPECT_NE(importer.take(last), "");
+}
+
+TEST_F(ImporterTest, leaves_out_addresses_that_lead_to_this_site) {
+    auto importer = make();
+    std::vector<Copy> copies;
+    for (const auto* address : {"127.0.0.2",
+                                "::1",
+                                "::ffff:127.0.0.1",
+                                "0.0.0.0",
+                                "169.254.1.1",
+                                "fe80::1",
+                                "224.0.0.1",
+                                "LocalHost",
+                                "a.localhost.",
+                                "10.0.0.1",
+                                "::ffff:10.0.0.1",
+                                "",
+                                "a b"})
+        copies.push_back(copy_of(std::to_string(copies.size()), address));
+
+    EXPECT_EQ(importer.take(complete_with(copies)), "");
+
+    EXPECT_THAT(write(importer), IsEmpty());
+    EXPECT_EQ(importer.left_out(), copies.size());
+    EXPECT_THAT(importer.left_out_why(), testing::StartsWith("web/"));
+}
+
+TEST_F(ImporterTest, leaves_out_nonsense_and_takes_it_when_it_is_mended) {
+    auto importer = make();
+    const auto good = copy_of("1").content;
+
+    EXPECT_EQ(importer.take(complete_with({{"../../services/web/1@host1", good},
+                                           {"consul/1@host1", good},
+                                           {"web/" + std::string(2000, 'x') + "@host1", good},
+                                           {"web/2@host1", good + std::string(200'000, ' ')},
+                                           {"web/1@host1", "{"}})),
+              "");
+    EXPECT_THAT(write(importer), IsEmpty());
+    EXPECT_EQ(importer.left_out(), 5U);
+
+    EXPECT_EQ(importer.take({.number = 2, .put = {copy_of("1")}, .remove = {"web/2@host1"}}), "");
+    EXPECT_THAT(write(importer), ElementsAre("+1"));
+    EXPECT_EQ(importer.left_out(), 3U);
+}
+
+TEST_F(ImporterTest, wants_a_new_link_for_new_room_and_for_a_new_host_with_an_imported_address) {
+    room = 1;
+    auto importer = make();
+    EXPECT_EQ(importer.take(complete_with({copy_of("1"), copy_of("2")})), "");
+    EXPECT_THAT(write(importer), ElementsAre("+1"));
+    EXPECT_FALSE(importer.is_outdated());
+
+    room = 2;
+    EXPECT_TRUE(importer.is_outdated());
+    room = 1;
+    importer.add_own_host("192.0.2.7");
+    EXPECT_FALSE(importer.is_outdated());
+    importer.add_own_host("192.0.2.1");
+    EXPECT_TRUE(importer.is_outdated());
+}
+
+TEST_F(ImporterTest, refuses_a_site_that_does_not_wait_for_it) {
+    auto importer = make();
+    std::string fault;
+
+    for (std::int64_t number = 1; fault.empty() && number < 1'000'000; ++number)
+        fault = importer.take({.number = number});
+
+    EXPECT_NE(fault, "");
+}
+
+}  // namespace
+}  // namespace agent::imports
