@@ -42,6 +42,7 @@
 #include "http/roster/restarts.hpp"
 #include "http/roster/shares.hpp"
 #include "http/roster/sinks.hpp"
+#include "http/roster/site_links.hpp"
 #include "http/roster/sites.hpp"
 
 #include <algorithm>
@@ -130,6 +131,8 @@ constexpr Inputs a_replacement{.flags = "replace"};
 constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
 constexpr Inputs a_join{.flags = "discard", .has_body = true};
 constexpr Inputs a_subject{.values = "of", .flags = "sites"};
+constexpr Inputs site_invitation{.values = "name", .flags = "wan", .lists = "address export"};
+constexpr Inputs site_join{.values = "name", .flags = "wan", .lists = "export", .has_body = true};
 constexpr Inputs a_version{.values = "version"};
 constexpr Inputs a_count{.values = "count"};
 constexpr Inputs some_services{.lists = "service"};
@@ -387,6 +390,10 @@ constexpr Route table[] = {
      .put = {operate, with_parts<put_site_drain>, a_site_drain},
      .remove = {operate, with_parts<delete_site_drain>, a_site}},
     {.pattern = "/v1/roster/sites", .get = {show_services, get_sites, Sight::overview}},
+    {.pattern = "/v1/roster/sites/invite",
+     .put = {operate, with_parts<put_site_invite>, site_invitation}},
+    {.pattern = "/v1/roster/sites/join", .put = {operate, with_parts<put_site_join>, site_join}},
+    {.pattern = "/v1/roster/sites/link/", .remove = {operate, with_parts<delete_site_link>}},
 
     {.pattern = "/v1/session/create", .put = {change_sessions, put_session_create}},
     {.pattern = "/v1/session/destroy/", .put = {change_sessions, put_session_destroy}},

@@ -88,7 +88,12 @@ Agent::Agent(config::ConfigFiles config_files, config::Config config, std::strin
       membership_(io_, config_, membership_options(!config_files_.is_dev())),
       node_(node_record(config_, config_.node_id.empty() ? data_.node_id() : config_.node_id)),
       sockets_(take_sockets(stored_sockets_)),
-      core_(io_, config_, membership_, [this](auto client) { http_.serve(client); }),
+      core_(
+          io_,
+          config_,
+          membership_,
+          [this](auto client) { http_.serve(client); },
+          [this](auto client) { links_.accept(client); }),
       // After a rename, the old session would keep the registrations under the old name.
       session_of_(coord::percent_encode(node_.name) + "@" + core_.ensemble()),
       declared_(io_,
@@ -242,6 +247,7 @@ void Agent::list_parts() {
     parts_.add(version_store_);
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
+    if (core_.is_embedded()) parts_.add(links_);
     if (stands_for_master()) parts_.add(master_);
     if (stands_for_master()) parts_.add(services_);  // It stops while it is still the master.
     if (core_.is_embedded()) parts_.make<overview::StuckMaster>(client_, stuck_master_options());
@@ -548,6 +554,32 @@ jobs::JobEngineOptions Agent::job_engine_options() {
     return options;
 }
 
+sites::LinksOptions Agent::links_options() {
+    const auto await_catalog = [this]() -> coord::Task<void> {
+        static_cast<void>(co_await catalog_.reached_with_sites(client_.last_zxid(), 5s));
+    };
+    const auto list_servers = [this] {
+        catalog::SavedCatalog known;
+        catalog_.save(known);
+        std::vector<NodeRecord> servers;
+        for (const auto& node : known.nodes)
+            if (!node->record.raft_id.empty()) servers.push_back(node->record);
+        return servers;
+    };
+    const auto note = [this](std::string site, std::string what, std::string by) {
+        notes_.write({.key = std::move(site), .what = std::move(what), .by = std::move(by)});
+    };
+    return {.datacenter = config_.datacenter,
+            .clock_ms = [this] { return clock_.now_ms(); },
+            .credentials = membership_.server_credentials(),
+            .check_host = [this] { return membership_.check_for_link(); },
+            .found = [this](const auto& address) { return membership_.found_for_link(address); },
+            .await_catalog = await_catalog,
+            .list_servers = list_servers,
+            .note = note,
+            .use = std::bind_front(&imports::Exchange::use, &exchange_)};
+}
+
 // Only a service of systemd has a root helper.
 std::unique_ptr<jobs::Launcher> Agent::make_launcher() {
     if (sockets_ && !config_files_.is_dev())
@@ -666,7 +698,8 @@ http::AgentParts Agent::http_parts() {
                   .files = version_store_,
                   .coordination = coordination_,
                   .expectations = expectations_,
-                  .sites = site_store_}};
+                  .sites = site_store_,
+                  .links = links_}};
 }
 
 // How long resolvers may cache an answer with the service.

@@ -18,6 +18,7 @@
 #include "agent/cluster/bulletins/bulletin_store.hpp"
 #include "agent/cluster/keys/kv.hpp"
 #include "agent/cluster/rights/acl_store.hpp"
+#include "agent/cluster/sites/links.hpp"
 #include "agent/consul/consul_store.hpp"
 #include "agent/consul/session_keeper.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
@@ -113,6 +114,7 @@ private:
     [[nodiscard]] checks::CheckReports check_reports();
     [[nodiscard]] Surroundings surroundings();
     [[nodiscard]] jobs::JobEngineOptions job_engine_options();
+    [[nodiscard]] sites::LinksOptions links_options();
     [[nodiscard]] std::unique_ptr<jobs::Launcher> make_launcher();
     [[nodiscard]] gate::GateOptions gate_options();
     [[nodiscard]] failover::SiteStoreOptions site_store_options();
@@ -179,6 +181,7 @@ private:
         io_, [this](auto service) { return addresses_.ask(std::move(service)); }};
     Observation observation_{surroundings()};
     jobs::JobEngine jobs_{client_, catalog_, job_engine_options()};
+    sites::Links links_{client_, links_options()};
     Master master_{client_,
                    node_.name,
                    session_keeper_,
@@ -188,7 +191,8 @@ private:
                    address_keeper_,
                    observation_,
                    jobs_,
-                   acl_};
+                   acl_,
+                   links_};
     imports::Exchange exchange_{
         client_,
         catalog_,

@@ -32,7 +32,8 @@ coord::Task<coord::MembershipAnswer> order_and_count(coord::Server& server,
 Core::Core(asio::io_context& io,
            const config::Config& config,
            authority::HostMembership& membership,
-           ServeHttp serve_http)
+           const Serve& serve_http,
+           const Serve& serve_site)
     : io_(io),
       config_(config),
       membership_(membership),
@@ -41,20 +42,25 @@ Core::Core(asio::io_context& io,
     if (membership.is_waiting()) {
         ensemble_ = "none";
     } else if (connect.empty()) {
-        embed(membership, serve_http);
+        embed(membership, serve_http, serve_site);
     } else {
         ensemble_ = is_of_cluster_ ? membership.cluster() : connect;
         foreign_.emplace(io_, connect);
     }
 }
 
-void Core::embed(authority::HostMembership& membership, const ServeHttp& serve_http) {
+void Core::embed(authority::HostMembership& membership,
+                 const Serve& serve_http,
+                 const Serve& serve_site) {
     auto options = core_options(config_);
     membership.complete(options);
     if (options.hosts) {
-        options.hosts->serve_http = [this, serve_http](auto client) {
-            asio::post(io_, [serve_http, client] { serve_http(client); });
+        const auto on_agent_thread = [this](const Serve& serve) {
+            return
+                [this, serve](auto client) { asio::post(io_, [serve, client] { serve(client); }); };
         };
+        options.hosts->serve_http = on_agent_thread(serve_http);
+        options.hosts->serve_site = on_agent_thread(serve_site);
     }
     gate_.emplace(permissions(config_));
     options.find_rights = [this](int socket, const coord::TlsPeer* certificate) {

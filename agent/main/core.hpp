@@ -32,14 +32,15 @@ class Core {
 public:
     static constexpr bool raises_faults = true;
 
-    using ServeHttp = std::function<void(std::shared_ptr<coord::EstablishedTls>)>;
+    using Serve = std::function<void(std::shared_ptr<coord::EstablishedTls>)>;
 
     // Starts the embedded core. `serve_http` gets connections of the cluster's hosts to the HTTP
-    // API.
+    // API, and `serve_site` those of other sites.
     Core(boost::asio::io_context& io,
          const config::Config& config,
          authority::HostMembership& membership,
-         ServeHttp serve_http);
+         const Serve& serve_http,
+         const Serve& serve_site);
 
     // Waits until the embedded core has read its data and bound its sockets.
     void wait();
@@ -71,7 +72,8 @@ public:
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
 private:
-    void embed(authority::HostMembership& membership, const ServeHttp& serve_http);
+    void
+    embed(authority::HostMembership& membership, const Serve& serve_http, const Serve& serve_site);
 
     boost::asio::io_context& io_;
     const config::Config& config_;

@@ -1,8 +1,8 @@
 #pragma once
 // A TLS connection after its handshake, on its way to the thread that serves it.
 //
-// Fed by:  the core, whose TLS port also accepts HTTP clients.
-// Read by: http.
+// Fed by:  the core, whose TLS port also accepts HTTP clients and other sites.
+// Read by: http; agent/cluster/sites.
 // Thread:  one at a time. cut() may be called from any thread.
 // Holds:   the socket is non-blocking, and stays open as long as this object lives.
 
@@ -12,11 +12,15 @@
 #include <memory>
 #include <openssl/ssl.h>
 #include <string>
+#include <string_view>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <utility>
 
 namespace coord {
+
+// The ALPN protocol of another cluster. The handshake does not verify such a client's certificate.
+inline constexpr std::string_view site_protocol = "roster-site";
 
 struct EstablishedTls {
     EstablishedTls(int its_socket, SSL* its_session, TlsPeer its_peer, std::string its_address)

@@ -1,5 +1,6 @@
 #include "coord/base/tls_context.hpp"
 
+#include "coord/base/established_tls.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/freed.hpp"
 #include "coord/base/log.hpp"
@@ -164,9 +165,17 @@ int verify_mode(TlsRole role, const TlsOptions& options) {
     return SSL_VERIFY_NONE;
 }
 
+// Asks for a certificate, and takes any. No ticket lets the client resume this session with another
+// protocol.
+void leave_unverified(SSL* session) {
+    ::SSL_set_verify(session, SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
+    ::SSL_set_options(session, SSL_OP_NO_TICKET);
+    ::SSL_set_num_tickets(session, 0);
+}
+
 // Selects the client's first protocol that we know. If there is none, the handshake continues
 // without ALPN.
-int choose_protocol(SSL* /*session*/,
+int choose_protocol(SSL* session,
                     const unsigned char** chosen,
                     unsigned char* size,
                     const unsigned char* offered,
@@ -175,7 +184,9 @@ int choose_protocol(SSL* /*session*/,
     std::string_view rest(reinterpret_cast<const char*>(offered), offered_size);
     while (!rest.empty()) {
         const auto name = rest.substr(1, static_cast<unsigned char>(rest.front()));
-        if (name == join_protocol || name == http_protocol || name == user_protocol) {
+        if (name == site_protocol) leave_unverified(session);
+        if (name == join_protocol || name == http_protocol || name == user_protocol ||
+            name == site_protocol) {
             *chosen = reinterpret_cast<const unsigned char*>(name.data());
             *size = static_cast<unsigned char>(name.size());
             return SSL_TLSEXT_ERR_OK;

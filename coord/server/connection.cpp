@@ -97,11 +97,12 @@ void Connection::introduce() {
         const auto protocol = tls_->protocol();
         asks_to_join_ = protocol == join_protocol;
         if (asks_to_join_) return;
+        if (protocol == site_protocol) return pass_on(host_.options.hosts->serve_site, {});
         key_ = peer ? peer->key : "none";
         check_admission();
         if (phase == Phase::gone) return;
         if (!peer || !host_.describes(*peer)) return drop(host_.counters.hosts_refused);
-        if (protocol == http_protocol) return pass_to_http(*peer);
+        if (protocol == http_protocol) return pass_on(host_.pass_to_http, *peer);
         peer->is_user = protocol == user_protocol;
     }
     if (host_.options.find_rights)
@@ -116,12 +117,14 @@ void Connection::introduce() {
     }
 }
 
-// Passes the connection on to the thread that serves HTTP.
-void Connection::pass_to_http(TlsPeer peer) {
+// Passes the connection on to another thread.
+void Connection::pass_on(const std::function<void(std::shared_ptr<EstablishedTls>)>& serve,
+                         TlsPeer peer) {
+    if (!serve) return close();
     Error failed;
     const int socket = socket_.release(failed);
     if (!failed) {
-        host_.pass_to_http(std::make_shared<EstablishedTls>(
+        serve(std::make_shared<EstablishedTls>(
             socket, tls_->release(), std::move(peer), command.ids.front().id));
     }
     close();

@@ -97,7 +97,7 @@ private:
     void queue_handshake() { wait_in(host_.handshakes); }
     void introduce();
     void handle_join_request(std::string_view request);
-    void pass_to_http(TlsPeer peer);
+    void pass_on(const std::function<void(std::shared_ptr<EstablishedTls>)>& serve, TlsPeer peer);
     std::size_t read_some(Error& error);
     std::size_t write_some(Error& error);
     void consume(std::string_view bytes);

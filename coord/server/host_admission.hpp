@@ -30,6 +30,8 @@ struct HostAdmission {
     std::function<bool(std::string_view listed, const TlsPeer& peer)> describes;
     // Serves an admitted host that has selected HTTP.
     std::function<void(std::shared_ptr<EstablishedTls>)> serve_http;
+    // Gets a client that has selected site_protocol. It is not known who that is.
+    std::function<void(std::shared_ptr<EstablishedTls>)> serve_site;
     // The authority's key, which only servers may know. It is sent to every member as soon as that
     // is linked. If empty, the key that another member sends first is used.
     std::string secret;

@@ -40,6 +40,9 @@ class PollingSinks;
 class SinkReports;
 class Sinks;
 }  // namespace agent::sinks
+namespace agent::sites {
+class Links;
+}
 
 namespace http {
 
@@ -62,6 +65,7 @@ struct FleetParts {
     agent::coordination::Coordination& coordination;
     agent::expectations::ExpectationStore& expectations;
     agent::failover::SiteStore& sites;
+    agent::sites::Links& links;
 };
 
 using ClusterApi = ApiWith<agent::authority::ClusterDoor>;

@@ -5,6 +5,7 @@
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/cluster/rights/acl_store.hpp"
+#include "agent/cluster/sites/links.hpp"
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
@@ -58,7 +59,8 @@ struct HttpParts {
                           .files = files,
                           .coordination = coordination,
                           .expectations = expectations,
-                          .sites = site_store}};
+                          .sites = site_store,
+                          .links = links}};
     }
     static coord::Task<agent::overview::HostFacts>
     describe_host(std::vector<agent::overview::InstanceAddress> /*clients_of*/) {
@@ -81,6 +83,7 @@ struct HttpParts {
     agent::overview::Questions questions{client, {"host1", clock_ms, describe_host}};
     agent::expectations::ExpectationStore expectations{client, false};
     agent::failover::SiteStore site_store{client, catalog};
+    agent::sites::Links links{client, {}};
     agent::coordination::Coordination coordination{client};
     boost::asio::thread_pool disk{1};
     agent::journal::Journal journal{io, disk, {"", clock_ms}};

@@ -17,6 +17,7 @@ from roster import BINARY, PATIENCE, ROOT, wait_until
 
 GOLDEN = ROOT / "tests/golden/core_rights.txt"
 NOBODY = 65534
+OF_SITES = ["/roster/sites/west", "/roster/failover/web", "/roster/imported/web", "/roster/links/trust"]
 
 # Tries each [operation, path] of its input and prints the names of the errors, or null if it cannot connect. No attempt
 # changes anything: it uses a wrong version, or creates an existing znode.
@@ -91,7 +92,7 @@ class Strangers(BareHosts):
         made = ["/services/web/5f3c", "/services/web/1@router", "/roster/nodes/router", "/roster/locks/backup", "/kafka",
                 "/roster/queues/jobs", "/roster/barriers/start", "/roster/virtual/web",
                 "/roster/drained/host9", "/roster/consul/sessions", "/zookeeper/quota/roster",
-                "/roster/journal/host2-0000000099"]
+                "/roster/journal/host2-0000000099", *OF_SITES]
         self.assertEqual(self.send(first, own, [("make", path) for path in made]), [""] * len(made), "root may")
 
         paths = ["/", "/kafka", "/services", "/services/web", "/services/web/web@host1", "/services/api/api@host2",
@@ -100,7 +101,7 @@ class Strangers(BareHosts):
                  "/roster/drained/host9", "/roster/journal", "/roster/journal/host2-0000000099", "/roster/acl",
                  "/roster/consul/sessions", "/roster/renewals", "/roster/master",
                  "/roster/authority", "/roster/findings/hosts", "/roster/hosts/host2", "/roster/expected/web",
-                 "/roster/virtual/web", "/roster/locks", "/roster/locks/backup",
+                 "/roster/virtual/web", *OF_SITES, "/roster/locks", "/roster/locks/backup",
                  "/roster/queues/jobs", "/roster/barriers/start",
                  "/zookeeper/quota/roster"]
         wait_until("all znodes exist", lambda: not any(self.send(first, own, [("read", path) for path in paths])))

@@ -441,6 +441,16 @@ class TwoHosts(BareHosts, Covering):
         api.expect(202, "DELETE", "cluster/host/host2")
         self.expect_covered("cluster", self.succeeded)
 
+    def test_links(self):
+        self.restart(self.first, "sites/invite")
+        token = self.first.expect(200, "PUT", f"sites/invite?name=east&export=web&address={self.hosts[0].address}")["Token"]
+        self.second.expect(409, "PUT", "sites/join", "no token")
+        self.restart(self.second, "sites/join?name=west", token)
+        self.second.expect(200, "PUT", "sites/join?name=west&wan", token)
+        self.first.expect(200, "DELETE", "sites/link/west")
+        self.first.expect(404, "DELETE", "sites/link/west")
+        self.expect_covered("links", self.succeeded)
+
     def test_internal(self):
         api = self.first
         self.join()

@@ -46,6 +46,7 @@ struct Config {
     std::string node_id;  // uuid; default: generated and kept in the data directory
     // Of the node. Default: of the first HTTP listener beyond loopback, else see authority/address_choice.
     std::string address;
+    std::string wan_address;     // where other sites reach the node; empty: it has none
     bool finds_address = false;  // neither `address` nor http.listen names it
     std::map<std::string, std::string> meta;
     std::filesystem::path data_dir = "/var/lib/roster";

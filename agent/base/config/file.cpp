@@ -233,6 +233,7 @@ void read_top(TableReader& in, Config& config) {
         "node", config.node, text_that("a name of 1 to 255 printable characters", is_node_name));
     in.take("node_id", config.node_id, text_that("a UUID", is_uuid));
     in.take("address", config.address, node_address());
+    in.take("wan_address", config.wan_address, node_address());
     in.take_map("meta", config.meta, text());
     std::optional<std::string> data_dir;
     std::optional<std::string> services_dir;

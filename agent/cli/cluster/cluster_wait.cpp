@@ -5,7 +5,23 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <iostream>
+#include <unistd.h>
+
 namespace agent::cli {
+
+std::string take_token(const Console& console, const std::string& given, std::string_view group) {
+    if (!given.empty() && console.shows_progress)
+        console.err << "Other users of this host can see a token on the command line. Run 'roster "
+                    << group << "join' without it: it asks for the token.\n";
+    if (!given.empty()) return given;
+    if (::isatty(STDIN_FILENO) == 1)
+        console.err << "Paste the token that 'roster " << group
+                    << "invite' printed on a server: " << std::flush;
+    std::string token;
+    std::getline(std::cin, token);
+    return token;
+}
 
 bool AgentStart::is_awaited(const ApiResult& result) {
     constexpr int accepted = 202;

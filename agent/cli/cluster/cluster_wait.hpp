@@ -1,5 +1,5 @@
 #pragma once
-// Waits for an agent that restarts.
+// For the commands that invite and join: takes a token, and waits for an agent that restarts.
 //
 // Fed by:  `roster invite`, `roster join` and `roster authority create`, with the agent's responses.
 // Thread:  main's.
@@ -18,6 +18,10 @@ inline constexpr const char* new_authority_follows =
     "its servers restart one after the other, and all hosts renew their certificates.\n"
     "'roster members' lists the hosts that are late. Save a copy of the new authority with\n"
     "'roster authority save'.\n";
+
+// Returns `given`, or else a line of standard input: all users can read the arguments of programs, and
+// any of them could use the token first. `group`: "" for `roster join`, or "sites ".
+std::string take_token(const Console& console, const std::string& given, std::string_view group);
 
 class AgentStart {
 public:

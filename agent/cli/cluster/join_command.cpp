@@ -8,9 +8,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <iostream>
 #include <memory>
-#include <unistd.h>
 
 namespace agent::cli {
 namespace {
@@ -21,16 +19,6 @@ struct JoinOptions {
     bool discard = false;
     bool yes = false;
 };
-
-// Reads the token from standard input: all users can read the arguments of programs, and any of them could
-// use the token first.
-std::string read_token(const Console& console) {
-    if (::isatty(STDIN_FILENO) == 1)
-        console.err << "Paste the token that 'roster invite' printed on a server: " << std::flush;
-    std::string token;
-    std::getline(std::cin, token);
-    return token;
-}
 
 // While the core has a leader, the agent does not let a server leave the others. Without one, it
 // cannot know whether they still need this server. Returns a warning, or nothing.
@@ -56,12 +44,7 @@ bool may_leave(const Console& console, const JoinOptions& options) {
 }
 
 int join_cluster(const Console& console, JoinOptions options) {
-    if (options.token.empty()) {
-        options.token = read_token(console);
-    } else if (console.shows_progress) {
-        console.err << "Other users of this host can see a token on the command line. Run "
-                       "'roster join' without it: it asks for the token.\n";
-    }
+    options.token = take_token(console, options.token, "");
     const ApiClient api(options.http_addr);
     const auto known = read_cluster(api.get("/v1/roster/cluster"));
     if (const auto* failure = std::get_if<ApiFailure>(&known))

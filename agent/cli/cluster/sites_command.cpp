@@ -1,4 +1,5 @@
 // Tested by: tests/system/site_status_test.py
+#include "agent/cli/cluster/site_link_commands.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
@@ -225,6 +226,7 @@ void add_sites_command(CLI::App& app, Choice& choice) {
     command->add_flag("--json", options->json, "Print the API's JSON");
     add_http_addr(*command, options->http_addr);
     command->require_subcommand(0, 1);
+    add_site_link_commands(*command, choice);
     add_failover_command(*command, choice);
     command->callback([command, options, &choice] {
         if (!command->get_subcommands().empty()) return;

@@ -335,6 +335,37 @@ std::string HostMembership::find_hindrance_to_invite(HostRole role) const {
     return {};
 }
 
+const Credentials* HostMembership::server_credentials() const {
+    return credentials_ && credentials_->role == HostRole::server ? &*credentials_ : nullptr;
+}
+
+ClusterAnswer HostMembership::check_for_link() const {
+    if (is_starting_again_) return {.restarts = true};
+    if (!connect_.empty())
+        return refuse("sites need Roster's own servers, but this agent uses the ensemble " +
+                      connect_);
+    if (auto why = find_hindrance_to_invite(HostRole::agent); !why.empty())
+        return refuse(std::move(why));
+    if (is_waiting_) return refuse(waits_for());
+    if (credentials_ && credentials_->role == HostRole::agent)
+        return refuse(fmt::format("only servers can link sites: run this on one of {}",
+                                  fmt::join(credentials_->servers, ", ")));
+    return {};
+}
+
+ClusterAnswer HostMembership::found_for_link(const std::string& address) const {
+    if (is_starting_again_) return {.restarts = true};
+    const bool is_own = net::is_ip_address(address) && is_of_this_host(address);
+    if (!is_own && find_own_address().empty())
+        return refuse("this host has no default route: name its address with 'roster invite "
+                      "--address IP' first");
+    try {
+        return founding_->found(is_own ? address : "");
+    } catch (const std::exception& failure) {  // The disk has failed.
+        return refuse(failure.what());
+    }
+}
+
 coord::Task<ClusterAnswer> HostMembership::create() {
     if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
     if (is_waiting_) co_return refuse(waits_for());

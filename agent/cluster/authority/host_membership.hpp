@@ -75,6 +75,12 @@ public:
     void publish(const bulletins::Bulletins& bulletins);
 
     [[nodiscard]] ClusterDoor door();
+    // For links to other sites. Null unless this is a server of a cluster with an authority.
+    [[nodiscard]] const Credentials* server_credentials() const;
+    // Refuses if this host cannot link its cluster, not even after found_for_link().
+    [[nodiscard]] ClusterAnswer check_for_link() const;
+    // Gives a single agent an authority. `address` is used if this host has it.
+    [[nodiscard]] ClusterAnswer found_for_link(const std::string& address) const;
     // For the address in the completed configuration.
     [[nodiscard]] AddressWatchOptions address_options(const std::string& address);
 

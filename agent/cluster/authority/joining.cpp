@@ -59,6 +59,9 @@ coord::Task<bool> Joining::is_turned_away(JoinToken token) {
 
 coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
     const auto token = parse_token(text);
+    if (!token && parse_token(text.substr(text.find('.') + 1)))  // See sites::SiteToken.
+        co_return refuse("this token links two sites, and 'roster sites join' takes it: 'roster "
+                         "invite' prints one for a host");
     if (!token)
         co_return refuse(
             "the token is incomplete: copy everything that 'roster invite' has printed");

@@ -1,0 +1,257 @@
+// Tested by: tests/system/site_links_test.py
+#include "agent/cluster/sites/links.hpp"
+
+#include "agent/cluster/sites/tls_link.hpp"
+#include "coord/base/log.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace agent::sites {
+namespace {
+
+constexpr std::chrono::seconds dials_every{1};
+constexpr std::chrono::seconds answer_patience{10};
+
+}  // namespace
+
+Links::Links(coord::Client& client, LinksOptions options)
+    : client_(client), options_(std::move(options)) {
+    // The credentials lose it as soon as this cluster's hosts have followed.
+    if (options_.credentials != nullptr && options_.credentials->authority.former)
+        bridge_ = options_.credentials->authority.former->bridge;
+}
+
+void Links::start() {
+    is_running_ = true;
+    store_.start();
+}
+
+void Links::stop() {
+    is_running_ = false;
+    store_.stop();
+    arrange();
+}
+
+void Links::on_session_state(coord::SessionState state) {
+    if (state == coord::SessionState::connected) arrange();
+}
+
+void Links::publish(const std::shared_ptr<const bulletins::Bulletins>& bulletins) {
+    bulletins_ = bulletins;
+}
+
+void Links::begin() {
+    is_master_ = true;
+    arrange();
+}
+
+void Links::end() {
+    is_master_ = false;
+    arrange();
+}
+
+// Makes the connections agree with the trust.
+void Links::arrange() {
+    const auto trust = is_running_ ? store_.trust() : std::make_shared<const Trust>();
+    for (const auto& [name, open] : open_) {
+        const auto* const site = trust->find(name);
+        const bool is_deposed = !is_master_ && !open.site.addresses.empty();
+        if (site == nullptr || !site->is_same_link(open.site) || is_deposed) open.link->close();
+    }
+    std::erase_if(diallers_, [&](const auto& one) {
+        const auto* const site = trust->find(one.first);
+        return !is_master_ || site == nullptr || site->invitation != one.second.invitation;
+    });
+    if (options_.credentials == nullptr) return;
+    for (const auto& site : trust->sites) {
+        if (!is_master_ || site.addresses.empty() || diallers_.contains(site.name)) continue;
+        diallers_[site.name] = {site.invitation, ++last_dialler_};
+        coord::spawn(client_.io(), "dial site", keep_dialling(site.name, last_dialler_));
+    }
+    if (trust->sites.empty() || bridge_.empty() || std::exchange(is_saving_bridge_, true)) return;
+    coord::spawn(client_.io(), "save bridge", [this]() -> coord::Task<void> {
+        const TrustStore::Edit add = [this](Trust& stored) {
+            stored.add_bridge(bridge_);
+            return std::string();
+        };
+        const auto refusal = co_await store_.change(add);
+        if (refusal.empty()) bridge_.clear();
+        is_saving_bridge_ = false;
+    });
+}
+
+// Without `to`, it is an answer, which strangers get as well.
+Greeting Links::make_greeting(std::string to) const {
+    auto trust = *store_.trust();
+    trust.add_bridge(bridge_);
+    return {.from = to.empty() ? "" : trust.own, .to = to, .bridges = std::move(trust.bridges)};
+}
+
+std::vector<std::string> Links::server_addresses() const {
+    auto servers = options_.credentials->servers;
+    servers.resize(std::min(servers.size(), told_servers_max));
+    return servers;
+}
+
+// ---- accepting
+
+void Links::accept(const std::shared_ptr<coord::EstablishedTls>& client) {
+    if (!is_running_ || options_.credentials == nullptr) return;
+    if (unproved_.size() >= unproved_max ||
+        unproved_.count(client->address) >= unproved_per_address_max)
+        return refused_.add();
+    unproved_.insert(client->address);
+    coord::spawn(
+        client_.io(), "serve site", serve(std::make_shared<TlsLink>(client_.io(), client)));
+}
+
+coord::Task<void> Links::serve(std::shared_ptr<TlsLink> link) {
+    LinkedSite proved;
+    Greeting answer;
+    const auto asked = co_await link->read_greeting(greeting_patience);
+    if (asked) {
+        const bool is_current = co_await store_.refresh();
+        answer = make_greeting();
+        answer.refusal = core_is_silent;
+        if (is_current) answer.refusal = co_await judge(*asked, link->certificates(), proved);
+        answer.waits = answer.refusal == core_is_silent;
+        if (answer.refusal.empty()) answer.servers = server_addresses();
+        co_await link->write(encode(answer));
+    }
+    unproved_.erase(unproved_.find(link->address()));
+    if (!asked || !answer.refusal.empty()) refused_.add();
+    if (proved.name.empty()) co_return;
+    // The other site must know a new server before the one that it is linked to dies.
+    link->tell([this, told = answer.servers]() mutable -> std::optional<Greeting> {
+        if (std::exchange(told, server_addresses()) == server_addresses()) return std::nullopt;
+        return Greeting{.servers = told};
+    });
+    co_await use(std::move(proved), std::move(link));
+}
+
+coord::Task<std::string> Links::judge(Greeting asked, Certificates shown, LinkedSite& proved) {
+    if (!asked.secret.empty()) co_return co_await admit(std::move(asked), std::move(shown));
+    const auto trust = store_.trust();
+    const auto* const known = trust->find(asked.from);
+    auto site = known != nullptr ? *known : LinkedSite();
+    site.authority = follow_authority(site.authority, shown, asked.bridges);
+    if (known == nullptr || site.authority.empty() || asked.to != trust->own)
+        co_return "it has removed this site, or does not know this site's authority";
+    const bool is_call = asked.removed.empty();
+    if (is_call) site.refusal.clear();
+    if (asked.removed == site.invitation) site.refusal = "it has removed this site";
+    if (!co_await remember(*known, site)) co_return core_is_silent;
+    if (is_call) proved = std::move(site);
+    co_return std::string();
+}
+
+// ---- dialling
+
+bool Links::dials(const std::string& name, std::uint64_t number) const {
+    const auto found = diallers_.find(name);
+    return found != diallers_.end() && found->second.number == number;
+}
+
+coord::Task<void> Links::keep_dialling(std::string name, std::uint64_t number) {
+    boost::asio::steady_timer pause(client_.io());
+    std::map<std::string, std::string> logged;  // by address, since the last connection
+    for (std::size_t attempt = 0; dials(name, number); ++attempt) {
+        pause.expires_after(dials_every);
+        const auto trust = store_.trust();
+        if (const auto* const site = trust->find(name); site && !site->addresses.empty()) {
+            const auto address = choose_address(*site, attempt);
+            const auto why = co_await call(*site, address, number);
+            if (why.empty() || logged.size() > told_servers_max + site_addresses_max)
+                logged.clear();
+            else if (std::exchange(logged[address], why) != why)
+                coord::logger("agent.sites").warn("no link site={} why=\"{}\"", name, why);
+        }
+        co_await pause.async_wait(coord::use_tuple);
+    }
+}
+
+coord::Task<std::string> Links::call(LinkedSite site, std::string address, std::uint64_t number) {
+    const auto dialled = co_await TlsLink::dial(client_.io(), address, *options_.credentials);
+    if (!dialled.value) co_return dialled.error;
+    const auto link = *dialled.value;
+    if (!dials(site.name, number)) co_return std::string();
+    const auto answer = co_await ask(link, make_greeting(site.name));
+    if (!answer) co_return address + " has not answered";
+    auto after = site;
+    after.refusal = answer->refusal;
+    auto authority = follow_authority(site.authority, link->certificates(), answer->bridges);
+    if (authority.empty()) {
+        // Networks may overlap, so a stranger at a learnt address means nothing.
+        after.refusal = "its server has an authority that this site does not know";
+        if (std::ranges::count(site.addresses, address) > 0) co_await remember(site, after);
+        co_return address + " has an authority that this site does not know";
+    }
+    if (answer->waits) co_return address + " says: " + answer->refusal;
+    after.authority = std::move(authority);
+    if (after.refusal.empty()) after.servers = answer->servers;
+    if (!co_await remember(site, after)) co_return core_is_silent;
+    if (!after.refusal.empty() || !dials(site.name, number)) co_return after.refusal;
+    link->listen([this, after](Greeting news) { return learn_servers(after, std::move(news)); });
+    co_await use(std::move(after), link);
+    co_return std::string();
+}
+
+coord::Task<std::optional<Greeting>> Links::ask(std::shared_ptr<TlsLink> link, Greeting own) {
+    co_await link->write(encode(own));
+    co_return co_await link->read_greeting(answer_patience);
+}
+
+// ---- both sides
+
+coord::Task<bool> Links::remember(LinkedSite before, LinkedSite after) {
+    const auto trust = store_.trust();
+    if (const auto* const known = trust->find(after.name); known && *known == after) co_return true;
+    const TrustStore::Edit edit = [&](Trust& stored) -> std::string {
+        auto* const site = stored.find(after.name);
+        if (site == nullptr || !(site->is_same_link(before) || site->is_same_link(after)))
+            return "the link has changed";
+        *site = after;
+        return {};
+    };
+    const auto refusal = co_await store_.change(edit);
+    co_return refusal.empty();
+}
+
+coord::Task<void> Links::learn_servers(LinkedSite site, Greeting news) {
+    site.servers = std::move(news.servers);
+    co_await remember(site, site);
+}
+
+coord::Task<void> Links::use(LinkedSite site, std::shared_ptr<TlsLink> link) {
+    co_await options_.await_catalog();
+    if (const auto former = open_.find(site.name); former != open_.end())
+        former->second.link->close();
+    open_[site.name] = {site, link};
+    arrange();  // The trust may have changed since the proof.
+    opened_.add();
+    coord::logger("agent.sites").info("link opened site={} address={}", site.name, link->address());
+    co_await options_.use(site.name, site.terms, link);
+    link->close();
+    coord::logger("agent.sites").info("link closed site={} address={}", site.name, link->address());
+    std::erase_if(open_, [&](const auto& one) { return one.second.link == link; });
+}
+
+Problems Links::problems() const {
+    Problems problems;
+    const auto trust = store_.trust();
+    for (const auto& site : trust->sites) {
+        if (!is_master_ || site.refusal.empty()) continue;
+        problems.push_back(
+            {.name = "site_trust_broken",
+             .text = "there is no link to the site " + site.name + ": " + site.refusal +
+                     ". Repeat 'roster sites invite' and 'roster sites join', or remove the site",
+             .about = site.name,
+             .next = "roster sites"});
+    }
+    return problems;
+}
+
+}  // namespace agent::sites

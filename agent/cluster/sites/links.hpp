@@ -1,0 +1,166 @@
+#pragma once
+// Links this cluster to other sites: invites, joins and removes them, and keeps the connections.
+//
+// Fed by:  the HTTP API; the core's TLS port, with connections of other sites; Master.
+// Read by: the LinkUser, which gets each connection once both sides have proved who they are.
+// Thread:  agent. On a host without a server, it only refuses.
+// Holds:   the master of the site that has joined dials, and any server accepts. A secret is sent
+//          only to a server of the authority that its token names. A server has one connection to
+//          a site at most, and closes it when the trust or the terms change.
+// Fails:   an order returns a sentence for the user. A connection that fails is dialled again.
+//          Broken trust is a problem of the master; silence is not, because it shows in the
+//          site's record.
+
+#include "agent/base/model/problem.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/cluster/authority/cluster_door.hpp"
+#include "agent/cluster/authority/credentials.hpp"
+#include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/cluster/sites/greeting.hpp"
+#include "agent/cluster/sites/link.hpp"
+#include "agent/cluster/sites/pinning.hpp"
+#include "agent/cluster/sites/trust_store.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace coord {
+struct EstablishedTls;
+}
+
+namespace agent::sites {
+
+class TlsLink;
+
+// Connections that have not proved their site yet.
+inline constexpr std::size_t unproved_max = 128;
+inline constexpr std::size_t unproved_per_address_max = 8;
+inline constexpr std::chrono::seconds greeting_patience{5};
+
+// The options of `roster sites invite` and `roster sites join`.
+struct LinkOrder {
+    std::string name = {};  // of this site; empty: its present one, or else the datacenter
+    ExportTerms terms = {};
+    std::vector<std::string> addresses = {};  // only to invite; empty: this server's
+    std::string token = {};                   // only to join
+    std::string by = {};
+};
+
+struct LinkAnswer {
+    std::string refusal = {};  // empty: done
+    bool is_unknown = false;   // refused, because there is no such site
+    bool restarts = false;     // the agent restarts, to open its port: ask again afterwards
+    std::string own = {};      // this site's name
+    std::string site = {};     // the other's
+    std::string token = {};
+};
+
+struct LinksOptions {
+    std::string datacenter = {};
+    std::function<std::int64_t()> clock_ms = {};  // the cluster's
+    // This server's, which stay up to date. Null: it is no server of a cluster with an authority.
+    const authority::Credentials* credentials = nullptr;
+    // See HostMembership.
+    std::function<authority::ClusterAnswer()> check_host = [] {
+        return authority::ClusterAnswer{.refusal = "this agent cannot link sites"};
+    };
+    std::function<authority::ClusterAnswer(const std::string& address)> found = {};
+    // Waits until the catalog has all that the client has seen.
+    std::function<coord::Task<void>()> await_catalog = {};
+    std::function<std::vector<NodeRecord>()> list_servers = {};  // those that are here
+    // For the journal.
+    std::function<void(std::string site, std::string what, std::string by)> note = {};
+    LinkUser use = {};
+};
+
+class Links {
+public:
+    Links(coord::Client& client, LinksOptions options);
+
+    void start();
+    void stop();
+    void on_session_state(coord::SessionState state);
+    void publish(const std::shared_ptr<const bulletins::Bulletins>& bulletins);
+    // As a duty of the master.
+    void begin();
+    void end();
+
+    void accept(const std::shared_ptr<coord::EstablishedTls>& client);
+
+    coord::Task<LinkAnswer> invite(LinkOrder order);
+    coord::Task<LinkAnswer> join(LinkOrder order);
+    coord::Task<LinkAnswer> remove(std::string name, std::string by);
+
+    [[nodiscard]] Problems problems() const;
+    // Callable from any thread.
+    [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
+
+private:
+    struct Open {
+        LinkedSite site;  // as it was when the connection was proved
+        std::shared_ptr<TlsLink> link;
+    };
+    struct Dialler {
+        std::string invitation;
+        std::uint64_t number = 0;  // tells its coroutine from earlier ones
+    };
+
+    // ---- links.cpp
+    void arrange();
+    [[nodiscard]] Greeting make_greeting(std::string to = {}) const;
+    [[nodiscard]] std::vector<std::string> server_addresses() const;
+    coord::Task<void> serve(std::shared_ptr<TlsLink> link);
+    // Returns why the site is refused. Sets `proved` if the connection is to be used.
+    coord::Task<std::string> judge(Greeting asked, Certificates shown, LinkedSite& proved);
+    coord::Task<void> keep_dialling(std::string name, std::uint64_t number);
+    // Returns when the connection has ended, with the reason if it was never used.
+    coord::Task<std::string> call(LinkedSite site, std::string address, std::uint64_t number);
+    static coord::Task<std::optional<Greeting>> ask(std::shared_ptr<TlsLink> link, Greeting own);
+    // Stores what has been learnt, unless the link has changed since `before`. Returns whether the
+    // tree has it.
+    coord::Task<bool> remember(LinkedSite before, LinkedSite after);
+    coord::Task<void> learn_servers(LinkedSite site, Greeting news);
+    coord::Task<void> use(LinkedSite site, std::shared_ptr<TlsLink> link);
+    [[nodiscard]] bool dials(const std::string& name, std::uint64_t number) const;
+
+    // ---- links_orders.cpp
+    // Completes the order's name. Returns nothing if the order may go on.
+    coord::Task<std::optional<LinkAnswer>> prepare(LinkOrder& order);
+    coord::Task<std::string> find_old_server();
+    // The inviting side of join(). Returns why not.
+    coord::Task<std::string> admit(Greeting asked, Certificates shown);
+    // Completes `site`. A refusal that `waits` lets join() try the next address.
+    coord::Task<Greeting>
+    use_token(SiteToken token, std::string address, std::string own, LinkedSite& site);
+    coord::Task<void> tell_removal(LinkedSite site, Greeting greeting);
+
+    coord::Client& client_;
+    const LinksOptions options_;
+    std::string bridge_;  // to this server's authority, if that was new at the start
+    coord::MetricSet metrics_;
+    coord::Counter opened_{
+        metrics_, "roster_site_connections_total", "Connections to other sites that were proved."};
+    coord::Counter refused_{
+        metrics_,
+        "roster_site_connections_refused_total",
+        "Connections that did not prove a linked site, or came too many at once."};
+    TrustStore store_{client_, metrics_, [this] { arrange(); }};
+    std::shared_ptr<const bulletins::Bulletins> bulletins_;
+    std::map<std::string, Open> open_;         // by site
+    std::map<std::string, Dialler> diallers_;  // by site
+    std::uint64_t last_dialler_ = 0;
+    std::multiset<std::string> unproved_;  // their addresses
+    bool is_running_ = false;
+    bool is_master_ = false;
+    bool is_saving_bridge_ = false;
+};
+
+}  // namespace agent::sites

@@ -1,0 +1,79 @@
+// Tested by: tests/system/site_links_test.py
+#include "http/roster/site_links.hpp"
+
+#include "agent/cluster/sites/links.hpp"
+#include "agent/discovery/failover/site_store.hpp"
+#include "agent/fleet/jobs/job_engine.hpp"
+#include "http/roster/jobs.hpp"
+#include "http/server/api.hpp"
+#include "http/server/gate.hpp"
+#include "http/server/json.hpp"
+
+#include <boost/json.hpp>
+
+namespace http {
+namespace {
+
+using agent::sites::LinkAnswer;
+using agent::sites::LinkOrder;
+using agent::sites::Links;
+using LinkWork = std::function<coord::Task<LinkAnswer>()>;
+
+coord::Task<Response> change_links(Api& api, const Request& request, LinkWork work) {
+    request.is_noted = true;  // Links writes the note, with the name of the site.
+    const auto answer = co_await api.agent.run<LinkAnswer>(std::move(work), agent_patience);
+    if (!answer) co_return refuse_late();
+    if (!answer->refusal.empty()) co_return plain(answer->is_unknown ? 404 : 409, answer->refusal);
+    json::object body{{"Restarts", answer->restarts}};
+    if (!answer->own.empty()) body["Name"] = text(answer->own);
+    if (!answer->site.empty()) body["Site"] = text(answer->site);
+    if (!answer->token.empty()) body["Token"] = answer->token;
+    auto done = reply(request, body);
+    if (answer->restarts) done.status = 202;
+    co_return done;
+}
+
+// A token is a secret, so it does not cross the network.
+coord::Task<Response> order_link(FleetApi& api,
+                                 const Request& request,
+                                 coord::Task<LinkAnswer> (Links::*carry_out)(LinkOrder)) {
+    if (!request.principal->caller.address.empty())
+        co_return plain(403, "Only processes on the agent's own host can do this");
+    LinkOrder order{.name = std::string(request.query("name")),
+                    .terms = {request.all("export"), request.has("wan")},
+                    .addresses = request.all("address"),
+                    .token = request.body};
+    order.by = co_await find_author(api, request);
+    LinkWork work = [&links = api.parts.links, carry_out, order] {
+        return (links.*carry_out)(order);
+    };
+    co_return co_await change_links(api, request, std::move(work));
+}
+
+}  // namespace
+
+coord::Task<Response> put_site_invite(FleetApi& api, const Request& request) {
+    return order_link(api, request, &Links::invite);
+}
+
+coord::Task<Response> put_site_join(FleetApi& api, const Request& request) {
+    return order_link(api, request, &Links::join);
+}
+
+coord::Task<Response> delete_site_link(FleetApi& api, const Request& request) {
+    if (api.parts.job_engine.is_member()) {
+        auto passed = co_await pass_to_server(api, request);
+        // The caller's next look at this agent lacks the site.
+        std::function<coord::Task<bool>()> read = [&api] { return api.parts.sites.catch_up(); };
+        if (passed && passed->status == 200)
+            co_await api.agent.run<bool>(std::move(read), agent_patience);
+        if (passed) co_return std::move(*passed);
+    }
+    const auto by = co_await find_author(api, request);
+    LinkWork work = [&links = api.parts.links, name = request.parameter, by] {
+        return links.remove(name, by);
+    };
+    co_return co_await change_links(api, request, std::move(work));
+}
+
+}  // namespace http
