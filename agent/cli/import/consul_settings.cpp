@@ -111,6 +111,7 @@ public:
         convert_service_ttl();
         convert_scripts();
         convert_address();
+        convert_wan_address();
         convert_recursors();
         convert_dns();
         convert_api();
@@ -186,6 +187,12 @@ private:
         else
             out_.note(origin, "the template was evaluated once, with this host's addresses");
         return std::move(words).value_or("");
+    }
+
+    void convert_wan_address() {
+        const auto* const given = keys_.take("advertise_addr_wan");
+        const auto found = read_addresses(given);
+        if (!found.empty()) set("", "wan_address", {found.front()}, given);
     }
 
     void convert_address() {
