@@ -1,5 +1,5 @@
 #pragma once
-// What two sites tell each other before a link is used, and the token that links them.
+// The greetings that two sites exchange before a link is used, and the token that links them.
 //
 // Fed by:  Links, with the first frame in each direction; `roster sites join`, with the token.
 // Thread:  any; values and pure functions.

@@ -66,7 +66,7 @@ struct LinkAnswer {
 struct LinksOptions {
     std::string datacenter = {};
     std::function<std::int64_t()> clock_ms = {};  // the cluster's
-    // This server's, which stay up to date. Null: it is no server of a cluster with an authority.
+    // This server's, which stay up to date. Null unless its cluster has an authority.
     const authority::Credentials* credentials = nullptr;
     // See HostMembership.
     std::function<authority::ClusterAnswer()> check_host = [] {

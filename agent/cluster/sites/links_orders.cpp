@@ -125,7 +125,7 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
     auto refusal = use_invitation(trial);
     if (refusal.empty()) refusal = co_await find_old_server();
     if (refusal.empty()) refusal = co_await store_.change(use_invitation, site.name);
-    if (refusal.empty()) options_.note(site.name, "site linked", by);
+    if (refusal.empty()) options_.note(site.name, "site added", by);
     co_return refusal;
 }
 
@@ -159,7 +159,7 @@ coord::Task<LinkAnswer> Links::join(LinkOrder order) {
     }
     if (refusal.empty()) refusal = co_await store_.change(add, site.name);
     if (!refusal.empty()) co_return refuse_order(std::move(refusal));
-    options_.note(site.name, "site linked", order.by);
+    options_.note(site.name, "site added", order.by);
     co_await options_.await_catalog();
     co_return LinkAnswer{.own = order.name, .site = site.name};
 }

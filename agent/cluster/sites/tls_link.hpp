@@ -43,7 +43,7 @@ public:
 
     // Reads the first frame. Closes the link if that is late, too long or malformed.
     coord::Task<std::optional<Greeting>> read_greeting(std::chrono::milliseconds patience);
-    // `news` is asked at each write. What it returns goes out with that frame.
+    // `news` is asked at each write. Its greeting goes out with that frame.
     void tell(std::function<std::optional<Greeting>()> news) { news_ = std::move(news); }
     // The next frame is read when `heard` has finished.
     void listen(std::function<coord::Task<void>(Greeting)> heard) { heard_ = std::move(heard); }

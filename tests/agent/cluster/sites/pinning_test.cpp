@@ -1,8 +1,12 @@
 #include "agent/cluster/sites/pinning.hpp"
 
 #include "agent/cluster/authority/certificates.hpp"
+#include "coord/base/freed.hpp"
 
 #include <gtest/gtest.h>
+
+#include <memory>
+#include <openssl/pem.h>
 
 namespace agent::sites {
 namespace {
@@ -18,6 +22,20 @@ struct Pinning : testing::Test {
         const authority::CertifiedHost host{"host1", role, 1, {"10.0.0.1"}};
         return authority::certificate_in(
             authority::issue(by, authority::make_request(key), host, 0).value_or(""));
+    }
+
+    static std::string sign_again(const std::string& certificate, const std::string& key) {
+        const std::unique_ptr<BIO, coord::Freed<::BIO_free_all>> pem(::BIO_new(::BIO_s_mem()));
+        ::BIO_puts(pem.get(), (certificate + key).c_str());
+        const std::unique_ptr<X509, coord::Freed<::X509_free>> read(
+            ::PEM_read_bio_X509(pem.get(), nullptr, nullptr, nullptr));
+        const std::unique_ptr<EVP_PKEY, coord::Freed<::EVP_PKEY_free>> signer(
+            ::PEM_read_bio_PrivateKey(pem.get(), nullptr, nullptr, nullptr));
+        ::X509_sign(read.get(), signer.get(), ::EVP_sha256());
+        ::PEM_write_bio_X509(pem.get(), read.get());
+        char* text = nullptr;
+        const auto size = ::BIO_get_mem_data(pem.get(), &text);
+        return {text, static_cast<std::size_t>(size)};
     }
 
     const CertificateAuthority first = authority::make_authority(0);
@@ -60,9 +78,11 @@ TEST_F(Pinning, never_goes_back_to_a_former_authority) {
 
 TEST_F(Pinning, takes_no_certificate_of_a_host_as_a_bridge) {
     const auto key = authority::make_private_key();
-    const CertificateAuthority host{certify(first, HostRole::agent, key), key};
+    const auto host = certify(first, HostRole::agent, key);
+    const auto server = sign_again(certify(second), key);
 
-    EXPECT_EQ(follow_authority(first.certificate, {certify(host)}, {host.certificate}), "");
+    EXPECT_EQ(follow_authority(first.certificate, {server}, {host}), "");
+    EXPECT_NE(follow_authority(first.certificate, {sign_again(server, first.key)}, {host}), "");
 }
 
 }  // namespace
