@@ -249,8 +249,7 @@ std::variant<Site, Response> find_drained_site(const Api& api, const Request& re
         is_named ? known.find(name_site(api, request.query("site"))) : known.own();
     if (site != nullptr) return *site;
     if (!is_named) return plain(409, "No other site is linked: see 'roster sites'");
-    return plain(404,
-                 "There is no site \"" + shown(request.query("site")) + "\": see 'roster sites'");
+    return plain(404, "Unknown site \"" + shown(request.query("site")) + "\": see 'roster sites'");
 }
 
 coord::Task<Response> change_site_drain(FleetApi& api,

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What operators see and decide about sites: `roster sites`, rules, `drain --site`, status, alerts and the journal. The sites are faked."""
+"""Operating several sites: `roster sites`, rules, `drain --site`, status, alerts and the journal. The sites are faked."""
 
 import json
 import pathlib
@@ -56,10 +56,10 @@ class Operating(unittest.TestCase):
         wait_until(f"{kind} is {state}", lambda: (state, kind) in [(one["state"], one["kind"]) for one in map(json.loads, self.told.read_text().splitlines())])
 
     def await_journal(self, name, *wanted):
-        """Waits for these changes of a site or a service, each with `To` and whether it has an author."""
+        """Waits for these changes of a site or a service, each with `To` and whether a user made it."""
         def entries():
             found = self.agent.get(f"/v1/roster/journal?name={name}").json()
-            return [(one["Change"], one["To"], bool(one["By"])) for one in found if one["Kind"] != "instance"]
+            return [(one["Change"], one["To"], one["By"].startswith("user ")) for one in found if one["Kind"] != "instance"]
         wait_until(f"the journal has {wanted}", lambda: entries()[-len(wanted):] == list(wanted))
 
     def test_without_sites_it_says_how_to_link_and_a_drain_writes_nothing(self):
@@ -140,6 +140,9 @@ class Operating(unittest.TestCase):
 
         self.sites.put("west", "mail", WEST)
         self.roster("services", "mail", code=4)
+        wait_until("it is imported", lambda: self.known()["Sites"][2]["Services"] == 2)
+        self.assertIn(WEST, self.roster("services", "mail", "--site", "west").stdout)
+        self.roster("services", "mail", "--site", "south", code=1)
         self.roster("sites", "failover", "mail")
         self.assertIn("\nwest ", self.roster("services", "mail").stdout)
 

@@ -128,7 +128,10 @@ ask(const DrainOptions& options, const std::string& method, const std::string& p
 // Waits until the other sites have confirmed a drain, and then for their DNS caches.
 class SiteWait {
 public:
-    void expire_caches(std::chrono::milliseconds ttl) { caches_expire_ = Clock::now() + ttl; }
+    // `site`: the agent's answer, if a whole site is drained.
+    explicit SiteWait(const std::optional<Target>& site) {
+        if (site && !site->asks_sites) caches_expire_ += site->ttl;
+    }
 
     void add_waits(const DrainOptions& options, Clock::time_point give_up, Target& to) {
         if (to.asks_sites && !is_confirmed_) confirm(options, give_up, to);
@@ -169,7 +172,7 @@ private:
             to.waits.push_back("site " + site + ", which has not confirmed the drain");
         is_confirmed_ = std::get<0>(answer).empty();
         if (is_confirmed_)
-            expire_caches(to.ttl);
+            caches_expire_ = Clock::now() + to.ttl;
         else if (!silent_.empty())
             to.waits.push_back("sites that are stale or lost: " + join(silent_));
     }
@@ -186,8 +189,7 @@ int wait_for_clients(const Console& console,
     const auto begin = Clock::now();
     const auto wait = net::parse_duration(options.wait);
     auto give_up = begin + wait.value_or(wait_default);
-    SiteWait sites;
-    if (site && !site->asks_sites) sites.expire_caches(site->ttl);
+    SiteWait sites(site);
     for (;;) {
         auto answer = site ? *site : ask(options, "GET", path_of(options));
         if (const auto* failure = std::get_if<ApiFailure>(&answer))
@@ -482,7 +484,7 @@ std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run 
                      .add_option("--site",
                                  options->site,
                                  "This whole site; with a name, that site for the clients here")
-                     ->type_name("SITE")
+                     ->type_name("[SITE]")
                      ->expected(0, 1)
                      ->excludes(id)
                      ->excludes(node)

@@ -10,11 +10,11 @@
 namespace agent::failover {
 namespace {
 
-Cause cause_of(const catalog::SiteOffer& other, const catalog::Standing& home) {
+Cause cause_of(const catalog::SiteOffer& other, const catalog::Abroad& abroad) {
     if (other.use == catalog::SiteUse::kept) return Cause::returning;
     if (other.standing.is_dead) return Cause::dead;
     if (other.standing.place < 0) return Cause::preferred;
-    return home.is_drained ? Cause::drained : Cause::too_few;
+    return abroad.here && abroad.home.is_drained ? Cause::drained : Cause::too_few;
 }
 
 }  // namespace
@@ -49,7 +49,7 @@ std::optional<Failover> find_failover(const catalog::ServiceView* service) {
             continue;
         }
         failover.sites.push_back(part->site);
-        failover.cause = std::min(failover.cause, cause_of(offer, abroad.home));
+        failover.cause = std::min(failover.cause, cause_of(offer, abroad));
     }
     return failover.sites.empty() ? std::nullopt : std::optional(std::move(failover));
 }

@@ -41,7 +41,7 @@ std::string find_services_fault(const std::vector<std::string>& services) {
 std::string find_order_fault(const std::vector<std::string>& to, const sites::Sites& known) {
     for (const auto& site : to) {
         if (known.find(site) == nullptr)
-            return fmt::format("There is no site \"{}\": see 'roster sites'",
+            return fmt::format("Unknown site \"{}\": see 'roster sites'",
                                valid_utf8(site, pattern_bytes_max));
     }
     return find_repetition(to);

@@ -22,7 +22,7 @@ namespace agent::overview {
 
 class SiteLines {
 public:
-    // Returns the line of a service with its numbers here; nothing if the reader may not see it.
+    // Returns the line of a service with its numbers here; nothing if the reader cannot see it.
     using FindService = std::function<std::optional<Line>(const std::string&)>;
 
     void apply(const catalog::Publication& publication);

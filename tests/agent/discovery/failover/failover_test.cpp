@@ -41,6 +41,7 @@ TEST(Failover, tells_its_causes_apart) {
 
     all.east().drain = Drain();
     EXPECT_EQ(find_failover(all.web({Health::passing}).get()).value().cause, Cause::drained);
+    EXPECT_EQ(find_failover(all.web({}).get()).value().cause, Cause::too_few);
 
     all.rule().to = {"north", "east"};
     EXPECT_EQ(find_failover(all.web({Health::passing}).get()).value().cause, Cause::preferred);
