@@ -145,10 +145,9 @@ void Responder::look_up(Exchange& exchange) const {
     if (exchange.is_home_only && place.zone->space == Space::forward) place.site = home_site;
     const bool is_plain =
         table_.sites() == nullptr || (place.end == place.apex_at && place.site.empty());
-    exchange.answers = find_name(name,
-                                 place,
-                                 is_plain ? table_.find(place.zone->space, place.key, exchange.hash)
-                                          : find_key(place));
+    const auto* const found =
+        is_plain ? table_.find(place.zone->space, place.key, exchange.hash) : find_key(place);
+    exchange.answers = find_name(name, place, found);
     exchange.is_wildcard = place.is_wildcard;
     if (exchange.answers == nullptr) return;
     if (const auto* answer = find_answer(*exchange.answers, exchange.query.type))

@@ -47,7 +47,7 @@ struct SiteVersions {
     }
 };
 
-// What a prepared query selects from. Each is null if there is none.
+// The service of a prepared query. Each is null if there is none.
 struct QueriedService {
     std::shared_ptr<const ServiceVersion> home;
     std::shared_ptr<const SiteVersions> abroad = {};

@@ -83,7 +83,7 @@ bool count_imports(CatalogView::Imports& imports,
     return is_new;
 }
 
-// What lists show of the sites.
+// The facts about sites that lists depend on.
 auto states_of(const agent::sites::Sites* sites) {
     std::vector<std::tuple<std::string, agent::sites::SiteState, bool>> states;
     if (sites == nullptr) return states;

@@ -63,7 +63,7 @@ public:
         std::vector<std::ptrdiff_t> tag_uses = {};  // as `tags`
         std::uint64_t changed_at = 0;               // see version()
     };
-    // What is derived from a whole view.
+    // Of one spelling of a service that another site has.
     struct Imports {
         std::map<std::string, Service, std::less<>> by_site;  // only their tags and counts
         std::uint64_t changed_at = 0;

@@ -70,8 +70,6 @@ Response share(const Answer& answer) {
     return response;
 }
 
-Response refuse_silent_site() { return plain(500, "Remote DC has no server currently reachable"); }
-
 // Makes the headers about the core say the same of a site that is not linked.
 void tell_silence(const Api& api, std::int64_t since_ms, Response& response) {
     const auto now_ms = api.options.clock_ms ? api.options.clock_ms() : since_ms;
@@ -196,7 +194,6 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
     }
     const auto name = name_of_query(request, request.principal ? request.principal->view() : "");
     auto answer = co_await find_answer(query);
-    if (options.consistent && answer.silent_since_ms) co_return refuse_silent_site();
     const auto seen = api.queries.settle(name, answer, newest_of(api, query));
     // An index above all of ours comes from another agent, or from before a restore.
     // The same result may have an index that is ahead of the catalog's: see settle().
@@ -218,13 +215,14 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
             if (!co_await verified(api, options, nothing_more))
                 co_return plain(500, "No cluster leader");
             answer = co_await find_answer(query);
-            if (options.consistent && answer.silent_since_ms) co_return refuse_silent_site();
             const auto now = api.queries.settle(name, answer, newest_of(api, query));
             if (now == seen) {
                 answer.index = std::max(answer.index, options.index);
             }
         }
     }
+    if (options.consistent && answer.silent_since_ms)
+        co_return plain(500, "Remote DC has no server currently reachable");
     add_read_headers(
         api, options.consistent ? "consistent" : "stale", answer.index, answer.response);
     if (answer.silent_since_ms) tell_silence(api, *answer.silent_since_ms, answer.response);
