@@ -143,8 +143,7 @@ void Responder::look_up(Exchange& exchange) const {
     if (place.key.empty()) return;
     const auto& name = exchange.query.name;
     if (exchange.is_home_only && place.zone->space == Space::forward) place.site = home_site;
-    const bool is_plain =
-        table_.sites() == nullptr || (place.end == place.apex_at && place.site.empty());
+    const bool is_plain = !table_.has_sites() || (place.end == place.apex_at && place.site.empty());
     const auto* const found =
         is_plain ? table_.find(place.zone->space, place.key, exchange.hash) : find_key(place);
     exchange.answers = find_name(name, place, found);

@@ -1,22 +1,12 @@
 // The part of Responder for names with a site. Grammar does not know the sites, so such a name is
 // first looked up like any other, and read again only if it has no records of its own.
 
-#include "agent/cluster/sites/site.hpp"
 #include "dns/answering/responder.hpp"
 #include "dns/names/gaps.hpp"
-
-#include <algorithm>
 
 namespace dns {
 
 namespace {
-
-const agent::sites::Site* find_labelled_site(const AnswerTable& table, std::string_view label) {
-    const auto* const sites = table.sites();
-    if (sites == nullptr) return nullptr;
-    const auto site = std::ranges::find(sites->all, label, &agent::sites::Site::name);
-    return site == sites->all.end() ? nullptr : &*site;
-}
 
 // Whether the first labels are a name of the catalog. Other sites have only those of services.
 bool is_of_catalog(const QueryName& name, std::size_t labels, bool is_own_site) {
@@ -32,10 +22,9 @@ bool is_of_catalog(const QueryName& name, std::size_t labels, bool is_own_site) 
 // Changes `place` and `answers` if the name has a site.
 void Responder::find_with_site(const QueryName& name, Place& place, const Answers*& answers) const {
     const auto suffix = Grammar::split_at_site(name, place);
-    const auto* const site = find_labelled_site(table_, suffix.site);
-    const bool is_own =
-        (site != nullptr && site->record.is_own) || grammar_.is_datacenter(suffix.site);
-    if (site == nullptr && !is_own && !is_several_sites(suffix.site)) return;
+    const auto site = table_.find_site(suffix.site);
+    const bool is_own = site == SiteKind::own || grammar_.is_datacenter(suffix.site);
+    if (site == SiteKind::unknown && !is_own && !is_several_sites(suffix.site)) return;
 
     const bool is_ours = is_of_catalog(name, suffix.labels, is_own);
     if (!is_ours && !is_own && suffix.labels > 0) return;
@@ -46,7 +35,7 @@ void Responder::find_with_site(const QueryName& name, Place& place, const Answer
     Grammar::locate_before(name, suffix.labels, place);
     if (!is_own) {
         place.site = suffix.site;
-        place.is_stale = site != nullptr && site->record.state != agent::sites::SiteState::linked;
+        place.is_stale = site == SiteKind::silent;
         if (!place.key.empty() && (suffix.labels == 1 || Gaps::may_be_parent(place))) {
             place.kind = Place::Kind::implied;
             place.key = {};
@@ -59,8 +48,7 @@ void Responder::find_with_site(const QueryName& name, Place& place, const Answer
 
 const Answers* Responder::find_key(const Place& place) const {
     if (!place.site.empty()) return table_.find_in_site(place.key, place.site);
-    if (table_.sites() != nullptr && place.zone->space == Space::forward &&
-        place.end != place.apex_at)
+    if (table_.has_sites() && place.zone->space == Space::forward && place.end != place.apex_at)
         return table_.find_in_site(place.key, home_site);
     return table_.find(place.zone->space, place.key);
 }

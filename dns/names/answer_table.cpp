@@ -393,6 +393,16 @@ const Answers* AnswerTable::find_in_site(Octets key, std::string_view site) cons
     return below ? sourced->source->find_below(text(key)) : service;
 }
 
+SiteKind AnswerTable::find_site(std::string_view label) const {
+    const auto* const sites = sites_.load(std::memory_order_acquire);
+    if (sites == nullptr) return SiteKind::unknown;
+    const auto site = std::ranges::find(sites->all, label, &agent::sites::Site::name);
+    if (site == sites->all.end()) return SiteKind::unknown;
+    if (site->record.is_own) return SiteKind::own;
+    return site->record.state == agent::sites::SiteState::linked ? SiteKind::linked
+                                                                 : SiteKind::silent;
+}
+
 void AnswerTable::set_sites(std::shared_ptr<const agent::sites::Sites> sites) {
     if (sites == own_sites_) return;
     sites_.store(sites.get(), std::memory_order_release);

@@ -35,6 +35,7 @@ namespace dns {
 // Stands for this site where a function takes a site. No site can have this name.
 inline constexpr std::string_view home_site = "local";
 bool is_several_sites(std::string_view site);  // "any" or "all"
+enum class SiteKind : std::uint8_t { unknown, own, linked, silent };
 
 enum class Slot : std::uint8_t { a, aaaa, cname, ptr, txt, srv, svcb, https, dhcid };
 inline constexpr std::size_t slot_count = 9;
@@ -213,9 +214,9 @@ public:
     }
     // As find() for a key below the domain, but in one site, in "any", "all" or `home_site`.
     [[nodiscard]] const Answers* find_in_site(Octets key, std::string_view site) const;
-    // Null if there are none.
-    [[nodiscard]] const agent::sites::Sites* sites() const {
-        return sites_.load(std::memory_order_acquire);
+    [[nodiscard]] SiteKind find_site(std::string_view label) const;
+    [[nodiscard]] bool has_sites() const {
+        return sites_.load(std::memory_order_relaxed) != nullptr;
     }
     [[nodiscard]] Freshness freshness() const { return freshness_.load(std::memory_order_acquire); }
     [[nodiscard]] std::uint32_t serial() const { return serial_.load(std::memory_order_acquire); }

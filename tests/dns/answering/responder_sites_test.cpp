@@ -1,6 +1,5 @@
 // How the responder reads names with a site.
 
-#include "dns/update/zone_lookup.hpp"
 #include "tests/support/dns_updates.hpp"
 #include "tests/support/linked_names.hpp"
 #include "tests/support/partial_names.hpp"
@@ -107,15 +106,6 @@ TEST_F(NamesWithSites, are_stale_if_a_site_in_the_answer_is_not_linked) {
         EXPECT_TRUE(is_stale(name)) << name;
     for (const auto* name : {"web.service", "web.service.any", "web.service.north"})
         EXPECT_FALSE(is_stale(name)) << name;
-}
-
-TEST_F(NamesWithSites, do_not_count_for_the_prerequisites_of_updates) {
-    linked.sites.rules = {{"*"}};
-    put_name("www");
-    publish();
-    for (const std::string name : {"far.service", "far.service.west", "www.east"})
-        EXPECT_TRUE(
-            records_at(face.responder, *parse_name(name + ".roster.internal"), rr::a).empty());
 }
 
 TEST_F(NamesWithSites, wait_for_a_service_that_is_not_followed) {

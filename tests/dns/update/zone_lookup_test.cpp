@@ -2,6 +2,7 @@
 
 #include "tests/support/dns_face.hpp"
 #include "tests/support/dns_updates.hpp"
+#include "tests/support/linked_names.hpp"
 
 #include <gtest/gtest.h>
 
@@ -39,6 +40,16 @@ TEST(ZoneLookup, finds_all_addresses_even_if_clients_get_only_some) {
 
     for (const auto* name : {"web.service.roster.internal", "few.service.roster.internal"})
         EXPECT_EQ(records_at(face.responder, support::name_of(name), rr::a).size(), 2U) << name;
+}
+
+using LookupWithSites = support::LinkedNames;
+
+TEST_F(LookupWithSites, finds_only_this_site) {
+    linked.sites.rules = {{"*"}};
+    publish();
+    for (const std::string name : {"far.service", "far.service.west", "web.service.east"})
+        EXPECT_TRUE(
+            records_at(face.responder, *parse_name(name + ".roster.internal"), rr::a).empty());
 }
 
 }  // namespace

@@ -49,7 +49,13 @@ protected:
         return client;
     }
 
-    Face face;
+    static ServerOptions with_domain() {
+        ServerOptions options;
+        options.domain = "roster.internal";
+        return options;
+    }
+
+    Face face{with_domain()};
     support::LinkedCatalog linked;
     std::shared_ptr<const agent::catalog::NodeView> in_east = support::make_node("h1", "10.0.0.1");
     std::shared_ptr<const agent::catalog::NodeView> in_west = support::make_node("h1", "10.1.0.1");
