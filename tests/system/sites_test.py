@@ -106,7 +106,7 @@ class ThreeSites(Listening):
         wait_until("the sink of all sites has them", lambda: self.servers_of("all") == {**here, "host3.east": False, "host4.north": False})
         wait_until("the other has this site", lambda: self.servers_of("plain") == here)
 
-        self.agent.roster("sites", "failover", "shop", "--min", "2")
+        self.server.roster("sites", "failover", "shop", "--min", "2")
         wait_until("the next site is a backup", lambda: self.servers_of("plain") == {**here, "host3.east": True})
         self.expect(self.agent, "shop.service", self.server, self.agent)
 
