@@ -130,7 +130,8 @@ class Sites(LinkedSites):
 
         self.server.register("web", PORT, Check=check)
         self.server.roster("sites", "failover", "web")
-        self.change("failover after a failed check, or return", self.server, lambda passes: self.answers_with(self.agent, "web.service", self.server) == passes, 10)
+        self.change("failover after a failed check, and return", self.server,
+                    lambda passes: self.answers_with(self.agent, "web.service", self.server) == passes, 10)
 
         for host in self.far, self.agent:
             host.register("db", PORT)

@@ -53,8 +53,8 @@ class ThreeSites(Listening):
     def configuration(cls, site, host):
         if host not in site.agents:
             return ""
-        sinks = [SINK.format(name=name, into=cls.directory / name) for name in ("plain", "all")]
-        return '[catalog]\nfollow = "asked"\n' + sinks[0] + sinks[1] + 'site = "all"\n'
+        sinks = [SINK.format(name=name, into=cls.directory / name) for name in ("plain", "all", "east")]
+        return '[catalog]\nfollow = "asked"\n' + sinks[0] + sinks[1] + 'site = "all"\n' + sinks[2] + 'site = "east"\n'
 
     @classmethod
     def prepare(cls):
@@ -116,6 +116,9 @@ class ThreeSites(Listening):
 
         self.agent.run("curl", "-sf", "-X", "PUT", "http://127.0.0.1:8500/v1/agent/check/pass/service:shop", check=True)
         self.expect(self.agent, "shop.service", self.server, self.agent, self.near)
+
+        self.assertEqual(self.servers_of("east"), {"host3.east": False})
+        self.server.roster("drain", "shop")  # It does not wait for the sink of the east.
 
     def test_3_addresses_of_this_site_are_left_out(self):
         for name, address in ("loop", "127.0.0.1"), ("twin", self.agent.address):

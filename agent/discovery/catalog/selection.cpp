@@ -56,13 +56,26 @@ void fail_open(std::vector<Choice>& choices) {
         if (is_unhealthy(choice.rule)) choice.rule = Rule::chosen;
 }
 
+// By the place of each site that is in.
+std::map<std::int8_t, std::uint16_t> find_least_priorities(const std::vector<Choice>& choices) {
+    std::map<std::int8_t, std::uint16_t> least;
+    for (const auto& choice : choices) {
+        if (!is_in(choice.rule)) continue;
+        auto& of_site = least.try_emplace(choice.standing.place, priority_max).first->second;
+        of_site = std::min(of_site, choice.priority);
+    }
+    return least;
+}
+
 // Takes the instances of the sites that are not needed out. Returns whether another site is in.
 bool keep_needed_sites(std::vector<Choice>& choices, Scope scope) {
     std::map<std::int8_t, SiteOffer> by_place;
     for (const auto& choice : choices) {
-        auto& offer = by_place.try_emplace(choice.standing.place, choice.standing).first->second;
+        auto& offer = by_place[choice.standing.place];
+        offer.standing = choice.standing;
         if (is_in(choice.rule)) ++offer.healthy;
     }
+    const auto least = find_least_priorities(choices);
     std::vector<SiteOffer> offers;
     for (const auto& [place, offer] : by_place) offers.push_back(offer);
     choose_sites(offers, scope == Scope::all);
@@ -75,22 +88,19 @@ bool keep_needed_sites(std::vector<Choice>& choices, Scope scope) {
             is_abroad = is_abroad || choice.site != nullptr;
         else if (offer.standing.is_drained)
             choice.rule = Rule::site_drained;
+        else if (offer.use == SiteUse::next && choice.priority == least.at(choice.standing.place))
+            choice.rule = Rule::next_site;
         else
-            choice.rule = offer.use == SiteUse::next ? Rule::next_site : Rule::other_site;
+            choice.rule = Rule::other_site;
     }
     return is_abroad;
 }
 
 // Each site numbers its priorities by itself. So the first of each site get the same number.
 void level_priorities(std::vector<Choice>& choices) {
-    std::map<std::int8_t, std::uint16_t> least;  // by place
+    const auto least = find_least_priorities(choices);
     std::uint16_t least_of_all = priority_max;
-    for (const auto& choice : choices) {
-        if (!is_in(choice.rule)) continue;
-        auto& of_site = least.try_emplace(choice.standing.place, priority_max).first->second;
-        of_site = std::min(of_site, choice.priority);
-        least_of_all = std::min(least_of_all, choice.priority);
-    }
+    for (const auto& [place, of_site] : least) least_of_all = std::min(least_of_all, of_site);
     for (auto& choice : choices) {
         if (!is_in(choice.rule)) continue;
         const auto excess = least.at(choice.standing.place) - least_of_all;

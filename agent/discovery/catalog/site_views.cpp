@@ -144,7 +144,7 @@ SiteViews::build(const std::string& name, Service& service, TimePoint now) {
     const auto parts = imports_.services().find(name);
     if (parts == imports_.services().end() || !sites_) return service.here;
     auto abroad = arrange(service.here, parts->second, *sites_, sites_->rule_of(name));
-    // What `any` has answered before says nothing about a new rule.
+    // The sites that `any` has used before do not count for a new rule.
     const auto& shown = service.shown;
     if (shown && shown->abroad && shown->abroad->rule != abroad.rule) service.taken.clear();
     keep_sites(name, service, abroad, now);

@@ -105,12 +105,14 @@ std::optional<Ending> Conversation::find_ending(TimePoint now) const {
 
 // A frame may have waited in a queue for any time, but so has the answer to our ping.
 std::optional<TimePoint> Conversation::current_at() const {
-    if (!importer_.is_compared()) return std::nullopt;
+    if (!importer_.is_compared() || importer_.was_refused()) return std::nullopt;
     return std::min(sent_up_to_, answered_ + heartbeat_every);
 }
 
 std::string Conversation::explain_lag(TimePoint now) const {
     if (now - heard_ > 2 * heartbeat_every) return does_not_answer;
+    if (importer_.was_refused())
+        return "this site's core refuses its instances: its store or its disk is full";
     return importer_.is_compared() ? "its changes arrive too slowly"
                                    : "its instances are being copied";
 }

@@ -53,7 +53,8 @@ public:
     // Returns a reason once the link has to end.
     [[nodiscard]] std::optional<Ending> find_ending(TimePoint now) const;
 
-    // Up to when all of the other site's changes are stored here; nothing before its complete list.
+    // Up to when all of the other site's changes are stored here; nothing before its complete list,
+    // or after the core has refused some.
     [[nodiscard]] std::optional<TimePoint> current_at() const;
     // Why that is not just now.
     [[nodiscard]] std::string explain_lag(TimePoint now) const;
@@ -76,7 +77,7 @@ private:
     std::optional<bool> is_other_draining_;
     std::optional<Ending> ending_;
     bool is_draining_ = false;
-    // What the other site has been told:
+    // The other site has been told these:
     bool has_sums_ = false;
     bool knows_draining_ = false;
     std::int64_t knows_stored_ = 0;

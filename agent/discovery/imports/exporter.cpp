@@ -4,6 +4,7 @@
 #include "agent/discovery/catalog/import_record.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace agent::imports {
@@ -18,9 +19,20 @@ const catalog::InstanceView*
 find_exported(const catalog::ServiceView* service, std::string_view node, std::string_view id) {
     const auto& instances = instances_of(service);
     if (const auto found = instances.with_id(node, id); !found.empty()) return &found.front();
-    for (const auto& held : instances.held())
-        if (held.record.node() == node && held.record.id() == id) return &held;
-    return nullptr;
+    const auto key_at = [&](std::size_t place) {
+        const auto& one = instances[place];
+        return std::tuple(one.hold != catalog::Hold::none, one.record.node(), one.record.id());
+    };
+    const std::tuple held(true, node, id);
+    std::size_t first = 0;
+    for (auto end = instances.held().empty() ? 0 : instances.size(); first < end;) {
+        const auto middle = first + (end - first) / 2;
+        if (key_at(middle) < held)
+            first = middle + 1;
+        else
+            end = middle;
+    }
+    return first < instances.size() && key_at(first) == held ? &instances[first] : nullptr;
 }
 
 }  // namespace

@@ -13,11 +13,14 @@ std::string encode(const Frame& frame) {
 
 coord::Parsed<Frame> decode_frame(std::string_view json) {
     constexpr std::size_t end_bytes_max = 200;
+    constexpr std::size_t entries_max = 4096;  // Exporter sends up to a thousand.
     auto frame = decode_fields<Frame>(json);
     if (!frame.value) return frame;
     const auto& sums = frame.value->sums;
     if (sums && (sums->empty() || sums->size() > buckets_max))
         return {std::nullopt, "sums has " + std::to_string(sums->size()) + " buckets"};
+    if (frame.value->put.size() + frame.value->remove.size() > entries_max)
+        return {std::nullopt, "a frame has too many instances"};
     auto& end = frame.value->end;
     end = valid_utf8(coord::printable(end), end_bytes_max);
     return frame;

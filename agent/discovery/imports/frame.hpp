@@ -1,5 +1,5 @@
 #pragma once
-// What two sites tell each other over their link.
+// The frames that two sites exchange over their link.
 //
 // Fed by:  Conversation; the other site, whose bytes are hostile.
 // Thread:  any; values and pure functions.
@@ -48,7 +48,7 @@ struct Frame {
     std::int64_t number = 0;  // 0: nothing in this frame is to be stored
     std::vector<Copy> put = {};
     std::vector<std::string> remove = {};
-    // These buckets were sent. What they had besides is gone.
+    // These buckets were sent. Their other instances are gone.
     std::optional<std::vector<std::uint32_t>> complete = {};
     std::uint32_t lag_ms = 0;  // the age of the oldest change that is not stored yet
     bool is_draining = false;

@@ -46,11 +46,15 @@ bool is_only_local(std::string_view text) {
 Importer::Importer(ImporterOptions options, const catalog::ImportTree::Services& stored)
     : options_(std::move(options)) {
     for (const auto& address : std::exchange(options_.own_hosts, {})) add_own_host(address);
+    std::unordered_map<const catalog::NodeView*, std::uint64_t> of_nodes;
     for (const auto& [service, parts] : stored) {
         const auto part = std::ranges::find(parts, options_.site, &catalog::SitePart::site);
         if (part == parts.end()) continue;
         for (const auto& instance : part->instances) {
-            const auto digest = check_addresses(instance).empty() ? digest_of(instance) : 1;
+            auto& of_node = of_nodes[instance.node.get()];
+            if (of_node == 0) of_node = digest_of(instance.node.get());
+            const auto digest =
+                check_addresses(instance).empty() ? digest_of(instance.record, of_node) : 1;
             known_.emplace(key_of(service, instance.record.id(), instance.record.node()),
                            Known{digest});
         }
@@ -64,6 +68,11 @@ std::string Importer::path_of(const std::string& key) const {
     return std::string(sites::imports_root) + "/" + key + "@" + options_.site;
 }
 
+std::string Importer::key_in(const Write& write) const {
+    const auto begin = sites::imports_root.size() + 1;
+    return write.path.substr(begin, write.path.rfind('@') - begin);
+}
+
 // ---- what may be imported
 
 void Importer::add_own_host(const std::string& address) {
@@ -74,18 +83,30 @@ void Importer::add_own_host(const std::string& address) {
 }
 
 // Returns why clients must not be sent there; empty if they may.
+std::string Importer::check_address(std::string_view address) {
+    if (is_only_local(address)) return std::string(address) + " is only for its own host or link";
+    const auto ip = plain_ip(address);
+    if (options_.own_hosts.contains(ip)) return ip + " is also a host of this site";
+    addresses_.insert(hash_of(ip));
+    return {};
+}
+
 std::string Importer::check_addresses(const catalog::InstanceView& instance) {
     if (instance.address().empty()) return "it has no address; with --wan, it needs a wan address";
-    const auto [first, second] = catalog::lan_addresses(instance);
-    for (const auto address :
-         {instance.address(), std::string_view(first), std::string_view(second)}) {
-        if (address.empty()) continue;
-        if (is_only_local(address))
-            return std::string(address) + " is only for its own host or link";
-        const auto ip = plain_ip(address);
-        if (options_.own_hosts.contains(ip)) return ip + " is also a host of this site";
-        addresses_.insert(hash_of(ip));
+    const auto own = catalog::lan_addresses(instance);
+    std::vector<std::string> addresses{std::string(instance.address()), own[0], own[1]};
+    // For one of Roster's own names, DNS answers with the address of the node.
+    const auto name = fold_case(instance.address());
+    if (name.find(".node.") != std::string::npos || name.find(".service.") != std::string::npos) {
+        addresses.emplace_back(instance.record.node_address());
+        const auto node = instance.node ? instance.node->record : NodeRecord();
+        addresses.push_back(node.address);
+        for (auto& address : catalog::lan_addresses(node)) addresses.push_back(std::move(address));
     }
+    addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+    for (const auto& address : addresses)
+        if (auto fault = address.empty() ? "" : check_address(address); !fault.empty())
+            return fault;
     return {};
 }
 
@@ -115,7 +136,7 @@ Parsed<Importer::Admitted> Importer::admit(const Copy& copy) {
     if (!fault.empty()) return {std::nullopt, std::move(fault)};
     auto content = catalog::encode_import(record.instance, record.node);
     if (content.size() > content_bytes_max) return {std::nullopt, "it is too large"};
-    return {Admitted{std::move(content), digest_of(view)}, {}};
+    return {Admitted{std::move(content), digest_of(view), is_serving(view)}, {}};
 }
 
 // ---- frames
@@ -136,6 +157,7 @@ std::string Importer::take(Frame frame) {
 }
 
 void Importer::put(const Copy& copy) {
+    if (refused_ && refused_->key == copy.key) refused_.reset();
     auto admitted = admit(copy);
     if (!admitted.value) return leave_out(copy.key, std::move(admitted.error));
     const auto known = known_.find(copy.key);
@@ -152,7 +174,8 @@ void Importer::put(const Copy& copy) {
     if (is_same) return;
     queue({is_new ? Write::Kind::create : Write::Kind::set,
            path_of(copy.key),
-           std::move(admitted.value->content)});
+           std::move(admitted.value->content),
+           admitted.value->is_serving});
 }
 
 void Importer::leave_out(const std::string& key, std::string why) {
@@ -166,6 +189,7 @@ void Importer::leave_out(const std::string& key, std::string why) {
 }
 
 void Importer::remove(const std::string& key) {
+    if (refused_ && refused_->key == key) refused_.reset();
     left_out_.erase(hash_of(key));
     reasons_.erase(hash_of(key));
     if (known_.erase(key) > 0) queue({Write::Kind::remove, path_of(key)});
@@ -186,8 +210,9 @@ bool Importer::is_outdated() const {
     constexpr std::size_t room_worth_a_link = 1000;
     const auto wanted = std::min({without_room_, left_out_.size(), room_worth_a_link});
     const bool has_room = wanted > 0 && known_.size() + wanted <= options_.room_max();
-    return is_compared() &&
-           (has_own_host_ || has_room || addresses_.size() > 8 * sites::imports_max);
+    const bool fits_again = was_refused_ && !refused_ && is_idle();
+    return addresses_.size() > 4 * sites::imports_max ||
+           (is_compared() && (has_own_host_ || has_room || fits_again));
 }
 
 std::string Importer::left_out_why() const {
@@ -205,11 +230,13 @@ void Importer::queue(Write write) {
 
 const std::vector<Write>& Importer::next_batch() {
     constexpr std::size_t operation_bytes = 200;  // so that a batch of removals is short, too
-    if (!batch_.empty()) return batch_;
+    if (batch_size_ > 0) return batch_;
     for (std::size_t bytes = 0; !writes_.empty() && bytes < batch_bytes_aim; writes_.pop_front()) {
         auto& write = writes_.front();
         const auto size = write.path.size() + write.content.size();
         if (!write.content.empty()) queued_bytes_ -= size;
+        ++batch_size_;
+        if (write.path.empty()) continue;
         bytes += operation_bytes + size;
         batch_.push_back(std::move(write));
     }
@@ -220,13 +247,54 @@ const std::vector<Write>& Importer::next_batch() {
 // A frame that came during the transaction is not stored yet, even without writes: it may have
 // changed the site's record.
 void Importer::written() {
-    written_ += batch_.size();
+    written_ += std::exchange(batch_size_, 0);
     batch_.clear();
     for (; batch_frames_ > 0 && frames_.front().second <= written_; --batch_frames_) {
         stored_ = frames_.front().first;
         frames_.pop_front();
     }
     batch_frames_ = 0;
+}
+
+// ---- a full store
+
+// `missing`: the paths that will not exist, whatever comes later.
+void Importer::thin_out(Write& write, bool drops_changes, std::set<std::string>& missing) {
+    if (write.path.empty()) return;
+    auto key = key_in(write);
+    if (refused_ && refused_->key == key) refused_.reset();
+    const bool is_missing = write.kind == Write::Kind::create || missing.contains(write.path);
+    if (!is_missing && (!drops_changes || write.kind == Write::Kind::remove)) return;
+    const auto dropped = std::exchange(write, {});
+    if (is_missing || !dropped.is_serving)
+        missing.insert(dropped.path);
+    else if (const auto known = known_.find(key); known != known_.end())
+        known->second.digest = 1;
+    if (!is_missing && !dropped.is_serving) write = {Write::Kind::remove, dropped.path};
+    if (!refused_ && !dropped.content.empty()) refused_ = {std::move(key), dropped.content};
+}
+
+bool Importer::refused() {
+    was_refused_ = true;
+    const auto has = [this](Write::Kind kind) {
+        return std::ranges::count(batch_, kind, &Write::kind) > 0;
+    };
+    const bool drops_changes = !has(Write::Kind::create);
+    if (drops_changes && !has(Write::Kind::set)) return false;
+    std::set<std::string> missing;
+    for (auto& write : batch_) thin_out(write, drops_changes, missing);
+    std::erase_if(batch_, [](const Write& write) { return write.path.empty(); });
+    queued_bytes_ = 0;
+    for (auto& write : writes_) {
+        thin_out(write, false, missing);
+        if (!write.content.empty()) queued_bytes_ += write.path.size() + write.content.size();
+    }
+    for (const auto& path : missing) known_.erase(key_in({.path = path}));
+    return true;
+}
+
+void Importer::try_refused() {
+    if (const auto copy = std::exchange(refused_, std::nullopt)) put(*copy);
 }
 
 }  // namespace agent::imports

@@ -4,7 +4,7 @@
 // Fed by:  Conversation, with frames; SiteKeeper, with what it has written.
 // Thread:  agent. Pure.
 // Holds:   nothing that was stored is removed before the other site says so, or has sent its
-//          complete list. What is stored already is not written again.
+//          complete list. An unchanged instance is not written again.
 // Fails:   an instance that is malformed, is above a limit, or would lead clients to this site's own
 //          hosts is left out and counted. A site that breaks the protocol gets an error message.
 
@@ -31,6 +31,7 @@ struct Write {
     Kind kind = Kind::create;
     std::string path;
     std::string content = {};
+    bool is_serving = false;  // the instance
 };
 
 struct ImporterOptions {
@@ -51,12 +52,18 @@ public:
     // Returns the next writes, for one transaction; the same until written().
     const std::vector<Write>& next_batch();
     void written();
+    // The core has no room for the batch. New instances and changes are dropped, so that removals
+    // pass; an instance that no longer serves is removed. Returns false if only removals are left.
+    bool refused();
+    // Queues one of the dropped writes again. Once that has been written, is_outdated() holds.
+    void try_refused();
+    [[nodiscard]] bool was_refused() const { return was_refused_; }
 
     [[nodiscard]] std::int64_t stored() const { return stored_; }  // the number of a frame
     // The complete list has been written.
     [[nodiscard]] bool is_compared() const { return complete_ && stored_ >= *complete_; }
-    [[nodiscard]] bool is_idle() const { return writes_.empty() && batch_.empty(); }
-    // What it has left out, or taken, would be decided otherwise now. A new link mends that.
+    [[nodiscard]] bool is_idle() const { return writes_.empty() && batch_size_ == 0; }
+    // Whether it would now take or leave out other instances than it has. A new link mends that.
     [[nodiscard]] bool is_outdated() const;
     [[nodiscard]] std::size_t size() const { return known_.size(); }
     [[nodiscard]] std::size_t left_out() const { return left_out_.size(); }
@@ -70,9 +77,12 @@ private:
     struct Admitted {
         std::string content;
         std::uint64_t digest = 0;
+        bool is_serving = false;
     };
 
     [[nodiscard]] std::string path_of(const std::string& key) const;
+    [[nodiscard]] std::string key_in(const Write& write) const;
+    [[nodiscard]] std::string check_address(std::string_view address);
     [[nodiscard]] std::string check_addresses(const catalog::InstanceView& instance);
     Parsed<Admitted> admit(const Copy& copy);
     void put(const Copy& copy);
@@ -80,6 +90,7 @@ private:
     void remove(const std::string& key);
     void remove_unsent(const std::vector<std::uint32_t>& buckets);
     void queue(Write write);
+    void thin_out(Write& write, bool drops_changes, std::set<std::string>& missing);
 
     ImporterOptions options_;
     std::unordered_map<std::string, Known> known_;  // by key, as the tree will be after `writes_`
@@ -89,12 +100,15 @@ private:
     std::map<std::uint64_t, std::string> reasons_;  // of a few of them
     std::size_t without_room_ = 0;
     bool has_own_host_ = false;
+    bool was_refused_ = false;
+    std::optional<Copy> refused_;  // one that is still the newest of its instance
 
-    std::deque<Write> writes_;
+    std::deque<Write> writes_;  // Those that were dropped have no path.
     std::size_t queued_bytes_ = 0;
     std::vector<Write> batch_;
     // Each frame's number, and how many writes there have been up to its last.
     std::deque<std::pair<std::int64_t, std::uint64_t>> frames_;
+    std::size_t batch_size_ = 0;    // with the dropped ones
     std::size_t batch_frames_ = 0;  // that had come when the batch was made
     std::uint64_t queued_ = 0;
     std::uint64_t written_ = 0;

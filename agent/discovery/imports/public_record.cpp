@@ -87,8 +87,15 @@ catalog::InstanceView to_view(const PublicRecord& record) {
 }
 
 std::uint64_t digest_of(const catalog::InstanceView& imported) {
-    const auto of_node = imported.node ? hash_of(encode(imported.node->record)) : 0;
-    return hash_of(imported.record.octets(), of_node);
+    return digest_of(imported.record, digest_of(imported.node.get()));
+}
+
+std::uint64_t digest_of(const catalog::NodeView* node) {
+    return node != nullptr ? hash_of(encode(node->record)) : 0;
+}
+
+std::uint64_t digest_of(const PackedRecord& record, std::uint64_t of_node) {
+    return hash_of(record.octets(), of_node);
 }
 
 }  // namespace agent::imports

@@ -1,5 +1,5 @@
 #pragma once
-// What one site may know about an instance of another.
+// The part of an instance that other sites may know.
 //
 // Fed by:  Exporter, with this site's instances; Importer, which does not trust the sender to have
 //          left the rest out.
@@ -29,5 +29,8 @@ PublicRecord make_public(const catalog::InstanceView& instance, const std::strin
 catalog::InstanceView to_view(const PublicRecord& record);
 // Equal for equal instances. If releases differ in it, a link only sends more than it has to.
 std::uint64_t digest_of(const catalog::InstanceView& imported);
+// The same in two steps, for many instances on one node. `node` may be null.
+std::uint64_t digest_of(const catalog::NodeView* node);
+std::uint64_t digest_of(const PackedRecord& record, std::uint64_t of_node);
 
 }  // namespace agent::imports

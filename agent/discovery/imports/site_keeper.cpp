@@ -6,8 +6,6 @@
 #include "coord/base/awaited.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <utility>
 
 namespace agent::imports {
@@ -20,10 +18,9 @@ constexpr std::chrono::seconds keeper_patience{5};  // with the catalog; and its
 constexpr std::chrono::seconds last_frame_patience{1};
 constexpr const char* has_no_majority = "its server has lost the majority";
 
-// Whether the transaction is known to have changed nothing, and may succeed later as it is.
-bool is_refusal(const coord::Error& error) {
-    return error == coord::Errc::system_error || error == coord::Errc::quota_exceeded ||
-           error == coord::Errc::throttled_op;
+// The core's store or its disk. The transaction has changed nothing.
+bool is_full(const coord::Error& error) {
+    return error == coord::Errc::system_error || error == coord::Errc::quota_exceeded;
 }
 
 template <class Visit>
@@ -75,7 +72,7 @@ coord::Task<void> SiteKeeper::use(sites::ExportTerms terms, std::shared_ptr<site
     if (link_) end(link_, {"", "it has got another link"});
     link_ = open;
     if (!parts_->is_current) end(open, {"", has_no_majority});
-    if (KeeperClock::now() < refuses_links_until_) end(open, {"", "it cannot read what we send"});
+    if (KeeperClock::now() < refuses_links_until_) end(open, {"", why_refused_});
     coord::spawn(parts_->client.io(), "site link", [self, open] { return self->send(open); });
     co_await receive(open);
     if (!open->ending) end(open, {does_not_answer});
@@ -131,14 +128,18 @@ void SiteKeeper::end(const Open& link, Ending ending) {
     if (open->conversation)
         coord::logger("agent.sites")
             .info("link ended site={} why=\"{}\" told=\"{}\"", site_, ending.why, ending.told);
-    if (ending.is_fault) refuses_links_until_ = KeeperClock::now() + keeper_patience;
+    if (ending.is_fault) refuse_links(keeper_patience, ending.told);
     if (watch_ && !ending.why.empty()) watch_->set_why(ending.why);
-    refusal_.clear();
     open->ending = std::move(ending);
     open->ready.set(false);
     open->wake.cancel();
     open->closing.expires_after(last_frame_patience);
     open->closing.async_wait([open](const auto& /*cancelled*/) { open->link->close(); });
+}
+
+void SiteKeeper::refuse_links(std::chrono::steady_clock::duration time, std::string why) {
+    refuses_links_until_ = KeeperClock::now() + time;
+    why_refused_ = std::move(why);
 }
 
 void SiteKeeper::review_link() {
@@ -279,6 +280,7 @@ coord::Task<void> SiteKeeper::begin(Open link) {
         co_return end(link,
                       {"this site cannot store its instances", "it cannot store our instances"});
 
+    const auto begun = KeeperClock::now();
     catalog::SavedCatalog known;
     catalog.save(known);
     Exporter::Views services;  // The saved catalog does not tell which instances are held.
@@ -291,6 +293,8 @@ coord::Task<void> SiteKeeper::begin(Open link) {
     link->conversation.emplace(Exporter(sites->own()->name, link->terms, services),
                                Importer(std::move(options), catalog.imports().services()),
                                KeeperClock::now());
+    // Links that come and go must not keep this thread from its other work.
+    refuse_links(10 * (KeeperClock::now() - begun), "it has just had another link");
     coord::logger("agent.sites").info("link begun site={}", site_);
     parts_->links.add();
     tell_of_own_site();
@@ -309,38 +313,41 @@ std::size_t SiteKeeper::room_max() const {
 coord::Task<bool> SiteKeeper::write(Open link) {
     static const std::vector<Write> none;
     const auto now = KeeperClock::now();
-    auto* const importer = link && now >= retries_at_ ? &link->conversation->importer() : nullptr;
-    const auto& batch = importer != nullptr ? importer->next_batch() : none;
-    if (link) watch_->look_at(*link->conversation, now);
-    if (!refusal_.empty()) watch_->set_why(refusal_);
-    const auto record = watch_->decide(now, parts_->clock_ms());
-    const bool is_new = record != written_;
-    const bool has_writes = is_new || !batch.empty();
-    if (has_writes) {
-        const auto path = sites::site_path(site_);
-        coord::Op fence = coord::CheckOp{path, *version_};
-        if (is_new) fence = coord::SetDataOp{path, encode(record), *version_};
-        const auto error =
-            co_await write_imports(parts_->client, parts_->catalog.imports(), fence, batch);
-        if (is_refusal(error) && !batch.empty()) {
-            refusal_ = "this site's core refuses its instances: its store or its disk is full";
-            retries_at_ = KeeperClock::now() + heartbeat_every;
-            co_return true;
-        }
-        if (error && !is_refusal(error)) {
-            version_.reset();
-            if (link) end(link, {"", "it could not store our instances"});
-        }
-        if (error) co_return false;
-        if (is_new) ++*version_;
-        written_ = record;
+    auto* const importer = link ? &link->conversation->importer() : nullptr;
+    if (link && now >= retries_at_) {
+        retries_at_ = now + heartbeat_every;
+        importer->try_refused();
     }
-    if (importer == nullptr) co_return false;
-    refusal_.clear();
+    const auto& batch = link ? importer->next_batch() : none;
+    if (link) watch_->look_at(*link->conversation, now);
+    const auto record = watch_->decide(now, parts_->clock_ms());
+    const bool has_writes = record != written_ || !batch.empty();
+    coord::Error error;
+    if (has_writes) error = co_await store(record, batch);
+    if (is_full(error)) co_return link && !batch.empty() && importer->refused();
+    if (error && error != coord::Errc::throttled_op) {
+        version_.reset();
+        if (link) end(link, {"", "it could not store our instances"});
+    }
+    if (error || !link) co_return false;
     const auto stored = importer->stored();
     importer->written();
     link->wake.cancel();
     co_return has_writes || importer->stored() != stored;
+}
+
+coord::Task<coord::Error> SiteKeeper::store(sites::SiteRecord record,
+                                            const std::vector<Write>& batch) {
+    const auto path = sites::site_path(site_);
+    const bool is_new = record != written_;
+    coord::Op fence = coord::CheckOp{path, *version_};
+    if (is_new) fence = coord::SetDataOp{path, encode(record), *version_};
+    const auto error =
+        co_await write_imports(parts_->client, parts_->catalog.imports(), fence, batch);
+    if (error || !is_new) co_return error;
+    ++*version_;
+    written_ = std::move(record);
+    co_return error;
 }
 
 coord::Task<void> SiteKeeper::probe(std::vector<net::HostPort> ports) {

@@ -27,7 +27,7 @@
 
 namespace agent::imports {
 
-// What the keepers of all sites share.
+// Shared by the keepers of all sites.
 struct KeeperParts {
     coord::Client& client;
     catalog::Catalog& catalog;
@@ -35,7 +35,7 @@ struct KeeperParts {
     std::function<std::int64_t()> clock_ms;  // since 1970
     // Whether this server has to keep a site with this record, though it has no link to it.
     std::function<bool(const sites::SiteRecord& record)> is_due = {};
-    bool is_current = false;  // the catalog: it has been read, and the core is there
+    bool is_current = false;  // the catalog has been read, and is connected
     coord::MetricSet metrics = {};
     coord::Counter links{metrics, "roster_sites_links_total", "Links to other sites that began."};
     coord::Counter sent{metrics, "roster_sites_sent_bytes_total", "Bytes sent to other sites."};
@@ -66,6 +66,7 @@ private:
     coord::Task<void> confirm(Open link, std::int64_t zxid);
     void tell_of_own_site();
     void end(const Open& link, Ending ending);
+    void refuse_links(std::chrono::steady_clock::duration time, std::string why);
     void review_link();
 
     // The tree:
@@ -74,6 +75,7 @@ private:
     coord::Task<bool> claim(bool has_link);
     coord::Task<void> begin(Open link);
     coord::Task<bool> write(Open link);
+    coord::Task<coord::Error> store(sites::SiteRecord record, const std::vector<Write>& batch);
     coord::Task<void> probe(std::vector<net::HostPort> ports);
     [[nodiscard]] bool is_still_keeper() const;
     [[nodiscard]] std::size_t room_max() const;
@@ -86,8 +88,8 @@ private:
     std::optional<std::int32_t> version_;  // of the record, while this server is known to keep it
     sites::SiteRecord written_;
     TimePoint refuses_links_until_;
-    TimePoint retries_at_;  // a batch that the core has refused
-    std::string refusal_;   // its reason
+    std::string why_refused_;
+    TimePoint retries_at_;  // a write that the core has refused
     std::optional<net::HostPort> proven_port_;
     std::minstd_rand random_{std::random_device{}()};
     bool has_news_ = false;  // for run()

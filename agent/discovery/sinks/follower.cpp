@@ -87,8 +87,16 @@ Follower::Follower(boost::asio::io_context& io,
 }
 
 void Follower::start() {
-    options_.report(config_.name, {config_.services});
+    report();
     coord::spawn(io_, "sink", run(shared_from_this()));
+}
+
+bool Follower::has_this_site() const { return where_ && where_->scope != catalog::Scope::site; }
+
+// Drains wait only for sinks that have this site's instances.
+void Follower::report() const {
+    options_.report(config_.name,
+                    has_this_site() ? SinkReport{config_.services, released_} : SinkReport());
 }
 
 void Follower::stop() {
@@ -114,8 +122,10 @@ void Follower::take(const catalog::Publication& publication) {
     if (!config_.site.empty()) {
         const auto where =
             catalog::find_where(config_.site, publication.sites.get(), options_.datacenter);
-        if (std::exchange(where_, where) != where)
+        if (std::exchange(where_, where) != where) {
             for (const auto& [name, view] : views_) mark_stale(name);
+            report();
+        }
     }
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
@@ -145,8 +155,12 @@ bool Follower::note(const std::string& name,
         if (released_.erase(instance_name(was->record.id(), was->record.node())) > 0)
             has_revoked = true;
     }
-    if (has_revoked) options_.report(config_.name, {config_.services, released_});
-    return !before || !view || before->abroad || view->abroad ||
+    if (has_revoked) report();
+    const auto is_here_alone = [this](const auto& whole) {
+        const auto seen = where_ ? narrow(whole, where_->scope) : nullptr;
+        return seen && !seen->abroad;
+    };
+    return !is_here_alone(before) || !is_here_alone(view) ||
            std::ranges::any_of(changes, concerns_sinks);
 }
 
@@ -261,7 +275,7 @@ coord::Task<void> Follower::attempt() {
 void Follower::release(std::set<std::string> instances) {
     if (instances == released_) return;
     released_ = std::move(instances);
-    options_.report(config_.name, {config_.services, released_});
+    report();
 }
 
 void Follower::settle(Outcome outcome, CatalogIndex index) {
@@ -353,6 +367,7 @@ std::string Follower::find_failure() const {
 // Whether instances serve, but the target gets none. The overview has a line already for a service
 // whose instances do not serve, or that is missing.
 bool Follower::misses_all(const DesiredService& service) const {
+    if (!has_this_site()) return false;
     const bool takes_addresses = config_.kind != "haproxy" && !service.addresses.empty();
     if (!service.instances.empty() || takes_addresses || !service.drained.empty()) return false;
     const auto is_serving = [](const auto& instance) {

@@ -90,6 +90,8 @@ private:
     void refresh();
     [[nodiscard]] std::vector<std::shared_ptr<const catalog::ServiceView>>
     find_spellings(std::string_view name) const;
+    [[nodiscard]] bool has_this_site() const;
+    void report() const;
     bool update(std::string_view name);
     void want(CatalogIndex index, SinkPace::TimePoint since);
     [[nodiscard]] SinkPace::TimePoint next_time() const;

@@ -9,7 +9,7 @@ namespace {
 
 using std::chrono_literals::operator""ms;
 
-// The address is a hostname, so nobody tries its port.
+// The address is a hostname, so no keeper tries its port.
 std::string site_instance(const std::string& service, const std::string& id, std::uint64_t port) {
     agent::InstanceRecord record;
     record.service.name = service;
@@ -111,7 +111,7 @@ std::shared_ptr<SimulatedSiteLink> SiteServer::open_link() {
 
 void SiteServer::check(const agent::catalog::Publication& publication) {
     const bool has_lasting = catalog_.imports().services().contains("lasting");
-    insist(has_lasting || !has_lasting_, "an import is gone, though its instance is there");
+    insist(has_lasting || !has_lasting_, "an import is gone, though its instance exists");
     has_lasting_ = has_lasting;
     if (publication.sites && std::exchange(was_linked_, is_linked()) != is_linked())
         ++world().tally[was_linked_ ? "site linked" : "site stale"];

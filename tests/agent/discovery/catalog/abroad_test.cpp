@@ -137,7 +137,10 @@ TEST_F(AbroadTest, balancers_get_the_next_site_as_backups_and_drain_this_one) {
     };
     EXPECT_THAT(servers(), ElementsAre("host1"));
     all.rules = {{"web"}};
-    EXPECT_THAT(servers(), ElementsAre("host1", "host1.north backup"));
+    north.push_back(at("10.2.0.2"));
+    north.back().meta = {{"dns-priority", "2"}};
+    EXPECT_THAT(servers(), ElementsAre("host1", "host1.north backup")) << "not its stand-by";
+    north.pop_back();
 
     all.all.back().drain.emplace();
     EXPECT_THAT(servers(), ElementsAre("host1 drains", "host1.north", "host1.east backup"));

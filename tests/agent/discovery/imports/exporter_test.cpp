@@ -65,6 +65,15 @@ TEST(Exporter, sends_only_the_newest_state_and_no_output_of_a_check) {
     EXPECT_EQ(exporter.confirmed(), 7);
 }
 
+TEST(Exporter, sends_held_instances_like_the_others) {
+    const auto node = support::make_node("host1", "10.0.0.1");
+    const support::Instance held{.node = node, .hold = catalog::Hold::many};
+    Exporter exporter("east", {}, {support::make_service("web", {{node}, held, held, held})});
+    exporter.compare({0});
+
+    EXPECT_EQ(next_of(exporter).put.size(), 4U);
+}
+
 TEST(Exporter, waits_while_its_window_is_full) {
     Exporter::Views all;
     for (int i = 0; i < 3000; ++i)

@@ -116,6 +116,46 @@ TEST_F(ImporterTest, wants_a_new_link_for_new_room_and_for_a_new_host_with_an_im
     EXPECT_TRUE(importer.is_outdated());
 }
 
+TEST_F(ImporterTest, checks_the_address_of_the_node_if_dns_would_answer_with_it) {
+    auto importer = make();
+    const auto named = [](const std::string& id, const std::string& address) {
+        auto copy = copy_of(id, "127.0.0.1");
+        copy.content.insert(1, R"("serviceAddress":")" + address + "\",");
+        return copy;
+    };
+
+    EXPECT_EQ(importer.take(complete_with(
+                  {named("1", "host1.node.roster.internal"), named("2", "db.example")})),
+              "");
+
+    EXPECT_THAT(write(importer), ElementsAre("+2"));
+}
+
+TEST_F(ImporterTest, a_full_store_lets_removals_and_failures_pass) {
+    for (const auto* id : {"gone", "ill", "moved"}) stored.put(support::import_znode({"east", id}));
+    auto importer = make();
+    auto ill = copy_of("ill");
+    ill.content = support::import_znode({"east", "ill", "web", Health::critical}).data;
+    EXPECT_EQ(importer.take(complete_with({copy_of("new"), ill, copy_of("moved", "192.0.2.2")})),
+              "");
+    importer.next_batch();
+    EXPECT_EQ(importer.take({.number = 2, .put = {copy_of("new", "192.0.2.3")}}), "");
+
+    EXPECT_TRUE(importer.refused());
+    EXPECT_EQ(importer.next_batch().size(), 3U) << "without the new one";
+    EXPECT_TRUE(importer.refused());
+    EXPECT_FALSE(importer.refused());
+    EXPECT_THAT(write(importer), ElementsAre("-ill", "-gone"));
+    EXPECT_THAT(write(importer), IsEmpty());
+    EXPECT_EQ(importer.stored(), 2);
+    EXPECT_FALSE(importer.is_outdated());
+
+    importer.try_refused();
+    EXPECT_THAT(importer.next_batch().at(0).content, testing::HasSubstr("192.0.2.3"));
+    importer.written();
+    EXPECT_TRUE(importer.is_outdated());
+}
+
 TEST_F(ImporterTest, refuses_a_site_that_does_not_wait_for_it) {
     auto importer = make();
     std::string fault;
