@@ -222,8 +222,8 @@ coord::Task<agent::registry::Verdict> drain_at_gate(Api& api, std::shared_ptr<Ga
 struct Waits {
     json::array reasons;                 // in words
     std::chrono::milliseconds cached{};  // how long DNS caches may do so
-    std::optional<std::chrono::milliseconds> ttl =
-        {};  // the longest; set once the drain is published
+    // The longest; set once the drain is published.
+    std::optional<std::chrono::milliseconds> ttl = {};
 };
 
 Waits find_waits(const Api& api, const DrainTarget& target) {

@@ -107,8 +107,11 @@ json::object encode_rule(const FailoverRule& rule) {
 void add_elsewhere(const Api& api, const Request& request, json::object& to) {
     json::array all;
     std::size_t count = 0;
+    std::string_view last;  // The spellings of a name are adjacent.
     for (const auto& [name, view] : api.catalog.imported()) {
-        const auto failover = find_failover(view.get());
+        if (agent::catalog::is_same_name(name, std::exchange(last, name)) || !view->abroad->rule)
+            continue;
+        const auto failover = find_failover(api.catalog.find_whole(name).get());
         if (!failover || hides_service(request, name) || count++ >= services_listed_max) continue;
         const auto cause = words(failover->cause).at(static_cast<std::size_t>(failover->cause));
         all.emplace_back(json::object{{"Service", text(name)},
@@ -301,7 +304,7 @@ void add_drained_services(const Api& api,
             !service.view->instances.empty())
             add(*api.catalog.find_whole(name));
     for (const auto& [name, view] : api.catalog.imported())
-        if (view->abroad->find(site.name) != nullptr) add(*view);
+        if (view->abroad->find(site.name) != nullptr) add(*api.catalog.find_whole(name));
     const auto more = count - unmoved.size();
     to["Unmoved"] = std::move(unmoved);
     to["LeftOut"] = more;
@@ -385,8 +388,8 @@ coord::Task<Response> delete_failover(FleetApi& api, const Request& request) {
         if (has_rule(api, service)) continue;
         const auto* const other = known_sites(api).rule_of(service);
         co_return plain(404,
-                        "There is no rule for \"" + service + "\"" +
-                            (other == nullptr ? "" : ", only for \"" + other->service + "\""));
+                        "\"" + service + "\" has no rule of its own" +
+                            (other == nullptr ? "" : ", only \"" + other->service + "\""));
     }
     co_return co_await change_rules(api, request, change);
 }

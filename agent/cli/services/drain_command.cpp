@@ -349,6 +349,12 @@ std::string format_unmoved(const JsonReader& in) {
            text;
 }
 
+int refuse_site(const Console& console, const DrainOptions& options, ApiFailure failure) {
+    if (failure.message.starts_with("Invalid URL path"))
+        failure = {exit_failed, "the agent or its servers have an earlier release: upgrade them"};
+    return complain(console, options.command, failure);
+}
+
 int drain_site(const Console& console, const DrainOptions& options) {
     auto path = path_of(options);
     add_parameter(path, "reason", options.reason);
@@ -357,7 +363,7 @@ int drain_site(const Console& console, const DrainOptions& options) {
         return std::tuple(read_target(in), in.text("Site"), format_unmoved(in));
     });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
-        return complain(console, "drain", *failure);
+        return refuse_site(console, options, *failure);
     const auto& [target, site, unmoved] = std::get<0>(read);
     const InterruptNotice notice("drain",
                                  "site " + site +
@@ -383,7 +389,7 @@ int undrain_site(const Console& console, const DrainOptions& options) {
             return std::pair(in.text("Site"), in.flag("DrainsItself"));
         });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
-        return complain(console, "undrain", *failure);
+        return refuse_site(console, options, *failure);
     const auto& [site, drains_itself] = std::get<0>(read);
     console.out << "undrained site " << printable(site) << "\n";
     if (drains_itself)

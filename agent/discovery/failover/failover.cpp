@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace agent::failover {
 namespace {
@@ -52,6 +53,44 @@ std::optional<Failover> find_failover(const catalog::ServiceView* service) {
         failover.cause = std::min(failover.cause, cause_of(offer, abroad));
     }
     return failover.sites.empty() ? std::nullopt : std::optional(std::move(failover));
+}
+
+bool Failovers::is_here(std::string_view service) const {
+    return std::ranges::any_of(catalog::spellings(views_, service),
+                               [](const auto& view) { return !view->instances.empty(); });
+}
+
+// Returns null if no spelling can fail over.
+std::shared_ptr<const catalog::ServiceView> Failovers::find_whole(std::string_view name) const {
+    auto all = catalog::spellings(views_, name);
+    const auto has_rule = [](const auto& view) { return view->abroad && view->abroad->rule; };
+    if (std::ranges::none_of(all, has_rule)) return nullptr;
+    std::ranges::stable_sort(all, {}, [](const auto& view) { return view->instances.empty(); });
+    return catalog::unite(all);
+}
+
+std::vector<Failovers::Move> Failovers::apply(const catalog::Publication& publication) {
+    for (const auto& change : publication.services) {
+        if (change.after)
+            views_.insert_or_assign(change.after->name, change.after);
+        else
+            views_.erase(change.either().name);
+    }
+    std::vector<Move> moves;
+    if (!publication.sites && all_.empty()) return moves;
+    for (const auto& change : publication.services) {
+        // A view without other sites may be older than the one before it.
+        Move move{change.either().name, change.either().index};
+        if (change.before) move.index = std::max(move.index, change.before->index);
+        if (const auto was = all_.find(catalog::AnyCase{move.service}); was != all_.end())
+            move.before = std::move(all_.extract(was).mapped());
+        const auto whole = find_whole(move.service);
+        move.after = find_failover(whole.get());
+        if (move.after) all_.emplace(whole->name, *move.after);
+        if (move.before.value_or(Failover()).sites != move.after.value_or(Failover()).sites)
+            moves.push_back(std::move(move));
+    }
+    return moves;
 }
 
 std::string name_sites(const Failover& failover) {

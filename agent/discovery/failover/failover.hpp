@@ -3,15 +3,17 @@
 //
 // Fed by:  the catalog's whole views.
 // Read by: the overview, the journal, /v1/roster/sites.
-// Thread:  any; pure functions.
+// Thread:  any; pure.
 // Holds:   it decides as select() does, but visits no instance of another site, and only as many
 //          healthy ones of this site as the rule asks for.
 
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,6 +42,31 @@ struct Failover {
 
 // Returns nothing if the answers have only this site. `service` may be null.
 std::optional<Failover> find_failover(const catalog::ServiceView* service);
+
+// Follows the failovers of all services. As in DNS, the spellings of a name are one service.
+class Failovers {
+public:
+    // The answers of a service have other sites than before.
+    struct Move {
+        std::string service;
+        CatalogIndex index{};
+        std::optional<Failover> before = {};
+        std::optional<Failover> after = {};
+    };
+
+    std::vector<Move> apply(const catalog::Publication& publication);
+    // Whether this site has instances of the service.
+    [[nodiscard]] bool is_here(std::string_view service) const;
+    // By a spelling of this site, if it has one.
+    [[nodiscard]] const catalog::ByAnyCase<Failover>& all() const { return all_; }
+
+private:
+    [[nodiscard]] std::shared_ptr<const catalog::ServiceView>
+    find_whole(std::string_view name) const;
+
+    catalog::ByAnyCase<std::shared_ptr<const catalog::ServiceView>> views_;
+    catalog::ByAnyCase<Failover> all_;
+};
 
 // Counts the instances of this site that are in service and not critical, but at most `max`.
 std::size_t count_healthy(const catalog::ServiceView& service, std::size_t max);

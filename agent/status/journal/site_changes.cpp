@@ -1,7 +1,6 @@
 #include "agent/status/journal/site_changes.hpp"
 
 #include "agent/cluster/sites/site.hpp"
-#include "agent/discovery/failover/failover.hpp"
 #include "agent/status/journal/changes.hpp"
 
 #include <utility>
@@ -31,35 +30,29 @@ void compare_site(const sites::Site* before, const sites::Site& after, std::vect
     }
 }
 
-void compare_failover(const catalog::Change<catalog::ServiceView>& service,
-                      std::vector<Entry>& to) {
-    const auto before = failover::find_failover(service.before.get());
-    const auto after = failover::find_failover(service.after.get());
-    const auto from = before ? name_sites(*before) : "";
-    const auto now = after ? name_sites(*after) : "";
-    if (from == now) return;
-    // A view without other sites may be older than the one before it.
-    const auto& view = after ? service.after : service.before;
-    to.push_back({.origin = static_cast<std::uint64_t>(view->index),
-                  .kind = Subject::service,
-                  .service = view->name,
-                  .what = after ? "failed over" : "failover ended",
-                  .from = from,
-                  .to = now,
-                  .why = after ? explain(*after) : ""});
+Entry entry_of_move(const failover::Failovers::Move& move) {
+    const auto& [service, index, before, after] = move;
+    return {.origin = static_cast<std::uint64_t>(index),
+            .kind = Subject::service,
+            .service = service,
+            .what = after ? "failed over" : "failover ended",
+            .from = before ? name_sites(*before) : "",
+            .to = after ? name_sites(*after) : "",
+            .why = after ? explain(*after) : ""};
 }
 
 }  // namespace
 
 std::vector<Entry> SiteChanges::of(const catalog::Publication& publication, std::int64_t now_ms) {
     const auto before = std::exchange(sites_, publication.sites);
+    const auto moves = failovers_.apply(publication);
     std::vector<Entry> entries;
     if (!std::exchange(begun_, begun_ || publication.synced)) return entries;
     if (sites_ && sites_ != before) {
         for (const auto& site : sites_->all)
             compare_site(before ? before->find(site.name) : nullptr, site, entries);
     }
-    for (const auto& service : publication.services) compare_failover(service, entries);
+    for (const auto& move : moves) entries.push_back(entry_of_move(move));
     if (entries.size() > changes_at_once_max) {
         const auto more = entries.size() - changes_at_once_max;
         entries.resize(changes_at_once_max);

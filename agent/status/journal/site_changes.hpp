@@ -7,6 +7,7 @@
 //          with their authors instead.
 
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/failover/failover.hpp"
 #include "agent/status/journal/entry.hpp"
 
 #include <cstdint>
@@ -22,6 +23,7 @@ public:
 private:
     bool begun_ = false;
     std::shared_ptr<const sites::Sites> sites_;
+    failover::Failovers failovers_;
 };
 
 }  // namespace agent::journal

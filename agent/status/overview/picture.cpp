@@ -502,15 +502,18 @@ void Picture::add_findings(const Reader& reader, Overview& to) const {
 }
 
 void Picture::add_sites(const Reader& reader, std::size_t lines_max, Overview& to) const {
+    const auto gone = find_gone();
     const auto find_service = [&](const std::string& name) -> std::optional<Line> {
         if (!sees(reader.sees_service, name)) return std::nullopt;
         Line line{.subject = Subject::service, .name = name};
+        line.is_under_way = gone.contains(fold_case(name));
         if (const auto found = services_.find(name); found != services_.end()) {
             line.serving = found->second.sum.serving;
             line.all = found->second.sum.all;
         }
         return line;
     };
+    sites_.add_unanswered(find_service, to);
     sites_.add_failovers(find_service, lines_max / 2, to);
     sites_.add_sites(reader.sees_all_services, to);
 }

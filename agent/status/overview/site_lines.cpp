@@ -1,8 +1,11 @@
 #include "agent/status/overview/site_lines.hpp"
 
+#include "agent/base/model/shell_word.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -10,6 +13,7 @@
 namespace agent::overview {
 namespace {
 
+using catalog::AnyCase;
 using failover::Cause;
 
 Line site_line(const std::string& site, std::string problem, std::string about, std::string why) {
@@ -47,11 +51,20 @@ Line drain_line(const sites::Site& site) {
 }
 
 // The lines that the services have of their own, by name.
-std::map<std::string, Line> find_own_lines(const std::vector<Line>& lines) {
-    std::map<std::string, Line> found;
+catalog::ByAnyCase<Line> find_own_lines(const std::vector<Line>& lines) {
+    catalog::ByAnyCase<Line> found;
     for (const auto& line : lines)
         if (line.subject == Subject::service && line.problem.empty())
             found.emplace(line.name, line);
+    return found;
+}
+
+std::vector<const sites::Site*> find_other_sites(const sites::FailoverRule& rule,
+                                                 const sites::Sites& sites) {
+    std::vector<const sites::Site*> found;
+    for (const auto& site : sites.all)
+        if (!site.record.is_own && (rule.to.empty() || std::ranges::count(rule.to, site.name) > 0))
+            found.push_back(&site);
     return found;
 }
 
@@ -65,7 +78,7 @@ std::vector<Line>& list_for_failover(const failover::Failover& failover,
     if (failover.cause == Cause::returning) return in.notices;
     if (failover.cause != Cause::too_few) return in.on_purpose;
     if (is_wrong) return in.wrong;
-    if (is_planned || line.all >= failover.min) return in.on_purpose;
+    if (is_planned || line.is_under_way || line.all >= failover.min) return in.on_purpose;
     return line.all == 0 ? in.notices : in.wrong;  // Some services never run here.
 }
 
@@ -87,40 +100,68 @@ void describe_failover(const failover::Failover& failover, Line& line) {
 
 void SiteLines::apply(const catalog::Publication& publication) {
     sites_ = publication.sites;
-    for (const auto& change : publication.services) {
-        if (auto found = failover::find_failover(change.after.get()))
-            elsewhere_.insert_or_assign(change.after->name, std::move(*found));
-        else
-            elsewhere_.erase(change.either().name);
-    }
+    has_all_services_ = publication.directory == nullptr;
+    failovers_.apply(publication);
+}
+
+bool SiteLines::is_stood_in_for(const Line& line) const {
+    if (line.subject != Subject::service || line.level != Level::down) return false;
+    const auto found = failovers_.all().find(AnyCase{line.name});
+    return found != failovers_.all().end() && found->second.cause != Cause::dead;
 }
 
 void SiteLines::lower_levels(Overview& of) const {
     for (auto& line : of.wrong) {
-        if (line.subject != Subject::service || line.level != Level::down) continue;
-        const auto found = elsewhere_.find(line.name);
-        if (found == elsewhere_.end() || found->second.cause == Cause::dead) continue;
+        if (!is_stood_in_for(line)) continue;
         line.level = Level::few;
         --of.down;
         ++of.few;
     }
 }
 
+// A pattern also covers services that no client here uses, so it is left to their own sites.
+void SiteLines::add_unanswered(const FindService& find, Overview& to) const {
+    if (!sites_ || sites_->rules.empty() || !has_all_services_) return;
+    const auto wrong = find_own_lines(to.wrong);
+    const auto planned = find_own_lines(to.on_purpose);
+    for (const auto& rule : sites_->rules) {
+        const AnyCase name{rule.service};
+        if (rule.service.ends_with('*') || failovers_.is_here(rule.service) ||
+            failovers_.all().contains(name) || wrong.contains(name) || planned.contains(name))
+            continue;
+        const auto others = find_other_sites(rule, *sites_);
+        auto line = find(rule.service);
+        if (others.empty() || !line) continue;
+        const bool is_drained = std::ranges::any_of(others, &sites::Site::is_drained);
+        line->level = Level::down;
+        line->why = "no site that its rule allows has an instance in service";
+        line->problem = "no_site_left";
+        line->next = "roster services --site all " + shell_argument(rule.service);
+        line->is_under_way = true;  // Planned work in other sites is not known here.
+        ++to.services;
+        ++to.down;
+        (is_drained ? to.on_purpose : to.wrong).push_back(std::move(*line));
+    }
+}
+
 void SiteLines::add_failovers(const FindService& find, std::size_t lines_max, Overview& to) const {
-    if (elsewhere_.empty()) return;
+    if (failovers_.all().empty()) return;
+    for (auto& line : to.on_purpose)
+        if (is_stood_in_for(line)) line.level = Level::off;
     const auto wrong = find_own_lines(to.wrong);
     const auto planned = find_own_lines(to.on_purpose);
     std::map<const std::vector<Line>*, std::size_t> added;
-    for (const auto& [service, failover] : elsewhere_) {
+    for (const auto& [service, failover] : failovers_.all()) {
         auto line = find(service);
         if (!line) continue;
         describe_failover(failover, *line);
-        const auto own = wrong.find(service);
+        const auto own = wrong.find(AnyCase{service});
+        const bool is_planned = planned.contains(AnyCase{service});
         const bool is_wrong = own != wrong.end();
-        auto& list = list_for_failover(failover, *line, is_wrong, planned.contains(service), to);
+        auto& list = list_for_failover(failover, *line, is_wrong, is_planned, to);
         if (&list == &to.on_purpose) line->level = Level::off;
         if (is_wrong && &list == &to.wrong) line->since_ms = own->second.since_ms;
-        if (failover.cause == Cause::dead && !is_wrong && !planned.contains(service)) {
+        if (failover.cause == Cause::dead && !is_wrong && !is_planned) {
             line->level = Level::down;
             ++to.down;
             if (line->all == 0) ++to.services;

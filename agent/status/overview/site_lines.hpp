@@ -13,8 +13,8 @@
 
 #include <cstddef>
 #include <functional>
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,22 +23,26 @@ namespace agent::overview {
 class SiteLines {
 public:
     // Returns the line of a service with its numbers here; nothing if the reader cannot see it.
+    // `is_under_way` is set if planned work has removed instances.
     using FindService = std::function<std::optional<Line>(const std::string&)>;
 
     void apply(const catalog::Publication& publication);
 
     // A service that another site stands in for is not down. Call it before excuses are applied.
     void lower_levels(Overview& of) const;
-    // Call it when the lines of the services are complete.
+    // Call these when the lines of the services are complete.
+    void add_unanswered(const FindService& find, Overview& to) const;
     void add_failovers(const FindService& find, std::size_t lines_max, Overview& to) const;
     // `sees_all_services`: the reasons may name services.
     void add_sites(bool sees_all_services, Overview& to) const;
 
 private:
+    [[nodiscard]] bool is_stood_in_for(const Line& line) const;
     void add_rules(bool sees_all_services, Overview& to) const;
 
     std::shared_ptr<const sites::Sites> sites_;
-    std::map<std::string, failover::Failover, std::less<>> elsewhere_;  // by service
+    failover::Failovers failovers_;
+    bool has_all_services_ = true;  // false: the agent follows only a part
 };
 
 }  // namespace agent::overview

@@ -81,6 +81,44 @@ TEST_F(SiteLinesTest, a_service_of_other_sites_is_a_notice_until_they_are_lost) 
     EXPECT_EQ(look({Health::critical}).down, 1U);
 }
 
+TEST_F(SiteLinesTest, a_service_that_a_rule_names_is_down_if_no_site_serves_it) {
+    sites.rules = {{"api-*"}, {"db", 1, {"east"}}, {"mail"}, {"web"}};
+    EXPECT_EQ(told(look({}).wrong), Told{"mail no_site_left"});
+    EXPECT_EQ(look({}).down, 1U);
+
+    west().drain = north().drain = Drain();
+
+    EXPECT_TRUE(told(look({}).on_purpose).contains("web no_site_left"));
+    EXPECT_TRUE(look({}).wrong.empty());
+    EXPECT_FALSE(look({}).is_well());
+}
+
+TEST_F(SiteLinesTest, the_spellings_of_a_name_are_one_service) {
+    const auto look_with = [&](Health health) {
+        auto step = publish({});
+        const auto node = support::make_node("host1", "10.0.0.1");
+        step.services.push_back(
+            {.after = support::make_service("Web", {{.node = node, .health = health}})});
+        picture.apply(step);
+        return picture.look();
+    };
+
+    EXPECT_TRUE(look_with(Health::passing).notices.empty());
+    EXPECT_EQ(told(look_with(Health::critical).wrong), (Told{"Web", "Web failed_over"}));
+    EXPECT_EQ(look_with(Health::critical).down, 0U);
+}
+
+TEST_F(SiteLinesTest, a_service_that_planned_work_has_removed_is_well_while_a_site_stands_in) {
+    SiteLines lines;
+    lines.apply(publish({}));
+    Overview overview;
+    overview.on_purpose = {{.subject = Subject::service, .name = "web", .level = Level::down}};
+
+    lines.add_failovers([](const std::string& name) { return Line{.name = name}; }, 10, overview);
+
+    EXPECT_TRUE(overview.is_well());
+}
+
 TEST_F(SiteLinesTest, fewer_instances_than_the_rule_asks_for_are_wrong_unless_the_site_is_drained) {
     rule().min = 2;
     EXPECT_EQ(told(look({Health::passing}).wrong), Told{"web failed_over"});
