@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import subprocess
 import sys
@@ -12,7 +13,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 import cases  # noqa: E402
 import machines  # noqa: E402
 from linked_sites import LinkedSites, link, wait_linked  # noqa: E402
-from roster import wait_until  # noqa: E402
+from roster import fill_disk, wait_until  # noqa: E402
 
 PORT = 8080
 LISTENER = f"import socket\nserver = socket.create_server(('', {PORT}))\nwhile True: server.accept()[0].close()"
@@ -223,6 +224,26 @@ class InTrouble(Listening):
 
         self.east.servers[1].start()
         wait_linked(self.east, self.west)
+
+
+class WithAFullDisk(Listening):
+    @classmethod
+    def configuration(cls, site, host):
+        os.mkdir(host.data)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=96m,mode=700", "none", host.data], check=True, timeout=20)
+        cls.addClassCleanup(subprocess.run, ["umount", "--lazy", host.data], timeout=20)
+        return ""
+
+    def test_a_site_that_cannot_store_its_own_failures_is_stale(self):
+        east, west = self.sites.values()
+        link(east, west)
+        filler = pathlib.Path(east.first.data) / "filler"
+
+        fill_disk(filler, 0)
+        self.expect_state(west, east, "stale")
+
+        filler.unlink()
+        wait_linked(east, west)
 
 
 if __name__ == "__main__":

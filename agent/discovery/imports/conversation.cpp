@@ -87,8 +87,9 @@ std::optional<std::string> Conversation::next_frame(TimePoint now) {
     if (std::exchange(knows_draining_, is_draining_) == is_draining_ && frame == Frame())
         return std::nullopt;
     frame.is_draining = is_draining_;
-    frame.lag_ms = static_cast<std::uint32_t>(
-        std::min<milliseconds::rep>(exporter_.lag(now).count(), UINT32_MAX));
+    const auto unproven = now - written_.value_or(now) - write_proven_every - heartbeat_every;
+    const auto lag = std::max(exporter_.lag(now), duration_cast<milliseconds>(unproven));
+    frame.lag_ms = static_cast<std::uint32_t>(std::min<milliseconds::rep>(lag.count(), UINT32_MAX));
     return encode(frame);
 }
 

@@ -22,6 +22,8 @@ namespace agent::imports {
 
 inline constexpr std::chrono::seconds heartbeat_every{1};
 inline constexpr std::chrono::seconds silence_max{10};
+// A core that takes no writes has no failed checks either, so its catalog proves nothing.
+inline constexpr std::chrono::seconds write_proven_every{2};
 inline constexpr const char* does_not_answer = "it does not answer";
 
 struct Ending {
@@ -45,6 +47,7 @@ public:
     Exporter& exporter() { return exporter_; }
     Importer& importer() { return importer_; }
     void set_draining(bool is_draining) { is_draining_ = is_draining; }  // this site
+    void set_written(TimePoint at) { written_ = at; }  // when this site's core last took a write
     void receive(std::string_view json, TimePoint now);
     // Returns nothing if no frame is due. Call it again while has_work(), and at next_heartbeat().
     std::optional<std::string> next_frame(TimePoint now);
@@ -71,6 +74,7 @@ private:
     const TimePoint begun_;
     TimePoint heard_;
     TimePoint next_heartbeat_;
+    std::optional<TimePoint> written_;
     TimePoint sent_up_to_;  // by the other site
     TimePoint answered_;    // when the last ping was sent that it has answered
     std::deque<std::chrono::milliseconds> round_trips_;

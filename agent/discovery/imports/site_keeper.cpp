@@ -16,6 +16,7 @@ using KeeperClock = std::chrono::steady_clock;
 constexpr std::chrono::milliseconds keeper_looks_every{250};
 constexpr std::chrono::seconds keeper_patience{5};  // with the catalog; and its pause after a fault
 constexpr std::chrono::seconds last_frame_patience{1};
+constexpr const char* takes_no_writes = "its core takes no writes: a disk is full";
 constexpr const char* has_no_majority = "its server has lost the majority";
 
 // The core's store or its disk. The transaction has changed nothing.
@@ -114,6 +115,7 @@ coord::Task<void> SiteKeeper::send(Open link) {
                               : talk->has_work() ? TimePoint()
                                                  : talk->next_heartbeat());
         if (!link->ending) co_await link->wake.async_wait(coord::use_tuple);
+        if (talk) talk->set_written(parts_->written_at);
         frame = talk && !link->ending ? talk->next_frame(KeeperClock::now()) : std::nullopt;
     }
     if (link->ending->told.empty()) co_return link->link->close();
@@ -321,10 +323,17 @@ coord::Task<bool> SiteKeeper::write(Open link) {
     const auto& batch = link ? importer->next_batch() : none;
     if (link) watch_->look_at(*link->conversation, now);
     const auto record = watch_->decide(now, parts_->clock_ms());
-    const bool has_writes = record != written_ || !batch.empty();
+    const bool has_writes = record != written_ || !batch.empty() ||
+                            (link && now - parts_->written_at > write_proven_every);
     coord::Error error;
     if (has_writes) error = co_await store(record, batch);
-    if (is_full(error)) co_return link && !batch.empty() && importer->refused();
+    if (has_writes && !error) parts_->written_at = now;
+    if (is_full(error) && link) {
+        if (!batch.empty() && importer->refused()) co_return true;
+        end(link, {"this site's core takes no writes", takes_no_writes});
+        refuse_links(keeper_patience, takes_no_writes);
+    }
+    if (is_full(error)) co_return false;
     if (error && error != coord::Errc::throttled_op) {
         version_.reset();
         if (link) end(link, {"", "it could not store our instances"});

@@ -35,7 +35,8 @@ struct KeeperParts {
     std::function<std::int64_t()> clock_ms;  // since 1970
     // Whether this server has to keep a site with this record, though it has no link to it.
     std::function<bool(const sites::SiteRecord& record)> is_due = {};
-    bool is_current = false;  // the catalog has been read, and is connected
+    bool is_current = false;    // the catalog has been read, and is connected
+    TimePoint written_at = {};  // by any keeper
     coord::MetricSet metrics = {};
     coord::Counter links{metrics, "roster_sites_links_total", "Links to other sites that began."};
     coord::Counter sent{metrics, "roster_sites_sent_bytes_total", "Bytes sent to other sites."};

@@ -106,6 +106,15 @@ TEST_F(ConversationTest, is_not_current_and_then_ends_if_only_one_direction_work
     EXPECT_EQ(east->find_ending(now).value().why, does_not_answer);
 }
 
+TEST_F(ConversationTest, is_not_current_while_the_other_core_takes_no_writes) {
+    link();
+    east->set_written(now);
+
+    talk(125);
+
+    EXPECT_GT(now - west->current_at().value(), 6s);
+}
+
 TEST_F(ConversationTest, tells_of_a_drain_at_once) {
     link();
     talk();
