@@ -241,6 +241,28 @@ class ThreeSites(LinkedSites):
         link(north, west)
         wait_until("it is mended", lambda: not is_distrusted(west))
 
+    def test_a_token_replaces_a_link_only_for_the_pinned_authority(self):
+        east, west = self.east, self.west
+        link(east, west)
+        east.part(west)
+        self.replace_authority(west)
+        wait_until("the bridge is stored", lambda: west.first.znode(TRUST).get("bridges"))
+        west.first.roster("sites", "remove", "east")  # The cluster keeps its name, but forgets the bridge.
+        self.replace_authority(west)
+        self.heal()
+        token = east.invite()
+        self.assert_refused(west, token, "--name", "west", hint="roster sites remove west")
+        east.first.roster("sites", "remove", "west")
+        self.assertEqual(west.first.join_site(token, "--name", "west").returncode, 0)
+
+    def test_if_both_sites_have_joined_one_of_them_keeps_the_connection(self):
+        east, west = self.east, self.west
+        link(east, west)
+        self.edit_trust(east, lambda trust: trust["sites"][0].update(addresses=[f"{west.first.address}:2281"]))
+        self.assertFalse(is_welcome(east.first, west.first, **{"from": "west", "to": "east"}))
+        wait_copied(east, west, "mutual")
+        self.assertFalse(is_distrusted(west))
+
     def test_only_a_server_of_the_linked_site_is_accepted_and_only_for_the_link(self):
         east, west, north = self.east, self.west, self.north
         north.first.invite()

@@ -14,6 +14,8 @@ namespace {
 
 constexpr std::chrono::seconds dials_every{1};
 constexpr std::chrono::seconds answer_patience{10};
+constexpr const char* both_dial =
+    "both sites dial: repeat 'roster sites invite' in one and 'roster sites join' in the other";
 
 }  // namespace
 
@@ -117,7 +119,7 @@ coord::Task<void> Links::serve(std::shared_ptr<TlsLink> link) {
         answer = make_greeting();
         answer.refusal = core_is_silent;
         if (is_current) answer.refusal = co_await judge(*asked, link->certificates(), proved);
-        answer.waits = answer.refusal == core_is_silent;
+        answer.waits = answer.refusal == core_is_silent || answer.refusal == both_dial;
         if (answer.refusal.empty()) answer.servers = server_addresses();
         co_await link->write(encode(answer));
     }
@@ -141,9 +143,12 @@ coord::Task<std::string> Links::judge(Greeting asked, Certificates shown, Linked
     if (known == nullptr || site.authority.empty() || asked.to != trust->own)
         co_return "it has removed this site, or does not know this site's authority";
     const bool is_call = asked.removed.empty();
+    // If the sites have joined each other at the same time, each call would end the other's.
+    if (is_call && !site.addresses.empty() && asked.to < asked.from) co_return both_dial;
     if (is_call) site.refusal.clear();
     if (asked.removed == site.invitation) site.refusal = "it has removed this site";
     if (!co_await remember(*known, site)) co_return core_is_silent;
+    site.addresses.clear();  // This connection does not need the master.
     if (is_call) proved = std::move(site);
     co_return std::string();
 }

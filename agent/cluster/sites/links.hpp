@@ -6,7 +6,8 @@
 // Thread:  agent. On a host without a server, it only refuses.
 // Holds:   the master of the site that has joined dials, and any server accepts. A secret is sent
 //          only to a server of the authority that its token names. A server has one connection to
-//          a site at most, and closes it when the trust or the terms change.
+//          a site at most, and closes it when the trust or the terms change. The holder of a token
+//          replaces a linked site only with a certificate of that site.
 // Fails:   an order returns a sentence for the user. A connection that fails is dialled again.
 //          Broken trust is a problem of the master; silence is not, because it shows in the
 //          site's record.
@@ -105,7 +106,7 @@ public:
 
 private:
     struct Open {
-        LinkedSite site;  // as it was when the connection was proved
+        LinkedSite site;  // as it was at the proof; without addresses unless it was dialled
         std::shared_ptr<TlsLink> link;
     };
     struct Dialler {

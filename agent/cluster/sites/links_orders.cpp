@@ -98,11 +98,14 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
     LinkedSite site{.name = asked.from, .invitation = authority::hash_of(asked.secret)};
     if (shown.size() > 1) site.authority = follow_authority(shown[1], shown, {});
     if (site.authority.empty()) co_return "only a server can link its site";
+    const auto is_proved = [&](const LinkedSite& linked) {
+        return !follow_authority(linked.authority, shown, asked.bridges).empty();
+    };
     const auto trust = store_.trust();
     // The joining site asks again if it has missed the answer, or could not store it.
     const auto* const known = trust->find(site.name);
-    if (known != nullptr && known->invitation == site.invitation && asked.to == trust->own &&
-        !follow_authority(known->authority, shown, asked.bridges).empty())
+    if (known && known->invitation == site.invitation && asked.to == trust->own &&
+        is_proved(*known))
         co_return std::string();
     std::string by;
     const TrustStore::Edit use_invitation = [&](Trust& stored) -> std::string {
@@ -114,11 +117,18 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
                    "one";
         if (authority::cluster_of(site.authority) == authority::cluster_of(own))
             return linked_to_itself;
-        auto fault = stored.find_fault(site, asked.to, options_.datacenter);
+        if (auto fault = stored.find_fault(site, asked.to, options_.datacenter); !fault.empty())
+            return fault;
+        // Anyone can put a cluster's name into a certificate.
+        if (const auto* const linked = stored.find(site.name); linked && !is_proved(*linked))
+            return fmt::format("it knows another authority for {0}: run 'roster sites remove {0}' "
+                               "in {1}, and join again",
+                               site.name,
+                               asked.to);
         site.terms = found->terms;
         by = found->by;
-        if (fault.empty()) stored.link(site, asked.to);
-        return fault;
+        stored.link(site, asked.to);
+        return {};
     };
     // A stranger learns nothing about the servers, and causes no write.
     auto trial = *trust;

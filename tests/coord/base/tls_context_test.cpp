@@ -1,5 +1,6 @@
 #include "coord/base/tls_context.hpp"
 
+#include "coord/base/established_tls.hpp"
 #include "coord/base/tls_peer.hpp"
 #include "tests/support/authority.hpp"
 #include "tests/support/run_until.hpp"
@@ -153,6 +154,24 @@ TEST_F(TlsContextTest, an_expired_server_or_one_of_another_authority_is_refused)
     put(authority_.issue({.valid_from = -7200, .valid_until = -10}));
     const TlsContext expired(io_, "server", TlsRole::server, options());
     EXPECT_EQ(Handshake(expired, client).run(), "certificate verify failed");
+}
+
+TEST_F(TlsContextTest, a_foreign_certificate_passes_only_for_a_site_and_identifies_no_peer) {
+    auto admitting = options();
+    admitting.client_certificate = ClientCertificate::optional;
+    admitting.admits = true;
+    const TlsContext server(io_, "server", TlsRole::server, admitting);
+    put(tests::Authority("Another site").issue());
+    const TlsContext client(io_, "client", TlsRole::client, options());
+    Handshake site(server, client);
+    offer_protocol(site.client.get(), site_protocol);
+    Handshake other(server, client);
+    offer_protocol(other.client.get(), http_protocol);
+
+    EXPECT_EQ(site.run(), "");
+    EXPECT_FALSE(tls_peer(site.server.get()));
+    EXPECT_EQ(::SSL_SESSION_has_ticket(::SSL_get_session(site.client.get())), 0);
+    EXPECT_EQ(other.run(), "certificate verify failed");
 }
 
 TEST_F(TlsContextTest, a_client_certificate_is_required_requested_or_ignored) {
