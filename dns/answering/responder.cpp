@@ -51,6 +51,11 @@ bool has_own_key(const Place& place) {
 
 bool is_abroad(const Place& place) { return !place.site.empty() && place.site != home_site; }
 
+void add_answer(const Answer& answer, Portion portion, ReplyDraft& draft, Random& random) {
+    draft.add(Section::answer, answer, draft.anchors, random, portion);
+    if (answer.is_stale()) draft.explain(ExtendedError::stale_answer);
+}
+
 // The parents of names that are not in the table (RFC 8020).
 bool is_always_there(Octets key, const ResponderOptions& options) {
     return text(key) == Grammar::one_label || text(key) == Grammar::peer_label ||
@@ -527,16 +532,12 @@ bool Responder::answer_place(const Trail& trail, ReplyDraft& draft, Random& rand
         const bool hidden = place.underscored && !answers->is_alias();
         const auto* found = find_answer(*answers, type, hidden);
         if (found != nullptr && (!place.one || is_address(found->type()))) {
-            const auto portion = portion_of(*found, trail.addresses);
-            draft.add(Section::answer, *found, draft.anchors, random, portion);
-            if (found->is_stale()) draft.explain(ExtendedError::stale_answer);
+            add_answer(*found, portion_of(*found, trail.addresses), draft, random);
             return false;
         }
         const auto* cname = hidden ? nullptr : answers->find(Slot::cname);
         if (cname != nullptr && (leads_to_address(type) || answers->is_alias() || place.one)) {
-            const Portion portion{.uncached = trail.addresses == Addresses::one};
-            draft.add(Section::answer, *cname, draft.anchors, random, portion);
-            if (cname->is_stale()) draft.explain(ExtendedError::stale_answer);
+            add_answer(*cname, {.uncached = trail.addresses == Addresses::one}, draft, random);
             return true;
         }
     }

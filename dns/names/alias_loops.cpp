@@ -35,6 +35,25 @@ Labels AliasLoops::key_of(const Labels& name) const {
     return Grammar::service_key(service_of_query_(key)).value_or(key);
 }
 
+// Removes a site that includes this one from a complete name. count() must not depend on this,
+// because the name of this site can change between an instance's coming and going.
+Labels AliasLoops::without_site(const Labels& name) const {
+    QueryName read;
+    Place place;
+    if (!read_name(octets(name), 0, read)) return name;
+    grammar_.locate(read, place);
+    if (place.key.empty() || place.zone->space != Space::forward || place.end != place.apex_at)
+        return name;
+    const ReadSection section;
+    const auto* const own = table_.find(Space::forward, place.key);
+    if (own != nullptr && !own->is_mere_parent()) return name;
+    const auto [site, labels] = Grammar::split_at_site(read, place);
+    const bool has_home = is_several_sites(site) || grammar_.is_datacenter(site) ||
+                          table_.find_site(site) == SiteKind::own;
+    return has_home && labels > 0 ? name.substr(0, read.label_at[labels]) + grammar_.domain()
+                                  : name;
+}
+
 // Returns the CNAME of a name or of the wildcard that answers for it; empty if there is none.
 Labels AliasLoops::cname_of(const Labels& key) const {
     const ReadSection section;
@@ -76,7 +95,7 @@ bool AliasLoops::leads_to(const Labels& service, const std::string& address) con
     };
     // NOLINTNEXTLINE(modernize-loop-convert): visit() appends to the list
     for (std::size_t i = 0; i < names.size(); ++i) {
-        auto key = key_of(names[i]);
+        auto key = key_of(without_site(names[i]));
         if (key.empty()) continue;
         if (!key.ends_with("\7service")) {
             visit(cname_of(key));

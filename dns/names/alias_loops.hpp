@@ -45,6 +45,7 @@ public:
 
 private:
     [[nodiscard]] Labels key_of(const Labels& name) const;
+    [[nodiscard]] Labels without_site(const Labels& name) const;
     [[nodiscard]] Labels cname_of(const Labels& key) const;
     [[nodiscard]] bool leads_to(const Labels& service, const std::string& address) const;
 

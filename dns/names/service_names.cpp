@@ -90,7 +90,8 @@ void ServiceNames::set(const Labels& key, std::string_view name, const View& vie
 }
 
 void ServiceNames::set_sites(const std::shared_ptr<const agent::sites::Sites>& sites) {
-    known_sites_ = sites;
+    // The name of this site may close a loop.
+    aliases_changed_ |= std::exchange(known_sites_, sites) != sites;
     compilation_.table.set_sites(sites);
 }
 

@@ -92,9 +92,11 @@ std::string_view ServiceContent::site() const {
 
 std::size_t ServiceContent::instances() const {
     std::size_t count = 0;
-    if (const auto& abroad = views.empty() ? nullptr : views.front()->abroad)
-        for (const auto& part : abroad->parts) count += part.instances.size();
-    for (const auto& view : views) count += view->instances.size();
+    for (const auto& view : views) {
+        count += view->instances.size();
+        if (!view->abroad) continue;
+        for (const auto& part : view->abroad->parts) count += part.instances.size();
+    }
     return count;
 }
 

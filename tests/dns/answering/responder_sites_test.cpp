@@ -95,6 +95,28 @@ TEST_F(NamesWithSites, can_be_the_target_of_an_alias) {
     EXPECT_EQ(addresses("alias.service"), (Lines{"10.1.0.1", "far.service.west.roster.internal."}));
 }
 
+TEST_F(NamesWithSites, form_no_loop_as_the_address_of_their_own_service) {
+    for (const std::string name :
+         {"web.service.any", "WEB.service.all.dc", "web.service.east", "web.one.east.peer"}) {
+        linked.set("east", "web", {{host1, name + ".roster.internal"}});
+        publish();
+        EXPECT_EQ(addresses("web.service"), east) << name;
+        EXPECT_EQ(addresses("web.service.any"), east) << name;
+    }
+    linked.set("east", "web", {{host1, "web.service.west.roster.internal"}});
+    publish();
+    EXPECT_EQ(addresses("web.service"), (Lines{"10.1.0.1", "web.service.west.roster.internal."}));
+}
+
+TEST_F(NamesWithSites, form_no_loop_when_this_site_gets_its_name) {
+    linked.set("east", "db", {{host1, "db.service.south.roster.internal"}});
+    publish();
+    linked.site("east").name = "south";
+    std::ranges::sort(linked.sites.all, {}, &agent::sites::Site::name);
+    publish();
+    EXPECT_EQ(addresses("db.service"), east);
+}
+
 TEST_F(NamesWithSites, are_stale_if_a_site_in_the_answer_is_not_linked) {
     EXPECT_FALSE(is_stale("web.service.west"));
     linked.site("west").record.state = agent::sites::SiteState::stale;
