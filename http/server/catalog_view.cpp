@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <ranges>
 #include <tuple>
 
 namespace http {
@@ -280,7 +279,9 @@ CatalogView::whole_views(std::string_view service) const {
 
 std::vector<std::shared_ptr<const agent::catalog::ServiceView>> CatalogView::whole_views() const {
     std::vector<std::shared_ptr<const agent::catalog::ServiceView>> all;
-    std::ranges::set_union(imported_ | std::views::values,
+    std::vector<std::shared_ptr<const agent::catalog::ServiceView>> imported;
+    for (const auto& [name, view] : imported_) imported.push_back(view);
+    std::ranges::set_union(imported,
                            views(),
                            std::back_inserter(all),
                            agent::catalog::AnyCaseOrder(),
@@ -306,11 +307,6 @@ CatalogView::find_node(std::string_view name) const {
     auto found = nodes_.find(name);
     if (found == nodes_.end()) found = nodes_.find(agent::catalog::AnyCase{name});
     return found == nodes_.end() ? nullptr : found->second;
-}
-
-std::uint64_t CatalogView::service_index(std::string_view service) const {
-    const auto state = find_state(service);
-    return state.spellings.empty() ? index_ : state.index;
 }
 
 }  // namespace http

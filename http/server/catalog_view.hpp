@@ -117,8 +117,6 @@ public:
     [[nodiscard]] const AddressIndex& addresses();
     // The newest zxid that changed anything; at least 1.
     [[nodiscard]] std::uint64_t index() const { return index_; }
-    // The index of one service; that of the catalog if there is no such service.
-    [[nodiscard]] std::uint64_t service_index(std::string_view service) const;
     // Counts the publications. Unlike the index, it grows with every change.
     [[nodiscard]] std::uint64_t version() const { return version_; }
     // The version that last touched this key of the catalog or of the sites.

@@ -73,9 +73,10 @@ std::optional<Response> refuse_other_site(const Api& api, std::string_view name)
 std::optional<Response> take_site(const Api& api, Request& request, bool has_sites) {
     for (const std::string_view key : {"dc", "peer"}) {
         const auto name = request.query(key);
-        if (is_own_site(api, name) || (key == "peer" && name == "default")) continue;
-        if (!has_sites || !find_named_site(api, name)) return refuse_other_site(api, name);
-        request.site = agent::fold_case(name);
+        if (name.empty() || (key == "peer" && name == "default")) continue;
+        request.site = is_own_site(api, name) ? "" : agent::fold_case(name);
+        if (!request.site.empty() && (!has_sites || !find_named_site(api, name)))
+            return refuse_other_site(api, name);
     }
     std::erase_if(request.target.query,
                   [](const auto& one) { return one.first == "dc" || one.first == "peer"; });
@@ -129,10 +130,11 @@ void SiteScope::split(Recipe::Services& services, const IsWanted& is_wanted) con
             keep_needed(offered, is_wanted);
         for (const auto& [instances, site, standing] : offered) {
             if (instances->empty()) continue;
-            services.push_back(site == nullptr
-                                   ? narrow(whole, agent::catalog::Scope::home)
-                                   : std::make_shared<const agent::catalog::ServiceView>(
-                                         whole->name, site->index, *instances));
+            services.push_back(
+                site == nullptr
+                    ? narrow(whole, agent::catalog::Scope::home)
+                    : std::make_shared<const agent::catalog::ServiceView>(
+                          agent::catalog::ServiceView{whole->name, site->index, *instances}));
         }
     }
 }

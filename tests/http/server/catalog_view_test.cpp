@@ -69,17 +69,17 @@ TEST(CatalogView, never_has_index_zero) {
     apply(view, support::publication(0));
 
     EXPECT_EQ(view.index(), 1U);
-    EXPECT_EQ(view.service_index("web"), 1U);
+    EXPECT_EQ(view.find_state("web").index, 1U);
 }
 
-TEST(CatalogView, takes_the_index_of_the_whole_for_a_service_it_does_not_know) {
+TEST(CatalogView, has_an_index_for_each_service) {
     View view;
     auto web = *support::make_service("web", {{.node = host1}});
     web.index = agent::CatalogIndex{3};
     apply(view, with(7, std::make_shared<const agent::catalog::ServiceView>(web)));
 
-    EXPECT_EQ(view.service_index("web"), 3U);
-    EXPECT_EQ(view.service_index("api"), 7U);
+    EXPECT_EQ(view.find_state("web").index, 3U);
+    EXPECT_EQ(view.index(), 7U);
 }
 
 TEST(CatalogView, touches_the_list_of_services_only_when_names_or_tags_changed) {

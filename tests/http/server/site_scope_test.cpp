@@ -77,7 +77,8 @@ TEST_F(SitesApi, lists_the_instances_of_the_sites_that_are_asked_for) {
 TEST_F(SitesApi, stays_local_without_a_site_even_with_a_rule) {
     linked.sites.rules = {{"*", 9}};
     publish();
-    for (const auto* query : {"", "dc=dc1", "dc=east"}) EXPECT_EQ(nodes(query), Names{"h1"});
+    for (const auto* query : {"", "dc=dc1", "dc=east", "dc=north&peer=east"})
+        EXPECT_EQ(nodes(query), Names{"h1"}) << query;
     EXPECT_EQ(pick("health/service/far", "/Node/Node"), Names{});
     EXPECT_EQ(pick("roster/prometheus?service=web", "/targets/0"), Names{"10.0.0.1:8080"});
     EXPECT_EQ(nodes("dc=any").size(), 3U);
@@ -188,7 +189,8 @@ TEST_F(SitesApi, refuses_what_a_link_does_not_carry) {
     EXPECT_EQ(face.put("/v1/kv/a?dc=all", "v").status, 501);
     EXPECT_EQ(face.put("/v1/catalog/deregister", R"({"Node":"n","Datacenter":"west"})").status,
               501);
-    EXPECT_EQ(face.get("/v1/health/service/web?peer=south").status, 500);
+    for (const std::string query : {"peer=south", "dc=%ff", "dc=west.dc", "dc=*", "dc=west,north"})
+        EXPECT_EQ(face.get("/v1/health/service/web?" + query).status, 500) << query;
     EXPECT_EQ(face.get("/v1/catalog/nodes?dc=east").status, 200);
     EXPECT_EQ(face.get("/v1/agent/version?dc=west").status, 200);
 }
