@@ -95,8 +95,11 @@ bool Follower::has_this_site() const { return where_ && where_->scope != catalog
 
 // Drains wait only for sinks that have this site's instances.
 void Follower::report() const {
+    const bool spans_sites =
+        where_ && (where_->scope == catalog::Scope::any || where_->scope == catalog::Scope::all);
     options_.report(config_.name,
-                    has_this_site() ? SinkReport{config_.services, released_} : SinkReport());
+                    has_this_site() ? SinkReport{config_.services, released_, spans_sites}
+                                    : SinkReport());
 }
 
 void Follower::stop() {

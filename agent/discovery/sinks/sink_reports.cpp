@@ -55,6 +55,7 @@ std::string encode(const HostReport& report) {
         }
         out[name] = {{"services", json::value_from(sink.services)},
                      {"released", std::move(released)}};
+        if (sink.spans_sites) out[name].as_object()["spansSites"] = true;
     }
     return json::serialize(out);
 }
@@ -70,7 +71,9 @@ Parsed<HostReport> decode_host_report(std::string_view text) {
         for (const auto& [name, sink] : value.get_object()) {
             const JsonReader in(sink, error);
             const auto released = read_texts(in, "released");
-            report[name] = {read_texts(in, "services"), {released.begin(), released.end()}};
+            report[name] = {read_texts(in, "services"),
+                            {released.begin(), released.end()},
+                            in.flag("spansSites")};
         }
     }
     if (!error.empty()) return {std::nullopt, std::move(error)};

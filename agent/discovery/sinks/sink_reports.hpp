@@ -27,6 +27,7 @@ struct SinkReport {
     std::vector<std::string> services;  // names and patterns, as configured
     // By instance_name(): drained, without new clients from the target, and without sessions there.
     std::set<std::string> released = {};
+    bool spans_sites = false;  // it follows "any" or "all", so its services need not run here
 
     bool operator==(const SinkReport&) const = default;
 };
