@@ -131,8 +131,10 @@ constexpr Inputs a_replacement{.flags = "replace"};
 constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
 constexpr Inputs a_join{.flags = "discard", .has_body = true};
 constexpr Inputs a_subject{.values = "of", .flags = "sites"};
-constexpr Inputs site_invitation{.values = "name", .flags = "wan", .lists = "address export"};
-constexpr Inputs site_join{.values = "name", .flags = "wan", .lists = "export", .has_body = true};
+constexpr Inputs site_invitation{
+    .values = "name", .flags = "no_wan wan", .lists = "address export"};
+constexpr Inputs site_join{
+    .values = "name", .flags = "no_wan wan", .lists = "export", .has_body = true};
 constexpr Inputs a_version{.values = "version"};
 constexpr Inputs a_count{.values = "count"};
 constexpr Inputs some_services{.lists = "service"};

@@ -6,10 +6,13 @@
 #include "agent/fleet/jobs/job_engine.hpp"
 #include "http/roster/jobs.hpp"
 #include "http/server/api.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>
+
+#include <algorithm>
 
 namespace http {
 namespace {
@@ -18,6 +21,20 @@ using agent::sites::LinkAnswer;
 using agent::sites::LinkOrder;
 using agent::sites::Links;
 using LinkWork = std::function<coord::Task<LinkAnswer>()>;
+
+// The exports that cover no service of this site.
+json::array find_unmatched_exports(const Api& api, const Request& request) {
+    json::array all;
+    for (const auto& pattern : request.all("export")) {
+        const auto is_covered = [&](const auto& one) {
+            return agent::catalog::covers(pattern, one.first) &&
+                   !request.principal->is_hidden(agent::rights::Resource::service, one.first);
+        };
+        if (pattern != "*" && std::ranges::none_of(api.catalog.services(), is_covered))
+            all.emplace_back(text(pattern));
+    }
+    return all;
+}
 
 coord::Task<Response> change_links(Api& api, const Request& request, LinkWork work) {
     request.is_noted = true;  // Links writes the note, with the name of the site.
@@ -28,6 +45,10 @@ coord::Task<Response> change_links(Api& api, const Request& request, LinkWork wo
     if (!answer->own.empty()) body["Name"] = text(answer->own);
     if (!answer->site.empty()) body["Site"] = text(answer->site);
     if (!answer->token.empty()) body["Token"] = answer->token;
+    if (!answer->exports.empty()) {
+        body["Exports"] = text(answer->exports);
+        body["Unmatched"] = find_unmatched_exports(api, request);
+    }
     auto done = reply(request, body);
     if (answer->restarts) done.status = 202;
     co_return done;
@@ -39,8 +60,11 @@ coord::Task<Response> order_link(FleetApi& api,
                                  coord::Task<LinkAnswer> (Links::*carry_out)(LinkOrder)) {
     if (!request.principal->caller.address.empty())
         co_return plain(403, "Only processes on the agent's own host can do this");
+    if (request.has("wan") && request.has("no_wan"))
+        co_return plain(400, "Give either wan or no_wan");
     LinkOrder order{.name = std::string(request.query("name")),
                     .terms = {request.all("export"), request.has("wan")},
+                    .no_wan = request.has("no_wan"),
                     .addresses = request.all("address"),
                     .token = request.body};
     order.by = co_await find_author(api, request);

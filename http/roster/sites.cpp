@@ -343,6 +343,10 @@ coord::Task<Response> get_failover(Api& api, const Request& request) {
             const auto& instance = *choice.instance;
             if (request.principal->is_hidden(whole->name, instance.record.node())) continue;
             auto entry = encode_explained(encode_service_entry(instance), choice);
+            if (choice.rule == agent::catalog::Rule::chosen && choice.site != nullptr &&
+                choice.site->standing.is_dead)
+                entry["Selection"].as_object()["Why"] =
+                    "last known state: its site is lost or unreachable, but no other is left";
             entry["Site"] = text(choice.site == nullptr ? here : choice.site->site);
             all.emplace_back(std::move(entry));
         }
@@ -419,7 +423,9 @@ coord::Task<Response> delete_site_drain(FleetApi& api, const Request& request) {
     const auto& site = std::get<Site>(found);
     auto response = co_await change_site_drain(api, request, site.name, std::nullopt);
     if (response.status != 200) co_return response;
-    const json::object out{{"Site", text(site.name)}, {"DrainsItself", site.record.is_draining}};
+    const json::object out{{"Site", text(site.name)},
+                           {"WasDrained", site.drain.has_value()},
+                           {"DrainsItself", site.record.is_draining}};
     co_return reply(request, out);
 }
 

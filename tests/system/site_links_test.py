@@ -136,6 +136,15 @@ class ThreeSites(LinkedSites):
             east.first.znode(f"/roster/imported/api/api@{west.first.name}@west")))
         self.assertEqual(west.first.znode("/roster/failover/web"), {"min": 2})
 
+        def terms():
+            return [site.first.znode(TRUST)["sites"][0]["export"] for site in (east, west)]
+        link(east, west)
+        self.assertEqual(terms(), [{"services": ["w*", "db"], "wan": False}, {"services": [], "wan": True}])
+        link(west, east, invite=["--no-wan"], join=["--export", "*"])
+        self.assertEqual(terms(), [{"services": [], "wan": False}] * 2)
+        warned = east.first.roster("sites", "invite", "--export", "web", "typo").stderr
+        self.assertEqual([("typo" in line, "web" in line) for line in warned.splitlines() if "warning" in line], [(True, False)])
+
     def test_names_that_would_be_ambiguous_are_refused(self):
         east, west, north = self.east, self.west, self.north
         for name in ("any", "East", "a.b"):

@@ -64,6 +64,8 @@ class Operating(unittest.TestCase):
 
     def test_without_sites_it_says_how_to_link_and_a_drain_writes_nothing(self):
         self.assertIn("roster sites invite", self.roster("sites").stdout)
+        self.roster("sites", "remove", "", code=2)
+        self.roster("sites", "invite", "--name", "", code=2)
         self.roster("drain", "--site", code=1)
         self.roster("drain", "--site", "west", code=4)
         self.agent.put("/v1/agent/service/register", {"Name": "web"})
@@ -144,7 +146,19 @@ class Operating(unittest.TestCase):
         self.assertIn(WEST, self.roster("services", "mail", "--site", "west").stdout)
         self.roster("services", "mail", "--site", "south", code=1)
         self.roster("sites", "failover", "mail")
-        self.assertIn("\nwest ", self.roster("services", "mail").stdout)
+        self.assertRegex(self.roster("services", "mail").stdout, r"\nwest .*lost")
+
+    def test_a_service_that_a_sink_follows_is_down_only_when_no_site_serves_it(self):
+        self.fake()
+        self.sites.put("west", "only", WEST)
+        self.sites.write("/roster/sinks/keeper", json.dumps({"hap": {"services": ["only"]}, "wide": {"services": ["far"], "spansSites": True}}))
+        self.await_lines("Wrong", ("only", "down", ""))
+        self.roster("sites", "failover", "only")
+        self.await_lines("Wrong")
+        self.roster("status")
+        self.sites.client.delete("/roster/imported/only/only@h1@west")
+        self.await_lines("Wrong", ("only", "down", "no_site_left"))
+        self.await_journal("only", ("no site left", "", False))
 
     def test_the_drain_of_this_site_succeeds_only_when_all_sites_have_confirmed(self):
         self.fake()
@@ -164,7 +178,8 @@ class Operating(unittest.TestCase):
         self.assertIn("west", self.roster("drain", "db").stderr)
         self.change("west", state="linked", confirmed=2**62)
         self.roster("drain", "--site")
-        self.roster("undrain", "--site")
+        self.assertIn("undrained", self.roster("undrain", "--site").stdout)
+        self.assertNotIn("undrained", self.roster("undrain", "--site").stdout)
         self.assertIn("127.0.0.7", self.answers())
         self.await_journal("east", ("site drained", "", True), ("site undrained", "", True))
 

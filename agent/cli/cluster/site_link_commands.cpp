@@ -2,7 +2,9 @@
 #include "agent/cli/cluster/site_link_commands.hpp"
 
 #include "agent/cli/cluster/cluster_wait.hpp"
+#include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cli/table.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
@@ -18,6 +20,7 @@ struct SiteLinkOptions {
     std::vector<std::string> exports;
     std::vector<std::string> addresses;
     bool wan = false;
+    bool no_wan = false;
     std::string token;
     std::string site;
 };
@@ -26,18 +29,25 @@ struct SiteLinkReply {
     std::string name;
     std::string site;
     std::string token;
+    std::string exports;
+    std::vector<std::string> unmatched;
 };
 
 std::variant<SiteLinkReply, ApiFailure> read_site_link(const ApiResult& result) {
     return read_object(result, [](const JsonReader& in) {
         require(in, "Name");
-        return SiteLinkReply{in.text("Name"), in.text("Site"), in.text("Token")};
+        return SiteLinkReply{in.text("Name"),
+                             in.text("Site"),
+                             in.text("Token"),
+                             in.text("Exports"),
+                             read_texts(in, "Unmatched")};
     });
 }
 
 std::variant<SiteLinkReply, ApiFailure> order_site_link(const std::string& verb,
                                                         const SiteLinkOptions& options) {
     auto path = "/v1/roster/sites/" + verb + "?wan=" + (options.wan ? "true" : "false");
+    if (options.no_wan) path += "&no_wan=true";
     if (!options.name.empty()) path += "&name=" + coord::percent_encode(options.name);
     for (const auto& one : options.exports) path += "&export=" + coord::percent_encode(one);
     for (const auto& one : options.addresses) path += "&address=" + coord::percent_encode(one);
@@ -48,12 +58,25 @@ std::variant<SiteLinkReply, ApiFailure> order_site_link(const std::string& verb,
     return read_site_link(result);
 }
 
+// Not on standard output, where scripts read the token.
+void tell_exports(const Console& console, const SiteLinkReply& reply) {
+    console.err << "This site exports " << printable(reply.exports) << ".\n";
+    for (const auto& pattern : reply.unmatched)
+        console.err << "roster sites: warning: --export " << printable(pattern)
+                    << " covers no service of this site now\n";
+}
+
+std::string refuse_empty_site(const std::string& name) {
+    return name.empty() ? "the name must not be empty" : "";
+}
+
 int invite_site(const Console& console, const SiteLinkOptions& options) {
     const auto read = order_site_link("invite", options);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "sites invite", *failure);
     const auto& invited = std::get<SiteLinkReply>(read);
     console.out << invited.token << "\n";
+    tell_exports(console, invited);
     if (console.shows_progress)
         console.err << "This site is " << invited.name
                     << ". Run 'roster sites join --name NAME' on a server of the other site within "
@@ -64,11 +87,15 @@ int invite_site(const Console& console, const SiteLinkOptions& options) {
 int join_site(const Console& console, const SiteLinkOptions& given) {
     auto options = given;
     options.token = take_token(console, given.token, "sites ");
+    const InterruptNotice notice(
+        "sites join",
+        "the link may still be made\n  look: roster sites\n  end it: roster sites remove SITE");
     const auto read = order_site_link("join", options);
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "sites join", *failure);
     const auto& joined = std::get<SiteLinkReply>(read);
     console.out << "linked this site, " << joined.name << ", to " << joined.site << "\n";
+    tell_exports(console, joined);
     return exit_ok;
 }
 
@@ -102,13 +129,17 @@ void add_site_terms(CLI::App& command, SiteLinkOptions& options) {
         .add_option("--name",
                     options.name,
                     "The name of this site (default: its present name, or else its datacenter)")
-        ->type_name("NAME");
+        ->type_name("NAME")
+        ->check(refuse_empty_site);
     command
         .add_option("--export",
                     options.exports,
-                    "Give the other site only these services, such as web 'api-*' (default: all)")
+                    "Give the other site only these services, such as web 'api-*' (default: as "
+                    "before, or else all: '*')")
         ->type_name("PATTERN");
     command.add_flag("--wan", options.wan, "Give it the hosts' wan_address, not their address");
+    command.add_flag("--no-wan", options.no_wan, "End the --wan of an earlier link")
+        ->excludes("--wan");
 }
 
 }  // namespace
@@ -136,7 +167,10 @@ void add_site_link_commands(CLI::App& sites, Choice& choice) {
     auto* remove =
         sites.add_subcommand("remove", "End the link to a site, and forget its instances");
     const auto removing = run_site_link(*remove, choice, remove_site);
-    remove->add_option("site", removing->site, "Its name")->type_name("SITE")->required();
+    remove->add_option("site", removing->site, "Its name")
+        ->type_name("SITE")
+        ->required()
+        ->check(refuse_empty_site);
 }
 
 }  // namespace agent::cli

@@ -1,6 +1,7 @@
 // Tested by: tests/system/site_status_test.py
 #include "agent/cli/cluster/site_link_commands.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/refused_writes.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "agent/cli/whole_number.hpp"
@@ -29,10 +30,8 @@ struct SitesOptions {
     bool unsets = false;
 };
 
-int refuse_sites(const Console& console, ApiFailure failure) {
-    if (failure.message.starts_with("Invalid URL path"))
-        failure = {exit_failed, "the agent or its servers have an earlier release: upgrade them"};
-    return complain(console, "sites", failure);
+int refuse_sites(const Console& console, const SitesOptions& options, const ApiFailure& failure) {
+    return complain(console, "sites", explain_site_failure(options.http_addr, failure));
 }
 
 // ---- the lists
@@ -134,9 +133,11 @@ int list_sites(const Console& console, const SitesOptions& options) {
                          in.flag("Complete"));
     });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
-        return refuse_sites(console, *failure);
+        return refuse_sites(console, options, *failure);
     const auto& [text, is_complete] = std::get<0>(read);
-    warn_if_old(console, "sites", reply);
+    if (!warn_if_old(console, "sites", reply) && are_writes_refused(options.http_addr))
+        console.err << "roster sites: warning: " << core_refuses_writes
+                    << ": this may be out of date\n";
     if (!is_complete)
         console.err << "roster sites: warning: no server's agent answers, so this has only the "
                        "services that this host follows\n";
@@ -159,7 +160,7 @@ std::string failover_path(const SitesOptions& options) {
 int unset_rules(const Console& console, const SitesOptions& options) {
     const auto reply = ApiClient(options.http_addr).send("DELETE", failover_path(options));
     if (const auto* failure = std::get_if<ApiFailure>(&reply))
-        return refuse_sites(console, *failure);
+        return refuse_sites(console, options, *failure);
     for (const auto& service : options.services)
         console.out << "removed the rule for " << printable(service) << "\n";
     return exit_ok;
@@ -170,7 +171,7 @@ int set_rules(const Console& console, const SitesOptions& options) {
         ApiClient(options.http_addr).put(failover_path(options), {}),
         [](const JsonReader& rule) { return std::pair(row_of_rule(rule), rule.flag("Offered")); });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
-        return refuse_sites(console, *failure);
+        return refuse_sites(console, options, *failure);
     std::vector<Row> rows;
     for (const auto& [row, is_offered] : std::get<0>(read)) {
         rows.push_back(row);

@@ -6,6 +6,7 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/question.hpp"
+#include "agent/cli/refused_writes.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/stop_limit.hpp"
 #include "agent/cli/services/unit_drop_in.hpp"
@@ -349,10 +350,8 @@ std::string format_unmoved(const JsonReader& in) {
            text;
 }
 
-int refuse_site(const Console& console, const DrainOptions& options, ApiFailure failure) {
-    if (failure.message.starts_with("Invalid URL path"))
-        failure = {exit_failed, "the agent or its servers have an earlier release: upgrade them"};
-    return complain(console, options.command, failure);
+int refuse_site(const Console& console, const DrainOptions& options, const ApiFailure& failure) {
+    return complain(console, options.command, explain_site_failure(options.http_addr, failure));
 }
 
 int drain_site(const Console& console, const DrainOptions& options) {
@@ -386,12 +385,14 @@ int drain_site(const Console& console, const DrainOptions& options) {
 int undrain_site(const Console& console, const DrainOptions& options) {
     const auto read =
         read_object(send(options, "DELETE", path_of(options)), [](const JsonReader& in) {
-            return std::pair(in.text("Site"), in.flag("DrainsItself"));
+            return std::tuple(in.text("Site"), in.flag("WasDrained"), in.flag("DrainsItself"));
         });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return refuse_site(console, options, *failure);
-    const auto& [site, drains_itself] = std::get<0>(read);
-    console.out << "undrained site " << printable(site) << "\n";
+    const auto& [site, was_drained, drains_itself] = std::get<0>(read);
+    console.out << printable(was_drained ? "undrained site " + site
+                                         : "site " + site + " was not drained here")
+                << "\n";
     if (drains_itself)
         console.out << "It stays out of service, because its own operators have drained it: run "
                        "'roster undrain --site' there.\n";

@@ -28,9 +28,9 @@ std::string health_of(const std::vector<CheckState>& checks) {
 }
 
 void read_selection(const JsonReader& selection, Instance& instance) {
+    instance.why = selection.text("Why");
     if (selection.text("Rule") == "chosen") return;
     instance.rule = selection.text("Rule");
-    instance.why = selection.text("Why");
     instance.since_ms = selection.number("SinceMs");
     instance.until_ms = selection.number("UntilMs");
 }

@@ -58,7 +58,7 @@ std::string remark_on(const Console& console, const Instance& instance) {
         const auto seconds = std::chrono::floor<std::chrono::seconds>(since);
         text += " for " + net::short_duration(std::max(seconds, std::chrono::seconds(0)));
     }
-    text += instance.why.empty() ? "" : ": " + instance.why;
+    text += (text.empty() || instance.why.empty() ? "" : ": ") + instance.why;
     return text + format_end(console, instance.until_ms);
 }
 
@@ -255,12 +255,15 @@ int print_instances(const Console& console, const ServicesOptions& options) {
         print_json(console, reply);
     } else if (!instances.empty()) {
         std::vector<Row> rows{{"NODE", "ID", "ADDRESS", "PORT", "HEALTH", "TAGS"}};
-        const bool has_remarks = std::any_of(
-            instances.begin(), instances.end(), [](const auto& one) { return !one.rule.empty(); });
+        const bool has_remarks =
+            std::any_of(instances.begin(), instances.end(), [](const auto& one) {
+                return !one.rule.empty() || !one.why.empty();
+            });
         if (has_remarks) rows.front().emplace_back("REMARK");
         for (const auto& instance : instances) {
             rows.push_back(row_of(console, instance));
-            if (!instance.rule.empty()) rows.back().push_back(remark_on(console, instance));
+            if (!instance.rule.empty() || !instance.why.empty())
+                rows.back().push_back(remark_on(console, instance));
         }
         if (options.connections) {
             auto failure = add_connections(instances, options.close, rows);

@@ -254,7 +254,7 @@ Problems Links::problems() const {
              .text = "there is no link to the site " + site.name + ": " + site.refusal +
                      ". Repeat 'roster sites invite' and 'roster sites join', or remove the site",
              .about = site.name,
-             .next = "roster sites"});
+             .next = "roster sites invite"});
     }
     return problems;
 }

@@ -50,6 +50,7 @@ inline constexpr std::chrono::seconds greeting_patience{5};
 struct LinkOrder {
     std::string name = {};  // of this site; empty: its present one, or else the datacenter
     ExportTerms terms = {};
+    bool no_wan = false;                      // see complete_terms()
     std::vector<std::string> addresses = {};  // only to invite; empty: this server's
     std::string token = {};                   // only to join
     std::string by = {};
@@ -62,6 +63,7 @@ struct LinkAnswer {
     std::string own = {};      // this site's name
     std::string site = {};     // the other's
     std::string token = {};
+    std::string exports = {};  // what this site will give, in words
 };
 
 struct LinksOptions {

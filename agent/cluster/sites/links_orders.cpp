@@ -25,6 +25,18 @@ LinkAnswer as_link_answer(authority::ClusterAnswer answer) {
 
 bool knows_sites(const std::string& version) { return ::strverscmp(version.c_str(), "0.4.0") >= 0; }
 
+// Any site may use the token, also one that is linked already.
+std::string describe_invited_terms(const LinkOrder& order, const Trust& trust) {
+    const auto for_new = complete_terms(order.terms, order.no_wan, nullptr);
+    auto text = describe_terms(for_new);
+    for (const auto& site : trust.sites) {
+        const auto terms = complete_terms(order.terms, order.no_wan, &site);
+        if (terms != for_new)
+            text += "; if " + site.name + " joins again: " + describe_terms(terms);
+    }
+    return text;
+}
+
 }  // namespace
 
 // Such a server would neither dial nor accept, and would let all hosts write the trust.
@@ -84,13 +96,15 @@ coord::Task<LinkAnswer> Links::invite(LinkOrder order) {
         const auto now = options_.clock_ms();
         const auto until = now + std::chrono::milliseconds(authority::invitation_lasts).count();
         const auto hash = authority::hash_of(token.invitation.secret);
-        trust.invite({hash, order.name, key, order.terms, until, order.by}, now);
+        trust.invite({hash, order.name, key, order.terms, until, order.by, order.no_wan}, now);
         return std::string();
     };
     auto refusal = co_await store_.change(add);
     if (!refusal.empty()) co_return refuse_order(std::move(refusal));
     options_.note(order.name, "invited another site", order.by);
-    co_return LinkAnswer{.own = order.name, .token = format(token)};
+    co_return LinkAnswer{.own = order.name,
+                         .token = format(token),
+                         .exports = describe_invited_terms(order, *store_.trust())};
 }
 
 coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
@@ -125,7 +139,7 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
                                "in {1}, and join again",
                                site.name,
                                asked.to);
-        site.terms = found->terms;
+        site.terms = complete_terms(found->terms, found->no_wan, stored.find(site.name));
         by = found->by;
         stored.link(site, asked.to);
         return {};
@@ -151,11 +165,11 @@ coord::Task<LinkAnswer> Links::join(LinkOrder order) {
         co_return refuse_order(linked_to_itself);
     LinkedSite site{.name = token.value->site,
                     .invitation = authority::hash_of(invitation.secret),
-                    .terms = order.terms,
                     .addresses = authority::servers_of(invitation)};
     site.addresses.resize(std::min(site.addresses.size(), site_addresses_max));
     const TrustStore::Edit add = [&](Trust& trust) {
         auto fault = trust.find_fault(site, order.name, options_.datacenter);
+        site.terms = complete_terms(order.terms, order.no_wan, trust.find(site.name));
         if (fault.empty()) trust.link(site, order.name);
         return fault;
     };
@@ -171,7 +185,8 @@ coord::Task<LinkAnswer> Links::join(LinkOrder order) {
     if (!refusal.empty()) co_return refuse_order(std::move(refusal));
     options_.note(site.name, "site added", order.by);
     co_await options_.await_catalog();
-    co_return LinkAnswer{.own = order.name, .site = site.name};
+    co_return LinkAnswer{
+        .own = order.name, .site = site.name, .exports = describe_terms(site.terms)};
 }
 
 coord::Task<Greeting>

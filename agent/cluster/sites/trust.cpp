@@ -101,6 +101,21 @@ std::string find_export_fault(const ExportTerms& terms) {
                        export_bytes_max);
 }
 
+ExportTerms complete_terms(ExportTerms given, bool no_wan, const LinkedSite* earlier) {
+    if (earlier != nullptr) {
+        if (given.services.empty()) given.services = earlier->terms.services;
+        given.wan = given.wan || (earlier->terms.wan && !no_wan);
+    }
+    if (std::ranges::count(given.services, "*") > 0) given.services.clear();
+    return given;
+}
+
+std::string describe_terms(const ExportTerms& terms) {
+    std::string text;
+    for (const auto& pattern : terms.services) text += (text.empty() ? "only " : ", ") + pattern;
+    return (text.empty() ? "all services" : text) + (terms.wan ? ", with WAN addresses" : "");
+}
+
 std::string complete_address(const std::string& text) {
     const net::HostPort bare{text, authority::client_tls_port};
     const auto place = net::is_host(text) ? bare : net::parse_host_port(text).value_or(bare);

@@ -49,6 +49,7 @@ struct SiteInvitation {
     ExportTerms terms = {};
     std::int64_t until_ms = 0;
     std::string by = {};
+    bool no_wan = false;  // see complete_terms()
 
     bool operator==(const SiteInvitation&) const = default;
 };
@@ -105,6 +106,7 @@ constexpr auto fields_of(const SiteInvitation*) {
         Field{&SiteInvitation::terms, {.znode = "export"}},
         Field{&SiteInvitation::until_ms, {.znode = "until"}},
         Field{&SiteInvitation::by, {.znode = "by"}},
+        Field{&SiteInvitation::no_wan, {.znode = "noWan"}},
     };
 }
 
@@ -122,6 +124,11 @@ std::string encode(const Trust& trust);
 coord::Parsed<Trust> decode_trust(std::string_view text);
 
 std::string find_export_fault(const ExportTerms& terms);
+// What a command does not give stays as in the `earlier` link, which may be null. The pattern "*"
+// and `no_wan` restore the defaults.
+ExportTerms complete_terms(ExportTerms given, bool no_wan, const LinkedSite* earlier);
+// "only web, api-*, with WAN addresses"
+std::string describe_terms(const ExportTerms& terms);
 // Returns "HOST:PORT" for "HOST" or "HOST:PORT"; empty if no other site could dial it.
 std::string complete_address(const std::string& text);
 // Returns where to dial. The invitation's addresses alternate with the site's other servers, which

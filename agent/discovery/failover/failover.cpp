@@ -87,8 +87,12 @@ std::vector<Failovers::Move> Failovers::apply(const catalog::Publication& public
         const auto whole = find_whole(move.service);
         move.after = find_failover(whole.get());
         if (move.after) all_.emplace(whole->name, *move.after);
-        if (move.before.value_or(Failover()).sites != move.after.value_or(Failover()).sites)
-            moves.push_back(std::move(move));
+        if (move.before.value_or(Failover()).sites == move.after.value_or(Failover()).sites)
+            continue;
+        move.is_healthy_here =
+            std::ranges::any_of(catalog::spellings(views_, move.service),
+                                [](const auto& view) { return count_healthy(*view, 1) > 0; });
+        moves.push_back(std::move(move));
     }
     return moves;
 }

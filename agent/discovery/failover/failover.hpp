@@ -52,6 +52,7 @@ public:
         CatalogIndex index{};
         std::optional<Failover> before = {};
         std::optional<Failover> after = {};
+        bool is_healthy_here = false;  // at least one instance
     };
 
     std::vector<Move> apply(const catalog::Publication& publication);

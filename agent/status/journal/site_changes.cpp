@@ -31,14 +31,17 @@ void compare_site(const sites::Site* before, const sites::Site& after, std::vect
 }
 
 Entry entry_of_move(const failover::Failovers::Move& move) {
-    const auto& [service, index, before, after] = move;
+    const auto& [service, index, before, after, is_healthy_here] = move;
+    const auto* const end = is_healthy_here ? "failover ended" : "no site left";
+    const auto* const why_ended =
+        is_healthy_here ? "" : "no instance is healthy here, and no other site stands in";
     return {.origin = static_cast<std::uint64_t>(index),
             .kind = Subject::service,
             .service = service,
-            .what = after ? "failed over" : "failover ended",
+            .what = after ? "failed over" : end,
             .from = before ? name_sites(*before) : "",
             .to = after ? name_sites(*after) : "",
-            .why = after ? explain(*after) : ""};
+            .why = after ? explain(*after) : why_ended};
 }
 
 }  // namespace

@@ -225,10 +225,14 @@ void Picture::add_services(const Reader& reader, Overview& to) const {
 }
 
 void Picture::add_missed(const Reader& reader, std::size_t lines_max, Overview& to) const {
+    // A sink does not need a service to run here if its rule leads to other sites.
+    const auto is_wanted = [&](std::string_view name) {
+        if (services_.contains(name) || !sees(reader.sees_service, name)) return false;
+        const auto& record = expected_.find(name);
+        return record.number() || !record.loss.empty() || !sites_.judges(name);
+    };
     auto lines = expected_.list(
-        [&](auto name) { return !services_.contains(name) && sees(reader.sees_service, name); },
-        [&](auto name) { return sees(reader.sees_host, name); },
-        lines_max / 2);
+        is_wanted, [&](auto name) { return sees(reader.sees_host, name); }, lines_max / 2);
     to.problems.at(static_cast<std::size_t>(Subject::service)) += lines.missed - lines.wrong.size();
     to.services += lines.missed;
     to.down += lines.missed;

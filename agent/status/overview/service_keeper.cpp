@@ -110,6 +110,7 @@ struct ServiceKeeper::State {
 
 void ServiceKeeper::State::Term::count_sinks(const sinks::HostReport& report, bool is_there) {
     for (const auto& [sink, follows] : report) {
+        if (follows.spans_sites) continue;
         for (const auto& service : follows.services) {
             if (service.empty() || service.ends_with('*') || service == servers_service) continue;
             auto& named = sinks_of[service].sinks;

@@ -110,6 +110,13 @@ bool SiteLines::is_stood_in_for(const Line& line) const {
     return found != failovers_.all().end() && found->second.cause != Cause::dead;
 }
 
+bool SiteLines::judges(std::string_view service) const {
+    if (failovers_.all().contains(AnyCase{service})) return true;
+    const auto* const rule = sites_ && has_all_services_ ? sites_->rule_of(service) : nullptr;
+    return rule != nullptr && !rule->service.ends_with('*') &&
+           !find_other_sites(*rule, *sites_).empty();
+}
+
 void SiteLines::lower_levels(Overview& of) const {
     for (auto& line : of.wrong) {
         if (!is_stood_in_for(line)) continue;

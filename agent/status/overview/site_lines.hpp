@@ -28,6 +28,8 @@ public:
 
     void apply(const catalog::Publication& publication);
 
+    // Whether these lines tell if clients get answers for a service that this site lacks.
+    [[nodiscard]] bool judges(std::string_view service) const;
     // A service that another site stands in for is not down. Call it before excuses are applied.
     void lower_levels(Overview& of) const;
     // Call these when the lines of the services are complete.

@@ -45,5 +45,13 @@ TEST_F(SiteChangesTest, has_the_beginning_the_moves_and_the_end_of_a_failover) {
     EXPECT_EQ(step(Health::passing), Told{"web: failover ended north>"});
 }
 
+TEST_F(SiteChangesTest, tells_the_loss_of_the_last_site_from_a_recovery) {
+    step(Health::critical);
+
+    west().drain = north().drain = Drain();
+
+    EXPECT_EQ(step(Health::critical), Told{"web: no site left west>"});
+}
+
 }  // namespace
 }  // namespace agent::journal
