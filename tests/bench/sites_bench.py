@@ -13,6 +13,7 @@ import contextlib
 import ctypes
 import http.client
 import json
+import logging
 import pathlib
 import re
 import socket
@@ -244,6 +245,7 @@ if __name__ == "__main__":
     parser.add_argument("parts", nargs="*", default=["delay", "balancer", "size"])
     parser.add_argument("--instances", type=int, default=100_000)
     ARGUMENTS = parser.parse_args()
+    logging.disable()  # kazoo reports that the first invitation restarts its server.
     machines.enter()
     for part in ARGUMENTS.parts:
         try:

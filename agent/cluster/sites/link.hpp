@@ -20,7 +20,7 @@ namespace agent::sites {
 
 inline constexpr std::size_t frame_bytes_max = std::size_t{2} << 20U;
 
-// What this site gives to another.
+// The instances that this site gives to another.
 struct ExportTerms {
     std::vector<std::string> services = {};  // names and "prefix*"; empty: all
     bool wan = false;                        // only the tagged addresses `wan`

@@ -1,6 +1,5 @@
 #pragma once
-// What a cluster knows about itself as a site, about the sites that it is linked to, and which
-// services fail over to them.
+// The records of this site and of those that it is linked to, and the rules of failover.
 //
 // Fed by:  Links, which creates and removes the record of a site; the server that keeps the record,
 //          with its state; operators, with drains and rules.

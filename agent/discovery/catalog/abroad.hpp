@@ -42,7 +42,7 @@ struct Where {
 std::optional<Where>
 find_where(std::string_view name, const sites::Sites* sites, std::string_view datacenter);
 
-// What decides whether a site is in the answers of one service.
+// Decides whether a site is in the answers of one service.
 struct Standing {
     std::int8_t place = 0;  // in the order of sites; 0: this site
     bool is_drained = false;

@@ -6,6 +6,7 @@
 // Thread:  any: a published view never changes.
 
 #include "agent/base/config/settings/guard.hpp"
+#include "agent/cluster/sites/site.hpp"
 #include "agent/discovery/catalog/instances.hpp"
 #include "coord/base/change.hpp"
 #include "coord/proto/records.hpp"
@@ -16,10 +17,6 @@
 #include <memory>
 #include <string>
 #include <vector>
-
-namespace agent::sites {
-struct Sites;
-}  // namespace agent::sites
 
 namespace agent::catalog {
 
