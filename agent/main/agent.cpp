@@ -210,7 +210,19 @@ void Agent::list_parts() {
                                  },
                                  [this] { return core_.has_leader(); }});
 
-    // These write, so they stop before the session ends.
+    list_writers();
+
+    // The agent is ready when every part has the whole catalog.
+    catalog_.subscribe([this](const auto& publication) {
+        if (!publication->synced || !publication->connected || status_.is_ready()) return;
+        dns_ ? dns_->when_compiled([this] { became_ready(); }) : became_ready();
+    });
+    dynamic_names_.subscribe([this](const auto&) { keeper_.changed(); });
+    acl_.subscribe([this](const auto&) { keeper_.changed(); });
+}
+
+// These write, so they stop before the session ends.
+void Agent::list_writers() {
     parts_.add(clock_);
     parts_.add(keeper_, Parts::Catalog::all_sites);
     parts_.add(addresses_, Parts::Catalog::plain_names);
@@ -251,14 +263,6 @@ void Agent::list_parts() {
     if (stands_for_master()) parts_.add(master_);
     if (stands_for_master()) parts_.add(services_);  // It stops while it is still the master.
     if (core_.is_embedded()) parts_.make<overview::StuckMaster>(client_, stuck_master_options());
-
-    // The agent is ready when every part has the whole catalog.
-    catalog_.subscribe([this](const auto& publication) {
-        if (!publication->synced || !publication->connected || status_.is_ready()) return;
-        dns_ ? dns_->when_compiled([this] { became_ready(); }) : became_ready();
-    });
-    dynamic_names_.subscribe([this](const auto&) { keeper_.changed(); });
-    acl_.subscribe([this](const auto&) { keeper_.changed(); });
 }
 
 void Agent::list_sources() {

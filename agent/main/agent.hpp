@@ -91,6 +91,7 @@ public:
 
 private:
     void list_parts();
+    void list_writers();
     void list_sources();
     void note_open_access();
     void show_all_sites(const catalog::Publication& publication);

@@ -27,6 +27,10 @@ coord::Task<coord::MembershipAnswer> order_and_count(coord::Server& server,
     co_return answer;
 }
 
+Core::Serve serve_on(asio::io_context& io, const Core::Serve& serve) {
+    return [&io, serve](const auto& client) { asio::post(io, [serve, client] { serve(client); }); };
+}
+
 }  // namespace
 
 Core::Core(asio::io_context& io,
@@ -55,12 +59,8 @@ void Core::embed(authority::HostMembership& membership,
     auto options = core_options(config_);
     membership.complete(options);
     if (options.hosts) {
-        const auto on_agent_thread = [this](const Serve& serve) {
-            return
-                [this, serve](auto client) { asio::post(io_, [serve, client] { serve(client); }); };
-        };
-        options.hosts->serve_http = on_agent_thread(serve_http);
-        options.hosts->serve_site = on_agent_thread(serve_site);
+        options.hosts->serve_http = serve_on(io_, serve_http);
+        options.hosts->serve_site = serve_on(io_, serve_site);
     }
     gate_.emplace(permissions(config_));
     options.find_rights = [this](int socket, const coord::TlsPeer* certificate) {

@@ -175,6 +175,7 @@ void leave_unverified(SSL* session) {
 
 // Selects the client's first protocol that we know. If there is none, the handshake continues
 // without ALPN.
+// NOLINTNEXTLINE(readability-function-size): OpenSSL sets the parameters.
 int choose_protocol(SSL* session,
                     const unsigned char** chosen,
                     unsigned char* size,

@@ -86,7 +86,7 @@ void Links::arrange() {
 }
 
 // Without `to`, it is an answer, which strangers get as well.
-Greeting Links::make_greeting(std::string to) const {
+Greeting Links::make_greeting(const std::string& to) const {
     auto trust = *store_.trust();
     trust.add_bridge(bridge_);
     return {.from = to.empty() ? "" : trust.own, .to = to, .bridges = std::move(trust.bridges)};
@@ -166,7 +166,8 @@ coord::Task<void> Links::keep_dialling(std::string name, std::uint64_t number) {
     for (std::size_t attempt = 0; dials(name, number); ++attempt) {
         pause.expires_after(dials_every);
         const auto trust = store_.trust();
-        if (const auto* const site = trust->find(name); site && !site->addresses.empty()) {
+        if (const auto* const site = trust->find(name);
+            site != nullptr && !site->addresses.empty()) {
             const auto address = choose_address(*site, attempt);
             const auto why = co_await call(*site, address, number);
             if (why.empty() || logged.size() > told_servers_max + site_addresses_max)
@@ -213,7 +214,8 @@ coord::Task<std::optional<Greeting>> Links::ask(std::shared_ptr<TlsLink> link, G
 
 coord::Task<bool> Links::remember(LinkedSite before, LinkedSite after) {
     const auto trust = store_.trust();
-    if (const auto* const known = trust->find(after.name); known && *known == after) co_return true;
+    if (const auto* const known = trust->find(after.name); known != nullptr && *known == after)
+        co_return true;
     const TrustStore::Edit edit = [&](Trust& stored) -> std::string {
         auto* const site = stored.find(after.name);
         if (site == nullptr || !(site->is_same_link(before) || site->is_same_link(after)))

@@ -118,7 +118,7 @@ private:
 
     // ---- links.cpp
     void arrange();
-    [[nodiscard]] Greeting make_greeting(std::string to = {}) const;
+    [[nodiscard]] Greeting make_greeting(const std::string& to = {}) const;
     [[nodiscard]] std::vector<std::string> server_addresses() const;
     coord::Task<void> serve(std::shared_ptr<TlsLink> link);
     // Returns why the site is refused. Sets `proved` if the connection is to be used.

@@ -161,7 +161,8 @@ coord::Task<LinkAnswer> Links::join(LinkOrder order) {
     if (auto answer = co_await prepare(order)) co_return std::move(*answer);
     const auto& invitation = token.value->invitation;
     const auto* const own = options_.credentials;
-    if (own && authority::key_of(own->authority.certificate).starts_with(invitation.authority))
+    if (own != nullptr &&
+        authority::key_of(own->authority.certificate).starts_with(invitation.authority))
         co_return refuse_order(linked_to_itself);
     LinkedSite site{.name = token.value->site,
                     .invitation = authority::hash_of(invitation.secret),

@@ -1,6 +1,7 @@
 #include "agent/discovery/catalog/abroad.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace agent::catalog {
@@ -13,7 +14,7 @@ struct SiteRank {
     bool is_unsteady = false;
     std::size_t distance = 0;
 
-    auto operator<=>(const SiteRank&) const = default;
+    [[nodiscard]] auto key() const { return std::tuple(is_after_home, is_unsteady, distance); }
 };
 
 SiteRank
@@ -64,7 +65,7 @@ Abroad arrange(std::shared_ptr<const ServiceView> here,
     std::vector<std::pair<SiteRank, const sites::Site*>> order;
     for (const auto& site : sites.all)
         if (&site != own) order.emplace_back(rank_of(site, sites, rule), &site);
-    std::ranges::stable_sort(order, {}, [](const auto& one) { return one.first; });
+    std::ranges::stable_sort(order, {}, [](const auto& one) { return one.first.key(); });
     auto place =
         -std::ranges::count_if(order, [](const auto& one) { return !one.first.is_after_home; });
     for (const auto& [rank, site] : order) {

@@ -21,7 +21,7 @@ struct ImportName {
     std::string node;
     std::string site;
 
-    auto operator<=>(const ImportName&) const = default;
+    bool operator==(const ImportName&) const = default;
 };
 
 std::string import_path(const ImportName& name);

@@ -105,8 +105,7 @@ std::set<std::string> ImportTree::take_changed() {
         auto& parts = services_[service];
         for (auto& [site, edit] : of_sites) {
             const auto part = std::ranges::find(parts, site, &SitePart::site);
-            apply(part == parts.end() ? parts.emplace_back(SitePart{site}) : *part,
-                  std::move(edit));
+            apply(part == parts.end() ? parts.emplace_back(SitePart{site}) : *part, edit);
         }
         std::erase_if(parts, [](const auto& part) { return part.instances.empty(); });
         if (parts.empty()) services_.erase(service);
@@ -116,7 +115,7 @@ std::set<std::string> ImportTree::take_changed() {
 }
 
 // The importer keeps to the limit. This one has room for what several sites add at the same moment.
-void ImportTree::apply(SitePart& part, Edit edit) {
+void ImportTree::apply(SitePart& part, Edit& edit) {
     std::vector<const InstanceView*> gone;
     std::vector<InstanceView> come;
     for (auto& [key, instance] : edit.instances) {

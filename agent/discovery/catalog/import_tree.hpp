@@ -60,7 +60,7 @@ private:
                                                       std::string_view json);
     void note(ImportName name, std::optional<InstanceView> instance, CatalogIndex at);
     void remove_all(const std::string& service);
-    void apply(SitePart& part, Edit edit);
+    void apply(SitePart& part, Edit& edit);
     void count(SitePart& part, const InstanceView& instance, int by);
 
     Services services_;

@@ -75,8 +75,8 @@ void SiteStore::stop() {
 
 // ---- rules and drains
 
-coord::Task<coord::Error> SiteStore::set_rule(std::string service,
-                                              std::optional<sites::FailoverRule> rule,
+coord::Task<coord::Error> SiteStore::set_rule(const std::string& service,
+                                              const std::optional<sites::FailoverRule>& rule,
                                               coord::Note note) {
     coord::ZnodeEdit edit = [rule](std::optional<std::string>& content, const coord::Stat&) {
         content = rule ? std::optional(encode(*rule)) : std::nullopt;

@@ -52,8 +52,9 @@ public:
     void stop();
 
     // These remove the rule or the drain if they get none.
-    coord::Task<coord::Error>
-    set_rule(std::string service, std::optional<sites::FailoverRule> rule, coord::Note note);
+    coord::Task<coord::Error> set_rule(const std::string& service,
+                                       const std::optional<sites::FailoverRule>& rule,
+                                       coord::Note note);
     coord::Task<coord::Error>
     set_drain(std::string site, std::optional<Drain> drain, coord::Note note);
     // Completes when the catalog has all that was written before. False: not in time.

@@ -156,9 +156,8 @@ void Exporter::list(Frame& frame, Sent& sent) {
     const auto differs = [this](std::size_t bucket) {
         return own_sums_[bucket] != their_sums_[bucket];
     };
-    const bool is_done = walk([&](std::string key, const auto& instance) {
-        if (differs(bucket_of(key, own_sums_.size())))
-            sent.bytes += put(std::move(key), instance, frame);
+    const bool is_done = walk([&](const std::string& key, const auto& instance) {
+        if (differs(bucket_of(key, own_sums_.size()))) sent.bytes += put(key, instance, frame);
         return sent.bytes < frame_bytes_aim;
     });
     if (!is_done) return;

@@ -159,7 +159,7 @@ std::string Importer::take(Frame frame) {
 void Importer::put(const Copy& copy) {
     if (refused_ && refused_->key == copy.key) refused_.reset();
     auto admitted = admit(copy);
-    if (!admitted.value) return leave_out(copy.key, std::move(admitted.error));
+    if (!admitted.value) return leave_out(copy.key, admitted.error);
     const auto known = known_.find(copy.key);
     const bool is_new = known == known_.end();
     if (is_new && known_.size() >= options_.room_max()) {
@@ -178,7 +178,7 @@ void Importer::put(const Copy& copy) {
            admitted.value->is_serving});
 }
 
-void Importer::leave_out(const std::string& key, std::string why) {
+void Importer::leave_out(const std::string& key, std::string_view why) {
     remove(key);
     if (left_out_.size() >= sites::imports_max) return;
     left_out_.insert(hash_of(key));

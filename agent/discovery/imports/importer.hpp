@@ -86,7 +86,7 @@ private:
     [[nodiscard]] std::string check_addresses(const catalog::InstanceView& instance);
     Parsed<Admitted> admit(const Copy& copy);
     void put(const Copy& copy);
-    void leave_out(const std::string& key, std::string why);
+    void leave_out(const std::string& key, std::string_view why);
     void remove(const std::string& key);
     void remove_unsent(const std::vector<std::uint32_t>& buckets);
     void queue(Write write);

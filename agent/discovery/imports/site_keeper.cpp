@@ -123,8 +123,7 @@ coord::Task<void> SiteKeeper::send(Open link) {
     co_await link->link->write(std::move(last));
 }
 
-void SiteKeeper::end(const Open& link, Ending ending) {
-    const auto open = link;  // `link` may be link_
+void SiteKeeper::end(Open open, Ending ending) {
     if (open->ending) return;
     if (link_ == open) link_ = nullptr;
     if (open->conversation)
@@ -136,7 +135,9 @@ void SiteKeeper::end(const Open& link, Ending ending) {
     open->ready.set(false);
     open->wake.cancel();
     open->closing.expires_after(last_frame_patience);
-    open->closing.async_wait([open](const auto& /*cancelled*/) { open->link->close(); });
+    auto& closing = open->closing;
+    closing.async_wait(
+        [ended = std::move(open)](const auto& /*cancelled*/) { ended->link->close(); });
 }
 
 void SiteKeeper::refuse_links(std::chrono::steady_clock::duration time, std::string why) {

@@ -66,7 +66,7 @@ private:
     coord::Task<void> send(Open link);
     coord::Task<void> confirm(Open link, std::int64_t zxid);
     void tell_of_own_site();
-    void end(const Open& link, Ending ending);
+    void end(Open open, Ending ending);
     void refuse_links(std::chrono::steady_clock::duration time, std::string why);
     void review_link();
 

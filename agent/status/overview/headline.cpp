@@ -39,6 +39,10 @@ std::vector<std::string> names_with(const Overview& overview, std::string_view p
     return names;
 }
 
+std::string some_have(const std::vector<std::string>& names) {
+    return name_some(names) + (names.size() == 1 ? " has" : " have");
+}
+
 std::string of_services(const Overview& overview) {
     const auto down = names_of(overview, Subject::service, Level::down);
     if (!down.empty())
@@ -46,23 +50,20 @@ std::string of_services(const Overview& overview) {
                (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
                " no instance in service.";
     if (const auto moved = names_with(overview, has_failed_over); !moved.empty())
-        return name_some(moved) + (moved.size() == 1 ? " has" : " have") +
-               " failed over to another site.";
+        return some_have(moved) + " failed over to another site.";
     std::vector<std::string> harmed;
     std::set<std::string_view> known;
     for (const auto& line : overview.wrong)
         if (line.subject == Subject::service && !line.problem.empty() &&
             known.insert(line.name).second)
             harmed.push_back(line.name);
-    if (!harmed.empty())
-        return name_some(harmed) + (harmed.size() == 1 ? " has" : " have") + " a problem.";
+    if (!harmed.empty()) return some_have(harmed) + " a problem.";
     std::vector<std::string> planned;
     for (const auto& line : overview.on_purpose)
         if (line.subject == Subject::service && line.level == Level::down)
             planned.push_back(line.name);
     if (!planned.empty())
-        return name_some(planned) + (planned.size() == 1 ? " has" : " have") +
-               " no instance in service, because of planned work or a start.";
+        return some_have(planned) + " no instance in service, because of planned work or a start.";
     const auto ill = overview.few + overview.trouble;
     const auto line =
         std::find_if(overview.wrong.begin(), overview.wrong.end(), [](const auto& each) {

@@ -2,6 +2,8 @@
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/connections/targets.hpp"
+#include "agent/discovery/nss/name_link_table.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
 #include "tests/support/imports.hpp"
 #include "tests/support/publications.hpp"
@@ -149,6 +151,22 @@ TEST_F(AbroadTest, balancers_get_the_next_site_as_backups_and_drain_this_one) {
     here.push_back(at("10.0.0.2"));
     here.back().meta = {{"dns-priority", "2"}};
     EXPECT_THAT(servers(), ElementsAre("host1", "host1 backup"));
+}
+
+TEST_F(AbroadTest, the_virtual_address_and_the_link_for_nss_follow_the_plain_name) {
+    const Question plain{.where = {Scope::plain}};
+    all.rules = {{"web"}};
+    here.clear();
+    nss::NameLinkRules rules;
+    rules.domain = "roster.internal";
+    rules.question = plain;
+
+    const auto redirection = connections::choose_targets(1, *whole(), {plain, {0, 24}});
+    const auto link = nss::NameLinkTable(rules).put("web", whole(), {});
+
+    ASSERT_EQ(redirection.of_containers.size(), 1U);
+    EXPECT_EQ(net::format_ipv4(redirection.of_containers.front().address), "10.2.0.1");
+    EXPECT_THAT(link.value().target, testing::EndsWith(" 10.2.0.1"));
 }
 
 TEST_F(AbroadTest, spellings_are_united_in_each_site) {
