@@ -118,7 +118,7 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
     const auto trust = store_.trust();
     // The joining site asks again if it has missed the answer, or could not store it.
     const auto* const known = trust->find(site.name);
-    if (known && known->invitation == site.invitation && asked.to == trust->own &&
+    if (known != nullptr && known->invitation == site.invitation && asked.to == trust->own &&
         is_proved(*known))
         co_return std::string();
     std::string by;
@@ -134,7 +134,8 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
         if (auto fault = stored.find_fault(site, asked.to, options_.datacenter); !fault.empty())
             return fault;
         // Anyone can put a cluster's name into a certificate.
-        if (const auto* const linked = stored.find(site.name); linked && !is_proved(*linked))
+        if (const auto* const linked = stored.find(site.name);
+            linked != nullptr && !is_proved(*linked))
             return fmt::format("it knows another authority for {0}: run 'roster sites remove {0}' "
                                "in {1}, and join again",
                                site.name,

@@ -76,7 +76,7 @@ TEST_F(FollowingTest, equal_questions_share_a_request_and_its_answer) {
     EXPECT_THAT(results, ElementsAre(Known::yes, Known::yes, Known::yes));
     EXPECT_THAT(shown, ElementsAre("web"));
     ASSERT_EQ(requests.size(), 1U);
-    EXPECT_EQ(requests[0].url, "/v1/roster/excerpt?of=service%2Fweb");
+    EXPECT_EQ(requests[0].url, "/v1/roster/excerpt?of=service%2Fweb&sites");
 }
 
 TEST_F(FollowingTest, a_service_that_does_not_exist_needs_no_server) {
