@@ -14,6 +14,7 @@ import ctypes
 import http.client
 import json
 import logging
+import os
 import pathlib
 import re
 import socket
@@ -83,11 +84,17 @@ def metric(host, name):
     return float(re.search(rf"^{name} (\S+)", text, re.M)[1])
 
 
+def processor_seconds(host):
+    fields = pathlib.Path(f"/proc/{host.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def resident(host):
     return 1024 * int(re.search(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{host.process.pid}/status").read_text())[1])
 
 
 class Sites(LinkedSites):
+    servers = {"east": 1, "west": 1, "unlinked": 1}
     agents = {"west": 1}
 
     @classmethod
@@ -96,8 +103,8 @@ class Sites(LinkedSites):
 
     @classmethod
     def prepare(cls):
-        cls.east, cls.west = cls.sites.values()
-        cls.far, cls.server, cls.agent = cls.hosts
+        cls.east, cls.west = cls.sites["east"], cls.sites["west"]
+        cls.far, cls.server, cls.agent, cls.unlinked = cls.hosts
         cls.far.machine.delay(0.04)
         for host in cls.hosts:
             cls.addClassCleanup(subprocess.Popen([*host.inside, sys.executable, "-c", SERVER, "east" if host is cls.far else "west"]).kill)
@@ -194,11 +201,19 @@ class Sites(LinkedSites):
                   "tags": [tag], "checks": [{"id": f"service:i{number}", "name": "alive", "type": "http", "status": "passing"}]}
         return f"/services/{service}/i{number}@{node}", json.dumps(record).encode()
 
-    def dns_rate(self):
+    def compare_dns(self):
+        """Loads the two in turns, so that other work on the machine affects both alike."""
         queries = self.directory / "queries"
         queries.write_text("".join(f"svc-{number}.service.roster.internal A\n" for number in range(20)))
-        runs = [self.agent.run("dnsperf", "-s", "127.0.0.1", "-p", "8600", "-d", queries, "-l", "2", check=True).stdout for _ in range(3)]
-        return statistics.median(float(re.search(r"Queries per second:\s+(\S+)", out)[1]) for out in runs)
+        runs = {self.agent: [], self.unlinked: []}
+        for host in list(runs) * 9:
+            before = processor_seconds(host)
+            out = host.run("dnsperf", "-s", "127.0.0.1", "-p", "8600", "-d", queries, "-l", "1", check=True).stdout
+            answers = int(re.search(r"Queries completed:\s+(\d+)", out)[1])
+            runs[host].append((answers, 1e6 * (processor_seconds(host) - before) / answers))
+        (rate, cost), (other_rate, other_cost) = ([statistics.median(column) for column in zip(*each)] for each in runs.values())
+        print(f"local DNS queries a second, against a host without links: {100 * rate / other_rate:.0f} % (goal 95); "
+              f"CPU for each: {cost:.2f} and {other_cost:.2f} us")
 
     def size(self):
         count = ARGUMENTS.instances
@@ -212,8 +227,9 @@ class Sites(LinkedSites):
                 transaction.create(*self.instance(number, "v1"))
             transaction.commit()
         for number in range(20):
-            self.server.register(f"svc-{number}", PORT)
-        rate, memory = self.dns_rate(), [resident(host) for host in self.west.hosts]
+            for host in self.server, self.unlinked:
+                host.register(f"svc-{number}", PORT)
+        memory = [resident(host) for host in self.west.hosts]
 
         last = max(f"svc-{number}" for number in range(count // PER_SERVICE))
         took = self.join(lambda: time.sleep(0.05) or self.answers_with(self.agent, f"{last}.service.east", self.far))
@@ -222,7 +238,7 @@ class Sites(LinkedSites):
         server, agent = ((resident(host) - before) / count for host, before in zip(self.west.hosts, memory))
         print(f"memory per imported instance: {agent:.0f} bytes on an agent, {server:.0f} on the server with the link (goal 1000)")
         time.sleep(15)  # until the catalogs have been saved
-        print(f"local DNS queries a second, against before the link: {100 * self.dns_rate() / rate:.0f} % (goal 95)")
+        self.compare_dns()
 
         self.far.machine.rule("add rule inet faults in tcp dport 2281 iifname eth0 reject with tcp reset")
         wait_until("the east is stale", lambda: self.west.state(self.east) == "stale")

@@ -58,7 +58,8 @@ class Alerts(Cluster):
         client = KazooClient(f"{server.host}:{server.client_port}")
         client.start(15 * PATIENCE)
         try:
-            return json.loads(client.get("/roster/findings/alerts")[0])
+            path = "/roster/findings/alerts"
+            return json.loads(client.get(path)[0]) if client.exists(path) else {}
         finally:
             client.stop()
             client.close()

@@ -228,6 +228,7 @@ listen = ["127.0.0.1:0"]
             self.assertEqual(agent.terminate(), 0)
             agent.start()
             self.check(agent)
+            agent.kill()  # It must not write while its directory is removed.
 
     @staticmethod
     def poison(core):
