@@ -242,6 +242,21 @@ void add_site_column(const std::vector<Instance>& instances, std::vector<Row>& r
         rows[i + 1].insert(rows[i + 1].begin(), instances[i].site);
 }
 
+std::vector<Row> make_instance_rows(const Console& console,
+                                    const std::vector<Instance>& instances) {
+    std::vector<Row> rows{{"NODE", "ID", "ADDRESS", "PORT", "HEALTH", "TAGS"}};
+    const bool has_remarks = std::any_of(instances.begin(), instances.end(), [](const auto& one) {
+        return !one.rule.empty() || !one.why.empty();
+    });
+    if (has_remarks) rows.front().emplace_back("REMARK");
+    for (const auto& instance : instances) {
+        rows.push_back(row_of(console, instance));
+        if (!instance.rule.empty() || !instance.why.empty())
+            rows.back().push_back(remark_on(console, instance));
+    }
+    return rows;
+}
+
 int print_instances(const Console& console, const ServicesOptions& options) {
     if (options.clients) return print_clients(console, options);
     if (!options.at.empty()) return print_past(console, options);
@@ -254,17 +269,7 @@ int print_instances(const Console& console, const ServicesOptions& options) {
     if (options.json) {
         print_json(console, reply);
     } else if (!instances.empty()) {
-        std::vector<Row> rows{{"NODE", "ID", "ADDRESS", "PORT", "HEALTH", "TAGS"}};
-        const bool has_remarks =
-            std::any_of(instances.begin(), instances.end(), [](const auto& one) {
-                return !one.rule.empty() || !one.why.empty();
-            });
-        if (has_remarks) rows.front().emplace_back("REMARK");
-        for (const auto& instance : instances) {
-            rows.push_back(row_of(console, instance));
-            if (!instance.rule.empty() || !instance.why.empty())
-                rows.back().push_back(remark_on(console, instance));
-        }
+        auto rows = make_instance_rows(console, instances);
         if (options.connections) {
             auto failure = add_connections(instances, options.close, rows);
             if (!failure.empty())
