@@ -124,7 +124,7 @@ std::string encode(const Trust& trust);
 coord::Parsed<Trust> decode_trust(std::string_view text);
 
 std::string find_export_fault(const ExportTerms& terms);
-// What a command does not give stays as in the `earlier` link, which may be null. The pattern "*"
+// Terms that a command omits stay as in the `earlier` link, which may be null. The pattern "*"
 // and `no_wan` restore the defaults.
 ExportTerms complete_terms(ExportTerms given, bool no_wan, const LinkedSite* earlier);
 // "only web, api-*, with WAN addresses"

@@ -16,7 +16,7 @@
 
 namespace coord {
 
-// One end. A link that is cut loses everything from then on, without telling either end.
+// One end. A link that is cut drops all later frames, and tells neither end.
 class SimulatedSiteLink : public agent::sites::Link {
 public:
     SimulatedSiteLink(SimulatedWorld& world, boost::asio::io_context& io)
