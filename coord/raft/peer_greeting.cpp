@@ -77,14 +77,16 @@ Task<HelloResult> await_hello(std::shared_ptr<PeerStream> stream,
 Task<HelloResult> exchange_hellos(std::shared_ptr<PeerStream> stream,
                                   std::shared_ptr<PeerStream::Tls> tls,
                                   std::string address,
-                                  Hello own) {
+                                  Hello own,
+                                  std::string via) {
     const auto place = parse_peer_address(address);
     if (!place) co_return HelloFailure{{}, "invalid address"};
     // Without certificates, the other side identifies this member by its source address.
     const auto self = parse_peer_address(own.address);
     std::string from;
     if (!tls && self) from = self->host;
-    auto error = co_await stream->connect(place->host, place->port, from);
+    if (via.empty()) via = place->host;
+    auto error = co_await stream->connect(via, place->port, from);
     if (error == errc::timed_out) co_return HelloFailure{{}, "no response"};
     if (error) co_return HelloFailure{{}, error.message()};
     if (tls) error = co_await stream->handshake_with(tls, place->host);

@@ -29,10 +29,12 @@ using HelloResult = std::variant<Hello, HelloFailure>;
 Task<HelloResult> await_hello(std::shared_ptr<PeerStream> stream,
                               std::shared_ptr<PeerStream::Tls> tls);
 // On the dialling side: connects to `address`, sends the first Hello and waits for the peer's.
+// With `via`, it connects to that IP address instead, and still expects the host of `address`.
 Task<HelloResult> exchange_hellos(std::shared_ptr<PeerStream> stream,
                                   std::shared_ptr<PeerStream::Tls> tls,
                                   std::string address,
-                                  Hello own);
+                                  Hello own,
+                                  std::string via = {});
 
 // Explains a refusal to the operators of both sides.
 std::string refusal_text(PeerRefusal reason);

@@ -90,11 +90,19 @@ struct PeerLinks::Parts : std::enable_shared_from_this<PeerLinks::Parts> {
     std::set<MemberId> unproven;  // linked from an address that is not theirs; see trust_sources()
 
 private:
+    struct Call {
+        StreamPtr stream;
+        HelloResult result;
+    };
+
     void accept(PeerStream::Socket socket);
     Task<void> welcome(StreamPtr stream, PendingHandshakes::Number number);
     Task<void> answer(StreamPtr stream, Hello from);
     Task<void> serve_snapshot(StreamPtr stream);
+    Task<Call> call(std::string where, PeerPurpose purpose, std::chrono::milliseconds timeout);
     Task<void> dial(std::string where);
+    Task<void> take_offer(StreamPtr stream, MemberId peer);
+    Task<void> hold_offer(StreamPtr stream, Hello from);
     Task<Result<StreamPtr>> dial_for_snapshot(MemberId from);
 
     [[nodiscard]] Hello hello(PeerPurpose purpose) const;
@@ -126,6 +134,8 @@ private:
     std::shared_ptr<const Listener> listener_;
     std::shared_ptr<PeerLink::Host> host_;
     std::map<MemberId, std::shared_ptr<PeerLink>> links_;
+    std::map<MemberId, Clock::time_point> first_offers_;  // of peers without a link
+    std::map<MemberId, std::string> sources_;  // the IP address from which a member last connected
     std::set<std::weak_ptr<PeerStream>, std::owner_less<>> streams_;  // without those of links
     std::map<PendingHandshakes::Number, std::weak_ptr<PeerStream>> pending_streams_;
     PendingHandshakes handshakes_;
@@ -228,6 +238,9 @@ void PeerLinks::Parts::set_members(const std::vector<Member>& members) {
         const auto link = (entry++)->second;
         if (register_->is_removed(link->peer())) link->close();
     }
+    const auto has_left = [this](const auto& one) { return !register_->is_member(one.first); };
+    std::erase_if(first_offers_, has_left);
+    std::erase_if(sources_, has_left);
     waiting.forget(members);
     dialler_.set_addresses(register_->addresses());
     dialler_.wake_all();
@@ -266,12 +279,9 @@ bool PeerLinks::Parts::is_proven(const StreamPtr& stream, const Hello& from) con
     });
 }
 
-// Decides what to grant to a proven member. In each pair, the member with the smaller id dials the
-// link, so that there is only one.
+// Decides what to grant to a proven member. For one with a larger id, a link is only an offer.
 PeerPurpose PeerLinks::Parts::ready_for(const Hello& from) const {
-    const bool links =
-        from.purpose == PeerPurpose::link && listener_ && from.id < register_->self();
-    if (links) return PeerPurpose::link;
+    if (from.purpose == PeerPurpose::link && listener_) return PeerPurpose::link;
     return from.purpose == PeerPurpose::fetch ? PeerPurpose::fetch : PeerPurpose::ask;
 }
 
@@ -356,16 +366,40 @@ Task<void> PeerLinks::Parts::answer(StreamPtr stream, Hello from) {
     encode_hello(hello(purpose), out);
     const auto error = co_await stream->write(out);
     if (error || stopped_) co_return stream->close();
+    if (proven && register_->is_member(from.id)) sources_[from.id] = stream->remote_address();
     handle_hello(from, {}, proven);
-    if (purpose == PeerPurpose::link) co_return adopt(stream, from.id);
+    if (purpose == PeerPurpose::link && from.id < register_->self())
+        co_return adopt(stream, from.id);
+    if (purpose == PeerPurpose::link) co_return co_await hold_offer(stream, from);
     if (purpose == PeerPurpose::fetch) co_await serve_snapshot(stream);
     stream->close();
 }
 
+// The peer takes the offer with a second Hello. Release 0.4.0 never does: it closes the connection.
+Task<void> PeerLinks::Parts::hold_offer(StreamPtr stream, Hello from) {
+    const auto result = co_await await_hello(stream, nullptr);
+    const bool is_taken = std::holds_alternative<Hello>(result) && register_->is_peer(from);
+    if (is_taken && !stopped_ && link_to(from.id) == nullptr) co_return adopt(stream, from.id);
+    stream->close();
+}
+
+// The peer has the smaller id, and its own connection would replace this one. So it gets some time
+// to dial back. It may be unable to, if it cannot find or reach this member's address.
+Task<void> PeerLinks::Parts::take_offer(StreamPtr stream, MemberId peer) {
+    if (link_to(peer) != nullptr) co_return stream->close();
+    const auto first = first_offers_.try_emplace(peer, Clock::now()).first->second;
+    if (Clock::now() - first < options.election_timeout) co_return stream->close();
+    std::string out;
+    encode_hello(hello(PeerPurpose::link), out);
+    const auto error = co_await stream->write(out);
+    if (error || stopped_ || link_to(peer) != nullptr) co_return stream->close();
+    adopt(stream, peer);
+}
+
 // `asked` is the address that was dialled; empty for an accepted connection. A Hello from the other
 // side means that the server has started or its state has changed, so dial it at once. A peer with
-// the larger id also asks for its link in this way, because it cannot dial the link itself. So it
-// has none, even if an old one still seems to be open here.
+// the larger id also asks for its link in this way. So it has none, even if an old one still seems
+// to be open here.
 void PeerLinks::Parts::handle_hello(const Hello& from, const std::string& asked, bool is_proven) {
     if (is_proven) register_->learn(from);
     if (formation) {
@@ -415,16 +449,38 @@ Task<void> PeerLinks::Parts::serve_snapshot(StreamPtr stream) {
     --snapshots_sent_;
 }
 
+// Exchanges Hellos with the server at `where`. Its name may still resolve to a former address. So
+// after a failure, this also tries the address from which that member has last connected.
+Task<PeerLinks::Parts::Call>
+PeerLinks::Parts::call(std::string where, PeerPurpose purpose, std::chrono::milliseconds timeout) {
+    const auto tls = dialling_tls ? dialling_tls->current() : nullptr;
+    Call first;
+    first.stream = track(std::make_shared<PeerStream>(io, user_timeout()), timeout);
+    first.result = co_await exchange_hellos(first.stream, tls, where, hello(purpose));
+    const auto member = register_->member_at(where);
+    if (stopped_ || std::holds_alternative<Hello>(first.result) || !sources_.contains(member) ||
+        where.starts_with(sources_.at(member) + ":"))
+        co_return first;
+    first.stream->close();
+    Call second;
+    second.stream = track(std::make_shared<PeerStream>(io, user_timeout()), timeout);
+    second.result =
+        co_await exchange_hellos(second.stream, tls, where, hello(purpose), sources_.at(member));
+    const auto* const from = std::get_if<Hello>(&second.result);
+    if (from != nullptr && from->id == member) co_return second;
+    second.stream->close();
+    sources_.erase(member);
+    co_return first;
+}
+
 Task<void> PeerLinks::Parts::dial(std::string where) {
     const auto self = shared_from_this();
     recheck_.erase(where);
     counters.dialled.add();
-    const auto stream =
-        track(std::make_shared<PeerStream>(io, user_timeout()), options.connect_timeout);
     const auto purpose = expects_link(where) ? PeerPurpose::link : PeerPurpose::ask;
-    const auto tls = dialling_tls ? dialling_tls->current() : nullptr;
-    const auto result = co_await exchange_hellos(stream, tls, where, hello(purpose));
+    const auto called = co_await call(where, purpose, options.connect_timeout);
     if (stopped_) co_return;
+    const auto& [stream, result] = called;
     const auto* const from = std::get_if<Hello>(&result);
     if (from == nullptr) {
         stream->close();
@@ -441,6 +497,7 @@ Task<void> PeerLinks::Parts::dial(std::string where) {
     if (!reason) handle_hello(*from, where, proven);
     const bool is_link = purpose == PeerPurpose::link && from->purpose == PeerPurpose::link;
     if (proven && is_link && register_->self() < from->id) co_return adopt(stream, from->id);
+    if (proven && is_link) co_return co_await take_offer(stream, from->id);
     stream->close();
     if (!formation) co_return;
     formation->heard(where, *from);
@@ -488,6 +545,7 @@ void PeerLinks::Parts::adopt(const StreamPtr& stream, MemberId peer) {
     stream->clear_deadline();
     const auto link = std::make_shared<PeerLink>(host_, stream, peer);
     links_.emplace(peer, link);
+    first_offers_.erase(peer);
     waiting.set_linked(peer, true);
     if (std::exchange(is_removed_, false)) update_state();
     const auto place = parse_peer_address(register_->address_of(peer));
@@ -552,11 +610,9 @@ void PeerLinks::Parts::fetch(MemberId from, SnapshotFetch::Wanted wanted) {
 }
 
 Task<Result<StreamPtr>> PeerLinks::Parts::dial_for_snapshot(MemberId from) {
-    const auto where = register_->address_of(from);
-    const auto stream =
-        track(std::make_shared<PeerStream>(io, user_timeout()), options.handshake_timeout);
-    const auto tls = dialling_tls ? dialling_tls->current() : nullptr;
-    const auto result = co_await exchange_hellos(stream, tls, where, hello(PeerPurpose::fetch));
+    const auto called =
+        co_await call(register_->address_of(from), PeerPurpose::fetch, options.handshake_timeout);
+    const auto& [stream, result] = called;
     const auto* const answered = std::get_if<Hello>(&result);
     const bool good = !stopped_ && answered != nullptr && answered->id == from &&
                       answered->purpose == PeerPurpose::fetch && is_proven(stream, *answered);

@@ -4,11 +4,11 @@
 // Fed by:  Server, with the configuration; Node, through PeerTransport; the network.
 // Read by: Node, through the listener.
 // Thread:  coord. metrics(), waiting() and state() may be called from any thread.
-// Holds:   each pair of members has one link, dialled by the member with the smaller id. A member
-//          without a link to a peer keeps requesting that peer's Hello, so both notice at once when
-//          they can reach each other again. No message is accepted before both sides have proven to
-//          be members of the same cluster. Other servers can only exchange Hellos, and are listed
-//          if they are waiting to be added.
+// Holds:   each pair of members has one link. Both dial while there is none. The connection of the
+//          member with the smaller id always becomes the link, and the other's only if there is
+//          still none after an election timeout. No message is accepted before both sides have
+//          proven to be members of the same cluster. Other servers can only exchange Hellos, and
+//          are listed if they are waiting to be added.
 // Fails:   the constructor throws std::runtime_error with one line that tells the operator what to
 //          do. Connections from other clusters or programs are refused, counted, and logged at a
 //          limited rate.

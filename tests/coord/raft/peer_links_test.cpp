@@ -109,6 +109,39 @@ TEST_F(PeerLinksTest, members_reconnect_whichever_of_them_moves) {
     await([&] { return a->is_connected(MemberId{2}) && moved->is_connected(MemberId{1}); });
 }
 
+TEST_F(PeerLinksTest, a_member_that_cannot_be_dialled_connects_by_itself_whatever_its_id) {
+    const tcp::socket deaf(io, {asio::ip::make_address("127.0.0.1"), 0});
+    const auto nowhere = "127.0.0.1:" + std::to_string(deaf.local_endpoint().port());
+    for (const std::uint64_t id : {1U, 3U}) {
+        Peer reachable(io, 2);
+        Peer hidden(io, id, {.address = nowhere});
+        link(reachable, hidden);
+
+        EXPECT_TRUE(reachable->send_app_message(hidden.id(), "there"));
+        EXPECT_TRUE(hidden->send_app_message(reachable.id(), "back"));
+        await([&] { return !hidden.app_messages.empty() && !reachable.app_messages.empty(); });
+    }
+}
+
+// Without an election timeout, the member with the larger id takes every offer at once.
+TEST_F(PeerLinksTest, members_that_dial_each_other_at_once_settle_on_one_link) {
+    for (int i = 0; i < 20; ++i) {
+        Peer a(io, 1);
+        Peer b(io, 2, {.election_timeout = {}});
+        link(a, b);
+
+        await([&] {
+            a->send_app_message(b.id(), "there");
+            b->send_app_message(a.id(), "back");
+            return a.app_messages.size() > 50 && b.app_messages.size() > 50;
+        });
+        for (const auto* peer : {&a, &b}) {
+            EXPECT_EQ(peer->metric("links"), 1);
+            EXPECT_LE(peer->connected_to.size(), 3U) << "a link is replaced at most once";
+        }
+    }
+}
+
 TEST_F(PeerLinksTest, removed_members_are_disconnected) {
     Peer a(io, 1);
     Peer b(io, 2);
@@ -224,6 +257,36 @@ std::string claim(const Peer& b, PeerPurpose purpose, std::string address) {
     std::string bytes;
     encode_hello(hello, bytes);
     return bytes;
+}
+
+// Release 0.4.0 asks for a link in this way, takes no offer, and waits to be dialled.
+TEST_F(PeerLinksTest, a_member_whose_name_leads_elsewhere_is_dialled_where_it_has_come_from) {
+    Peer a(io, 1);
+    const tcp::socket deaf(io, {asio::ip::make_address("127.0.0.1"), 0});
+    const auto port = deaf.local_endpoint().port();
+    tcp::acceptor moved(io, {asio::ip::make_address("127.0.0.2"), port});
+    // This counts as a name, and resolves to 127.0.0.1 on every machine.
+    const Member old{MemberId{2}, "127.1:" + std::to_string(port), MemberRole::voter};
+    a.join({ClusterId{77}, {a.member(), old}});
+    std::string hello;
+    encode_hello({.purpose = PeerPurpose::link,
+                  .id = old.id,
+                  .cluster = ClusterId{77},
+                  .address = old.address},
+                 hello);
+    tcp::socket asking(io, {asio::ip::make_address("127.0.0.2"), 0});
+    asking.connect({asio::ip::make_address("127.0.0.1"),
+                    static_cast<std::uint16_t>(std::stoi(parse_peer_address(a->address())->port))});
+    tcp::socket dialled(io);
+    moved.async_accept(dialled, [&](const Error& error) {
+        if (!error) asio::write(dialled, asio::buffer(hello));
+    });
+
+    asio::write(asking, asio::buffer(hello));
+
+    await([&] { return a->is_connected(old.id); });
+    EXPECT_TRUE(dialled.is_open());
+    EXPECT_THAT(a.connected_to, ElementsAre(std::pair(old.id, true)));
 }
 
 TEST_F(PeerLinksTest, without_tls_a_member_must_connect_from_its_address) {
