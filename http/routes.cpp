@@ -127,6 +127,7 @@ constexpr Inputs a_site_drain{.values = "site reason until"};
 constexpr Inputs a_patience{.values = "within"};
 constexpr Inputs some_rules{.values = "min to", .lists = "service"};
 constexpr Inputs a_restart{.values = "failed reason", .flags = "force renew", .lists = "after"};
+constexpr Inputs a_probe{.flags = "synced"};
 constexpr Inputs a_replacement{.flags = "replace"};
 constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
 constexpr Inputs a_join{.flags = "discard", .has_body = true};
@@ -366,7 +367,7 @@ constexpr Route table[] = {
      .put = {use_sessions, with_parts<put_queue>, an_entry},
      .remove = {use_sessions, with_parts<take_from_queue>}},
 
-    {.pattern = "/v1/roster/ready", .get = {anybody, get_ready}},
+    {.pattern = "/v1/roster/ready", .get = {anybody, with_parts<get_ready>, a_probe}},
 
     {.pattern = "/v1/roster/servers/finish-upgrade",
      .put = {operate, with_parts<put_finish_upgrade>}},

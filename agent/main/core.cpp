@@ -112,6 +112,11 @@ http::CoreDoor Core::door() {
                 [this] {
                     return asio::co_spawn(
                         thread_->io(), thread_->server().save_snapshot(), asio::use_awaitable);
+                },
+            .ask_for_lack =
+                [this] {
+                    return asio::co_spawn(
+                        thread_->io(), thread_->server().ask_for_lack(), asio::use_awaitable);
                 }};
 }
 

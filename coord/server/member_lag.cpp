@@ -30,7 +30,46 @@ std::optional<std::uint64_t> index_of_others(const MembershipAnswer& list, Membe
     return standbys.empty() ? of_majority : std::min(of_majority, standbys[standbys.size() / 2]);
 }
 
+// Invited servers get their votes in pairs. So one that has no partner may wait for ever.
+bool is_vote_due(MemberId self, const MembershipAnswer& list, const MemberPlans& plans) {
+    const auto has_goal = [&](MemberId id, MemberPlan::Goal goal) {
+        return plans.contains(id) && plans.at(id).goal == goal;
+    };
+    std::size_t voters = 0;
+    std::size_t invited = 0;
+    for (const auto& server : list.servers) {
+        if (server.role == ListedServer::Role::voter)
+            ++voters;
+        else if (server.connected && has_goal(MemberId{server.member}, MemberPlan::Goal::invited))
+            ++invited;
+    }
+    return has_goal(self, MemberPlan::Goal::voter) ||
+           (has_goal(self, MemberPlan::Goal::invited) && (voters % 2 == 0 || invited > 1));
+}
+
 }  // namespace
+
+std::string_view find_lack(MemberId self,
+                           const MembershipAnswer& list,
+                           const std::vector<MemberStatus>& members,
+                           const MemberPlans& plans) {
+    const auto own = std::ranges::find(list.servers, number(self), &ListedServer::member);
+    // Only the leader's list says how far a follower is.
+    if (own == list.servers.end() || !own->behind)
+        return "this server is not connected to a leader";
+    // The leader may be the next to stop. Then the others must be able to elect a new one.
+    const auto is_cut_off = [&](const MemberStatus& other) {
+        const auto listed =
+            std::ranges::find(list.servers, number(other.member.id), &ListedServer::member);
+        return other.member.role == MemberRole::voter && !other.connected &&
+               listed != list.servers.end() && listed->connected;
+    };
+    if (std::ranges::any_of(members, is_cut_off))
+        return "this server is not connected to all voters that are running";
+    if (own->role != ListedServer::Role::voter && is_vote_due(self, list, plans))
+        return "this server is waiting for its vote";
+    return {};
+}
 
 MemberLag::MemberLag(Surroundings surroundings) : around_(std::move(surroundings)) {}
 

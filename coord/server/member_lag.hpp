@@ -1,6 +1,7 @@
 #pragma once
 // Tells a stand-by that it lags behind the other servers, so that it sends its clients away. They
 // cannot find that out themselves: their pings are answered, and all news reaches them late.
+// find_lack() tells any server whether the cluster can count on it.
 //
 // Fed by:  Server, at every tick; the leader's list of the servers.
 // Read by: Server.
@@ -11,14 +12,23 @@
 
 #include "coord/base/fault.hpp"
 #include "coord/server/member_orders.hpp"
+#include "coord/server/member_plans.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 namespace coord {
+
+// Returns why the server `self` could not stand in for another one now, or nothing. `list` is the
+// leader's answer to this server, and `members` are as this server sees them.
+std::string_view find_lack(MemberId self,
+                           const MembershipAnswer& list,
+                           const std::vector<MemberStatus>& members,
+                           const MemberPlans& plans);
 
 class MemberLag {
 public:

@@ -192,6 +192,14 @@ Task<MembershipAnswer> Server::order(MembershipOrder order) {
     co_return answer;
 }
 
+Task<std::string> Server::ask_for_lack() {
+    const auto parts = parts_;
+    const MembershipOrder listing;
+    const auto list = co_await order(listing);
+    const auto plans = parse_plans(parts->processor.state().members());
+    co_return std::string(find_lack(parts->node.id(), list, parts->node.members(), plans));
+}
+
 std::map<std::uint64_t, std::size_t> Server::count_sessions(std::string_view below) const {
     return parts_->processor.state().count_sessions(below);
 }

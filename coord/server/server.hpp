@@ -69,6 +69,9 @@ public:
     // Executes an operator's order on any server: followers forward it to the leader. Spawn this on
     // the coord thread's io_context.
     Task<MembershipAnswer> order(MembershipOrder order);
+    // Asks the leader, and returns why the cluster cannot count on this server now, or nothing.
+    // Spawn this on the coord thread's io_context.
+    Task<std::string> ask_for_lack();
     // See StateMachine::count_sessions. Call this on the coord thread.
     [[nodiscard]] std::map<std::uint64_t, std::size_t> count_sessions(std::string_view below) const;
     // Saves everything applied on this server so far. Fails: std::errc::io_error and the like.

@@ -10,6 +10,7 @@
 #include "http/server/message.hpp"
 
 #include <functional>
+#include <string>
 
 namespace agent::overview {
 class HostKeeper;
@@ -20,10 +21,11 @@ class AclStore;
 
 namespace http {
 
-// Operators' access to the embedded core. Both are empty if there is none.
+// Operators' access to the embedded core. All are empty if there is none.
 struct CoreDoor {
     std::function<coord::Task<coord::MembershipAnswer>(coord::MembershipOrder)> order = {};
     std::function<coord::Task<coord::Result<coord::SavedSnapshot>>()> save_snapshot = {};
+    std::function<coord::Task<std::string>()> ask_for_lack = {};  // see coord::Server
 };
 
 struct AdminParts {

@@ -19,6 +19,11 @@ namespace agent::overview {
 class Picture;
 }
 
+namespace coord {
+template <class T>
+class Awaited;
+}
+
 namespace http {
 
 class BlockingQueries;
@@ -30,6 +35,12 @@ class KvView;
 class ListCache;
 class Proxy;
 class Workers;
+
+// The newest test for /v1/roster/ready?synced. Its result says what is lacking, or is empty.
+struct SyncTest {
+    std::chrono::steady_clock::time_point begun;
+    std::shared_ptr<coord::Awaited<std::string>> lack;
+};
 
 struct Api {
     const ServerOptions& options;
@@ -47,6 +58,7 @@ struct Api {
     std::function<std::vector<coord::Metric>()> own_metrics;
     const std::unique_ptr<Proxy>& proxy;                         // null: the catalog has everything
     std::shared_ptr<int> core_relays = std::make_shared<int>();  // Each open one has a copy.
+    std::shared_ptr<SyncTest> sync_test = std::make_shared<SyncTest>();
 };
 
 // For a group of routes that needs more of the agent.

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import secrets
 import shutil
 
@@ -9,10 +10,11 @@ import cases
 import machines
 import private_host
 from bare_hosts import BareHosts
-from roster import wait_until
+from roster import ROOT, wait_until
 
 NAMES = ["host1.example", "host2.example", "host3.example"]
 VOTERS = {f"{name}:2888": "voter" for name in NAMES}
+PROBE = re.search(r'path: "(.*)"', (ROOT / "examples/kubernetes/servers.yaml").read_text())[1]
 
 
 class NamedServers(BareHosts):
@@ -60,6 +62,46 @@ class NamedServers(BareHosts):
     def lose_volume(self, host):
         host.kill()
         shutil.rmtree(host.data)
+
+    def is_synced(self, host):
+        """Asks from another host, as a kubelet does."""
+        return self.other.run("curl", "--silent", "--fail", f"http://{host.address}:8500{PROBE}").returncode == 0
+
+    def test_each_server_in_turn_returns_at_an_address_that_its_name_does_not_have_yet(self):
+        for host in self.servers:
+            host.arguments += ["--http-listen", "0.0.0.0:8500"]
+        self.form()
+        for host, following in zip(self.servers, [*self.servers[1:], self.servers[0]]):
+            host.stop()
+            host.move(host.machine.number + 20)
+            host.launch()
+            wait_until(f"{host.name} is synced", lambda host=host: self.is_synced(host), 30)
+            following.stop()
+            wait_until("it is part of the majority", lambda host=host: host.roster("kv", "put", "a", "b", fails=None).returncode == 0)
+            self.name(*self.servers)
+            following.launch()
+            following.roster("ready", "--synced", "--wait", "1m")
+
+    def test_without_a_majority_hosts_are_ready_but_not_synced(self):
+        first, second, third = self.servers
+        self.form()
+        self.other.start().roster("join", first.invite())
+        third.kill()
+        for host in (first, second, self.other):
+            host.roster("ready", "--synced", "--wait", "1m")
+
+        second.kill()
+        for host in (first, self.other):
+            wait_until(f"{host.name} is not synced", lambda host=host: host.roster("ready", "--synced", fails=None).returncode == 1)
+            host.roster("ready")
+        first.kill()
+        first.launch()
+        first.roster("ready", "--wait", "1m")
+        first.refusal("ready", "--synced")
+
+        third.launch()
+        for host in (first, third, self.other):
+            host.roster("ready", "--synced", "--wait", "1m")
 
     def test_all_servers_move_at_once_and_hosts_join_through_any_of_them(self):
         first, second, third = self.servers
@@ -130,7 +172,8 @@ class NamedServers(BareHosts):
         second.launch()
         third.launch()
         wait_until("it is back", lambda: self.cluster_of(first) == cluster, 30)
-        self.await_voters()
+        first.roster("ready", "--synced", "--wait", "1m")
+        self.assertEqual(first.servers(), VOTERS)
         second.kill()
         wait_until("it votes", lambda: first.roster("kv", "put", "size", "9", fails=None).returncode == 0, 30)
         self.assertEqual(first.roster("kv", "get", "color").stdout.strip(), "blue")

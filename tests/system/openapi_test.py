@@ -13,6 +13,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import unittest
 import urllib.parse
@@ -215,6 +216,7 @@ class OneAgent(unittest.TestCase, Covering):
     def test_status(self):
         api = self.start()
         api.get("ready")
+        wait_until("it is synced", lambda: api.send("GET", "ready?synced").status == 200)
         self.register("gone")
         self.register("web", Check={"TTL": "1h"})
         self.register("api")
@@ -440,6 +442,37 @@ class TwoHosts(BareHosts, Covering):
         self.hosts[0].roster("servers", "remove", "host2")
         api.expect(202, "DELETE", "cluster/host/host2")
         self.expect_covered("cluster", self.succeeded)
+
+    def test_a_generated_client_has_every_operation_and_joins_a_host(self):
+        python = ["env", f"PYTHONPATH={needs.unpacked('openapi-python-client')}:{self.directory}", sys.executable, "-B"]
+        (self.directory / "settings").write_text("post_hooks: []\n")
+        made = subprocess.run([*python, "-m", "openapi_python_client", "generate", "--fail-on-warning", "--meta=none", "--config=settings",
+                               f"--path={ROOT}/docs/openapi.json", "--output-path=client"], cwd=self.directory, capture_output=True, text=True)
+        self.assertEqual(made.returncode, 0, made.stdout + made.stderr)
+        modules = {key: each["tags"][0] + "." + re.sub("[A-Z]", r"_\g<0>", each["operationId"]).lower() for key, each in OPERATIONS.items()}
+        self.assertEqual({f"{file.parent.name}.{file.stem}" for file in self.directory.glob("client/api/*/[a-z]*.py")}, set(modules.values()))
+
+        def call(host, *calls):
+            ran = host.run(*python, ROOT / "tests/system/generated_client.py", *map(json.dumps, calls))
+            self.assertEqual(ran.returncode, 0, ran.stderr)
+            return json.loads(ran.stdout)
+
+        first, second = self.hosts
+        first.roster("register", "--name", "web", "--port", "80")
+        reads = [modules[method, path] for (method, path), each in OPERATIONS.items()
+                 if method == "GET" and "{" not in path and path != OWN + "events" and not each.get("x-internal") and
+                 not any(parameter.get("required") for parameter in each.get("parameters", []))]
+        replies = call(first, *([module, {}] for module in reads))
+        self.assertEqual([module for module, (status, parsed) in zip(reads, replies) if parsed is None or status not in (200, 409)], [])
+        _, taken, (_, explained) = call(first, ["coordination.add_to_queue", {"name": "mail", "body": "to: anna"}],
+                                        ["coordination.take_from_queue", {"name": "mail"}], ["failover.explain_failover", {"service": "web"}])
+        self.assertEqual((taken, [each["Service"]["Port"] for each in explained]), ([200, "to: anna"], [80]))
+
+        self.restart(self.first, f"cluster/invite?address={first.address}")
+        (status, invited), = call(first, ["cluster.invite", {"server": True}])
+        self.assertEqual(status, 200, invited)
+        self.assertEqual(call(second, ["cluster.join", {"body": invited["Token"]}])[0][0], 202)
+        wait_until("it has joined", lambda: first.members() == ["host1", "host2"], 30)
 
     def test_links(self):
         self.restart(self.first, "sites/invite")

@@ -19,14 +19,15 @@ namespace {
 struct ReadyOptions {
     std::string http_addr;
     std::string wait;
+    bool synced = false;
 };
 
-ApiResult ask_if_ready(const ApiClient& api) {
+ApiResult ask_if_ready(const ApiClient& api, const std::string& target) {
     constexpr std::chrono::seconds patience{3};
     boost::asio::io_context io;
     ApiResult result;
     coord::spawn(io, "ready", [&]() -> coord::Task<void> {
-        result = co_await api.get(io, "/v1/roster/ready", patience);
+        result = co_await api.get(io, target, patience);
     });
     io.run();
     return result;
@@ -37,9 +38,10 @@ int await_readiness(const Console& console, const ReadyOptions& options) {
     const auto wait = net::parse_duration(options.wait).value_or(std::chrono::milliseconds(0));
     const auto until = std::chrono::steady_clock::now() + wait;
     const ApiClient api(options.http_addr);
+    const std::string target = options.synced ? "/v1/roster/ready?synced" : "/v1/roster/ready";
     boost::asio::io_context io;
     for (;;) {
-        const auto result = ask_if_ready(api);
+        const auto result = ask_if_ready(api, target);
         const auto* failure = std::get_if<ApiFailure>(&result);
         if (failure == nullptr) break;
         if (std::chrono::steady_clock::now() >= until)
@@ -57,6 +59,9 @@ void add_ready_command(CLI::App& app, Choice& choice) {
     command->footer("Exits with 0 if it can, and with 1 if it cannot or does not run.");
     const auto options = std::make_shared<ReadyOptions>();
     add_duration(*command, "--wait", options->wait, "Wait up to this long until it can", "30s");
+    command->add_flag("--synced",
+                      options->synced,
+                      "It must also be connected to a majority of the servers, and have caught up");
     add_http_addr(*command, options->http_addr);
     command->callback([options, &choice] {
         choice.command = [options, &choice] { return await_readiness(choice.console, *options); };

@@ -107,5 +107,38 @@ TEST_F(MemberLagTest, neither_a_voter_nor_a_server_without_a_leader_is_late) {
     EXPECT_FALSE(lag.is_late());
 }
 
+TEST_F(MemberLagTest, a_server_needs_its_leader_and_every_voter_that_the_leader_reaches) {
+    std::vector<MemberStatus> members{{{MemberId{1}, "", MemberRole::voter}, true},
+                                      {{MemberId{3}, "", MemberRole::voter}, true},
+                                      {{MemberId{4}, "", MemberRole::standby}, false}};
+    const auto is_synced = [&] { return find_lack(MemberId{2}, list, members, {}).empty(); };
+    EXPECT_TRUE(is_synced());
+
+    members[1].connected = false;
+    EXPECT_FALSE(is_synced());
+    list.servers[2].connected = false;
+    EXPECT_TRUE(is_synced()) << "that voter does not run";
+    list.servers[1].behind.reset();
+    EXPECT_FALSE(is_synced()) << "the list is not the leader's";
+    EXPECT_FALSE(find_lack(MemberId{9}, list, members, {}).empty()) << "it is no member";
+}
+
+TEST_F(MemberLagTest, a_stand_by_lacks_a_vote_only_if_it_is_about_to_get_one) {
+    using Goal = MemberPlan::Goal;
+    const auto is_synced = [&](const MemberPlans& plans) {
+        return find_lack(MemberId{7}, list, {self}, plans).empty();
+    };
+    const MemberPlans pair{{MemberId{6}, {Goal::invited}}, {MemberId{7}, {Goal::invited}}};
+
+    EXPECT_TRUE(is_synced({}));
+    EXPECT_TRUE(is_synced({{MemberId{7}, {Goal::demoted}}}));
+    EXPECT_FALSE(is_synced({{MemberId{7}, {Goal::voter}}}));
+    EXPECT_FALSE(is_synced(pair));
+    list.servers[5].connected = false;
+    EXPECT_TRUE(is_synced(pair)) << "it has no partner";
+    list.servers[5].role = ListedServer::Role::voter;
+    EXPECT_FALSE(is_synced(pair)) << "its partner has a vote already";
+}
+
 }  // namespace
 }  // namespace coord
