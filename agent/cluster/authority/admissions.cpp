@@ -55,6 +55,15 @@ std::vector<std::string> revocations_of(const CertifiedHost& host) {
     return all;
 }
 
+// Whether the revocation with this name also counts for the shared secret, which never expires.
+bool bars_secret(std::string_view revocation, const config::ClusterConfig& cluster) {
+    const auto text = coord::read_component(revocation).value_or("");
+    const auto is_its_name = [&](const std::string& server) {
+        return ("host " + fold_case(server) + ".").starts_with(text + ".");
+    };
+    return !text.starts_with("host ") || std::ranges::any_of(cluster.servers, is_its_name);
+}
+
 // A server that is known by a name can also be reached at its present address.
 std::vector<std::string> addresses_of(HostRole role, const std::string& name, std::string from) {
     if (role == HostRole::agent || name.empty() || net::is_ip_address(name))
@@ -535,6 +544,8 @@ Admissions::revoke(std::string node, coord::MembershipAnswer core, Replace repla
     const auto found = co_await find(node);
     if (const auto* refusal = std::get_if<Refusal>(&found)) co_return *refusal;
     const auto& host = std::get<Listed>(found);
+    const auto no_room = co_await make_room_to_revoke(host.host);
+    if (!no_room.empty()) co_return Refusal{no_room};
     std::vector<coord::Op> ops;
     if (host.host.role == HostRole::agent) {
         const bool is_noted = co_await note_revoked(host.host);
@@ -572,6 +583,68 @@ coord::Task<std::variant<std::monostate, Refusal>> Admissions::replace_authority
     if (!done || done->first_error() != Errc::ok) co_return Refusal{std::string(no_answer)};
     co_await forget_tokens();
     co_return std::monostate();
+}
+
+coord::Task<std::optional<std::map<std::string, coord::Stat>>>
+Admissions::stat_children(std::string below) {
+    const auto children = co_await client_.get_children(path(below));
+    if (!children) co_return std::nullopt;
+    std::vector<std::string> paths;
+    for (const auto& name : children->names) paths.push_back(path(below) + "/" + name);
+    const auto found = co_await client_.get_data_of(paths);
+    if (!found) co_return std::nullopt;
+    std::map<std::string, coord::Stat> stats;
+    for (std::size_t i = 0; i < paths.size(); ++i) {
+        const auto& one = found->at(i);
+        if (!one && one.error() != Errc::no_node) co_return std::nullopt;
+        if (one) stats.emplace(paths[i], one->stat);
+    }
+    co_return stats;
+}
+
+// A revocation bars only the invitations that are older than it; see enter_invited().
+coord::Task<std::string> Admissions::make_room_to_revoke(CertifiedHost host) {
+    constexpr std::size_t removals_at_once = 500;
+    const auto fits = [&](std::size_t count) {
+        return count + revocations_of(host).size() <= revocations_max;
+    };
+    const auto parent = co_await client_.exists(path("revoked"));
+    if (!parent) co_return std::string(parent.error() == Errc::no_node ? "" : no_answer);
+    if (fits(static_cast<std::size_t>(parent->num_children))) co_return std::string();
+    const auto revocations = co_await stat_children("revoked");
+    const auto open = co_await forget_invitations(clock_ms_());
+    const auto invitations = co_await stat_children("invitations");
+    if (!revocations || !open || !invitations) co_return std::string(no_answer);
+    const auto name_of = [](const std::string& znode) {
+        return znode.substr(znode.rfind('/') + 1);
+    };
+    const auto oldest = std::ranges::min_element(
+        *invitations, {}, [](const auto& one) { return one.second.czxid; });
+    const bool has_invitation = oldest != invitations->end();
+    std::vector<coord::Op> ops;
+    for (const auto& [znode, stat] : *revocations) {
+        const bool bars_token = has_invitation && stat.czxid > oldest->second.czxid;
+        if (!bars_token && !bars_secret(name_of(znode), cluster_))
+            ops.emplace_back(coord::RemoveOp{znode});
+    }
+    const auto left = revocations->size() - ops.size();
+    while (!ops.empty()) {
+        const auto from =
+            ops.end() - static_cast<std::ptrdiff_t>(std::min(ops.size(), removals_at_once));
+        std::vector<coord::Op> some(from, ops.end());
+        ops.erase(from, ops.end());
+        const auto done = co_await client_.multi(std::move(some));
+        if (!done || done->first_error() != Errc::ok) co_return std::string(no_answer);
+    }
+    if (fits(left)) co_return std::string();
+    auto why =
+        fmt::format("the cluster cannot keep more than {} revoked names out", revocations_max);
+    if (has_invitation) {
+        why +=
+            ", and an open invitation would let them in again: first run 'roster invite revoke " +
+            invitation_id(name_of(oldest->first)) + "'";
+    }
+    co_return why;
 }
 
 coord::Task<bool> Admissions::note_revoked(CertifiedHost host) {

@@ -38,6 +38,7 @@ namespace agent::authority {
 
 inline constexpr std::chrono::hours renewal_after_expiry_max{24 * 90};
 inline constexpr std::size_t attempts_per_minute = 10;  // failed ones, from one address
+inline constexpr std::size_t revocations_max = 10'000;  // znodes below `revoked`
 inline constexpr std::size_t host_name_bytes_max = 64;  // RFC 5280 §A.1, ub-common-name
 
 // Below it are `invitations`, `names`, `keys`, `current`, `sidecars` and `revoked`.
@@ -110,6 +111,11 @@ private:
     coord::Task<void> forget_sidecar(std::string node, std::int64_t admitted_before_ms);
     // Keeps a host from coming back without a new invitation.
     coord::Task<bool> note_revoked(CertifiedHost host);
+    // At the limit, removes the revocations that keep nobody out. Returns why there is no room for
+    // those of `host`, or nothing.
+    coord::Task<std::string> make_room_to_revoke(CertifiedHost host);
+    // Returns the stats of the children of `below`, by their paths.
+    coord::Task<std::optional<std::map<std::string, coord::Stat>>> stat_children(std::string below);
     coord::Task<JoinAnswer> refuse_used(Invitation invitation);
     coord::Task<JoinAnswer> certify(JoinRequest request, std::string key, Listed host);
     // Removes invitations that end before this time. Returns how many are left.

@@ -1,6 +1,7 @@
 #include "agent/cluster/authority/admissions.hpp"
 
 #include "agent/base/model/service.hpp"
+#include "coord/base/path_component.hpp"
 #include "tests/agent/cluster/authority/admitting_core.hpp"
 
 #include <gmock/gmock.h>
@@ -95,6 +96,45 @@ TEST_F(AdmissionsTest, an_invited_host_gets_a_certificate_and_can_connect_until_
     EXPECT_FALSE(connects(answer.certificate, key));
     const auto renewal = ask(invite(), {{}, "web-1", make_request(key)});
     EXPECT_THAT(renewal.refusal, HasSubstr("has not admitted this host"));
+}
+
+TEST_F(AdmissionsTest, at_their_limit_only_revocations_that_keep_nobody_out_are_forgotten) {
+    const auto revoked = authority_path(credentials.authority_name()) + "/revoked";
+    const auto revoke = [&](const std::string& node) {
+        return coord::run_task(io, admissions.revoke(node, {}, {}));
+    };
+    const auto sidecar_joins = [&](const JoinToken& token, const std::string& node) {
+        JoinRequest request{token.secret, node, make_request(make_private_key())};
+        request.is_sidecar = true;
+        return ask(token, request).refusal.empty();
+    };
+    const auto older = invite(HostRole::agent, 10);
+    for (const auto* node : {"early", "late", "last"}) ASSERT_TRUE(sidecar_joins(older, node));
+    ASSERT_TRUE(std::holds_alternative<HostRole>(revoke("early")));
+    std::vector<coord::Op> ops;
+    for (std::size_t i = 2; i < revocations_max; ++i) {
+        const auto name = i == 2 ? "server db" : "host " + std::to_string(i);
+        ops.emplace_back(coord::CreateOp{revoked + "/" + coord::escape_component(name),
+                                         "",
+                                         coord::CreateMode::persistent,
+                                         {{coord::perm::all, coord::server_agent}}});
+        if (i % 500 == 499) coord::run_task(io, client.multi(std::exchange(ops, {})));
+    }
+    const auto newer = invite(HostRole::agent, 10);
+    ASSERT_TRUE(std::holds_alternative<HostRole>(revoke("late")));
+
+    const auto id = invitation_id(hash_of(older.secret));
+    EXPECT_THAT(std::get<Refusal>(revoke("last")).why, HasSubstr(id));
+    EXPECT_FALSE(sidecar_joins(older, "early"));
+
+    coord::run_task(io, admissions.revoke_invitation(id));
+    EXPECT_TRUE(std::holds_alternative<HostRole>(revoke("last")));
+    EXPECT_THAT(coord::run_task(io, client.get_children(revoked)).value().names,
+                UnorderedElementsAre(coord::escape_component("server db"),
+                                     coord::escape_component("host late"),
+                                     coord::escape_component("host last")));
+    EXPECT_FALSE(sidecar_joins(older, "early"));
+    EXPECT_FALSE(sidecar_joins(newer, "late"));
 }
 
 TEST_F(AdmissionsTest, a_certificate_of_the_authority_alone_opens_nothing) {
