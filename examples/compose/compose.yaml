@@ -2,19 +2,20 @@
 #
 #   docker compose up                       the client prints which instance answers
 #   curl localhost:8080                     through the balancer
+#   http://localhost:18500/ui/              the web page
 #   docker compose up --scale web=5
 #   docker compose exec server1 roster status
 name: roster
 
 x-roster: &roster
-  image: roster
+  image: &image roster:0.5.0
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped
 
 x-server: &server
   <<: *roster
-  environment:
+  environment: &forms
     ROSTER_CLUSTER_SERVERS: server1,server2,server3
     ROSTER_CLUSTER_SECRET_FILE: /run/secret/secret
 
@@ -30,8 +31,13 @@ x-sidecar: &sidecar
 services:
   server1:
     <<: *server
-    build: {context: ../.., dockerfile: packaging/Containerfile}  # unless there is an image `roster`
+    build: {context: ../.., dockerfile: packaging/Containerfile}  # in a checkout, unless the image is there
     hostname: server1
+    ports: [127.0.0.1:18500:8500]  # An agent of the host itself may have port 8500.
+    environment:
+      <<: *forms
+      # A browser's requests come from the gateway of Docker's network. These networks may read everything, and change nothing.
+      ROSTER_HTTP_ALLOW: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
     volumes: [server1:/var/lib/roster, secret:/run/secret:ro, token:/run/token]
     entrypoint: [sh, -c]
     command:  # This one also makes the sidecars' token, at each start.
@@ -50,7 +56,7 @@ services:
 
   # Makes the servers' secret, once. They wait for it.
   setup:
-    image: roster
+    image: *image
     user: root
     network_mode: none
     healthcheck: {disable: true}
@@ -61,7 +67,8 @@ services:
         busybox chown 65532 /run/token
         test -s /run/secret/secret || head -c 32 /dev/urandom | busybox base64 >/run/secret/secret
 
-  # Each instance answers with its host name, and is registered as long as it listens.
+  # Each instance answers with its host name, and is registered as long as it runs. If it ends, so does the agent, and
+  # Docker starts the container again.
   web:
     <<: *sidecar
     deploy: {replicas: 3}
@@ -70,8 +77,7 @@ services:
     command:
       - |
         hostname >index.html
-        httpd -p 8080
-        (roster ready --wait 1d && roster register --name web --port 8080 --ephemeral) &
+        (trap 'kill 1' EXIT; roster ready --wait 1d; roster run --name web --port 8080 -- httpd -f -p 8080) &
         exec roster agent
 
   # wget knows nothing of Roster: Docker passes its DNS queries to the agent in the same container.

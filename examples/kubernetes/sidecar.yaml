@@ -26,14 +26,18 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: roster
-          image: roster:0.4.0
+          image: roster:0.5.0
           restartPolicy: Always  # A sidecar: it starts before the application, and stops after it.
           env:
             - name: ROSTER_CLUSTER_TOKEN_FILE
               value: /etc/roster-token/token
             - name: ROSTER_CLUSTER_SIDECAR
               value: "true"
-          readinessProbe:
+          startupProbe:  # Without this, the application starts before its agent answers lookups.
+            httpGet: {path: /v1/roster/ready, port: 8500}
+            periodSeconds: 1
+            failureThreshold: 3600  # A restart does not help an agent that waits for the servers.
+          readinessProbe:  # Not ?synced: the application keeps its clients while the servers are away.
             httpGet: {path: /v1/roster/ready, port: 8500}
             periodSeconds: 2
           securityContext: &confined
@@ -46,7 +50,7 @@ spec:
             - {name: token, mountPath: /etc/roster-token, readOnly: true}
       containers:
         - name: web  # Your application. It finds others at 127.0.0.1:8500 and 127.0.0.1:8600.
-          image: roster:0.4.0
+          image: roster:0.5.0
           command: [sh, -c, "hostname >/www/index.html; exec httpd -f -p 8080 -h /www"]
           volumeMounts:
             - {name: www, mountPath: /www}

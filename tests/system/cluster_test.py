@@ -11,9 +11,11 @@ import socket
 import ssl
 import struct
 import subprocess
+import tempfile
 import threading
 
 import cases
+import installed_manual
 import needs
 from cluster import Cluster
 from roster import BINARY, PATIENCE, ROOT, wait_until
@@ -95,8 +97,9 @@ class OnLoopback(Cluster):
         inside = ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
         if subprocess.run([*inside, "true"], capture_output=True).returncode != 0:
             self.skipTest(needs.NAMESPACES)
-        example = subprocess.Popen([*inside, str(ROOT / "examples/three_agents"), BINARY], stdout=subprocess.PIPE,
-                                   text=True, start_new_session=True)
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="roster-examples-"))
+        example = subprocess.Popen([*inside, installed_manual.install(folder) / "examples/three_agents"], stdout=subprocess.PIPE, cwd=folder,
+                                   env={**os.environ, "PATH": f"{folder}/usr/bin:{os.environ['PATH']}"}, text=True, start_new_session=True)
         self.addCleanup(example.stdout.close)
         self.addCleanup(lambda: os.killpg(example.pid, signal.SIGKILL) if example.poll() is None else None)
         directory = pathlib.Path(example.stdout.readline().split()[-1])

@@ -1,18 +1,26 @@
-"""examples/compose in a private host with Docker."""
+"""examples/compose, as it is installed, in a private host with Docker that has the image under the name of a release."""
 
 import json
 import shutil
 import subprocess
 
+import installed_manual
 import needs
 from engines import Docker
-from roster import ROOT, wait_until
+from roster import wait_until
 
 
 class Compose(Docker):
+    def __enter__(self):
+        super().__enter__()
+        self.run("tag", "roster", f"roster:{installed_manual.VERSION}")
+        self.run("rmi", "roster")
+        return self
+
     def start(self):
         super().start()
-        shutil.copytree(ROOT / "examples/compose", self.share / "examples/compose")
+        (installed_manual.install(self.share / "installed") / "examples").rename(self.share / "examples")
+        shutil.rmtree(self.share / "installed")
         # No registry is asked: Debian's HAProxy 3.0 stands in for its image.
         links = self.share / "links"
         links.mkdir()

@@ -17,6 +17,17 @@ class Example(unittest.TestCase):
         listed = json.loads(docker.roster("servers", "--json", check=False).stdout or "{}").get("Servers", [])
         return {server["RaftID"] for server in listed if server["Role"] == "voter"}
 
+    def expect_page(self, docker):
+        def status(*curl):
+            return docker.host.run(*curl, "-s", "-o", "/dev/null", "-w", "%{http_code}").stdout
+        # `kubectl port-forward` connects as root from within the pod's network.
+        server = docker.compose("ps", "--quiet", "server2").stdout.strip()
+        inside = ("nsenter", "--net", "--target", docker.run("inspect", "--format", "{{.State.Pid}}", server).stdout.strip())
+        for path in ("ui/", "v1/roster/page/services"):
+            self.assertEqual(status("curl", f"localhost:18500/{path}"), "200")
+            self.assertEqual(status(*inside, "curl", "-H", "Host: localhost:18500", f"127.0.0.1:8500/{path}"), "200")
+        self.assertEqual(status("curl", "-X", "PUT", "localhost:18500/v1/kv/color"), "403")
+
     def test_it_runs_scales_and_survives_new_containers_in_another_network(self):
         docker = self.enterContext(Compose())
         docker.compose("up", "--detach")
@@ -26,6 +37,12 @@ class Example(unittest.TestCase):
                    lambda: any(name in docker.compose("logs", "client").stdout for name in instances))
         wait_until("all servers vote", lambda: len(self.voters(docker)) == 3)
         docker.roster("kv", "put", "color", "blue")
+        self.expect_page(docker)
+
+        victim = min(instances)
+        docker.run("exec", victim, "busybox", "killall", "-KILL", "httpd", check=False)  # The container may end first.
+        wait_until("its container has started again", lambda: docker.run("inspect", "--format", "{{.RestartCount}}", victim).stdout == "1\n")
+        self.assertEqual(docker.await_instances(), instances)
         voters, before = self.voters(docker), docker.members()
 
         docker.compose("up", "--detach", "--scale", "web=2")

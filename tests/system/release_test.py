@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """What packaging/release makes of a program: the limit on its symbols, the tarball and the RPMs."""
 
-import os
 import pathlib
 import platform
 import subprocess
@@ -9,12 +8,12 @@ import tempfile
 import unittest
 
 import cases
+import installed_manual
 import needs
 import private_host
 from roster import BINARY, ROOT, wait_until
 from systemd_host import SYSTEMD, SystemdHost
 
-BUILD = pathlib.Path(BINARY).resolve().parent
 ARCH = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 AS_NOBODY = ("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups")
 
@@ -44,7 +43,7 @@ class Symbols(unittest.TestCase):
 def pack(share):
     """Makes versions 1 and 2 from the program under test, laid out as in the Debian packages."""
     tree = share / "tree"
-    subprocess.run(["cmake", "--install", BUILD, "--prefix", "/usr"], check=True, capture_output=True, env={**os.environ, "DESTDIR": str(tree)})
+    installed_manual.install(tree)
     subprocess.run(["sh", "-ec", """
         mkdir lib usr/lib/native
         mv usr/lib/systemd lib
@@ -100,6 +99,9 @@ class Installing(unittest.TestCase):
         self.assertEqual(modes.stdout, "750 root roster\n750 root roster\n640 root roster\n")
         for file in ("bin/roster", "share/roster/only-in-1", "share/doc/roster/LICENSE", "share/doc/roster/built-in/liburcu-dev"):
             self.assertIn(prefix + file, self.written())
+        manual = pathlib.Path(f"/proc/{self.host.pid}/root/usr/{prefix}share/doc/roster")
+        self.assertEqual((installed_manual.dead_links(manual), installed_manual.programs(manual)), ([], installed_manual.programs(ROOT)))
+        self.host.run("env", "PATH=/usr/local/bin:/usr/bin", f"/usr/{prefix}share/doc/roster/examples/recipes/ids")
 
         first = self.agent()
         self.host.write("/etc/roster/roster.toml", 'zone = "mine"\n')
@@ -122,6 +124,10 @@ class Installing(unittest.TestCase):
     def test_the_rpm_is_installed_upgraded_and_removed(self):
         self.live_through(lambda: self.rpm("--install", self.package("roster", 1)),
                           lambda: self.rpm("--upgrade", "--replacepkgs", self.package("roster", 2)), lambda: self.rpm("--erase", "roster"), "")
+
+    def test_the_rpm_requires_no_interpreter_for_the_examples(self):
+        required = self.host.run("env", "HOME=/root", "rpm", "--query", "--requires", "--package", self.package("roster", 1)).stdout.split()
+        self.assertEqual({name for name in required if name.startswith("/")}, {"/bin/sh"})
 
     def test_the_tarball_is_installed_upgraded_and_removed(self):
         self.live_through(lambda: self.script(1), lambda: self.script(2, check=False), lambda: self.script(2, "--uninstall"), "local/")
