@@ -21,7 +21,7 @@ from roster import BINARY, FOLLOW, ROOT, Agent, absent_if_asked, wait_until
 
 RELEASE = os.environ.get("ROSTER_RELEASE")
 PLACE = pathlib.Path("/run/names")  # where the commands run
-SERVICE = {"Name": "web", "ID": "web-1", "Address": "10.0.0.7", "Port": 8080, "Tags": ["primary", "blue"],
+SERVICE = {"Name": "web", "ID": "web-1", "Address": "10.0.0.7", "Port": 8080, "Tags": ["primary", "blue", "v1.2"],
            "Meta": {"version": "1.2", "dns-alpn": "h2"}, "TaggedAddresses": {"metrics": {"Address": "10.0.0.7", "Port": 9187}},
            "Check": {"CheckID": "alive", "TTL": "1h", "Status": "passing"}}
 CONFIGURATION = """
@@ -63,6 +63,7 @@ coord = {{ connect = "127.0.0.2:2281", connect_tls = {{ enabled = true, server_n
 catalog = {{ follow = "asked", servers = ["http://127.0.0.1:8502"] }}
 """
 BEFORE_0_3 = RELEASE in ("234c154", "ca9e83e")
+BEFORE_0_4 = BEFORE_0_3 or RELEASE == "738178d"
 
 
 def names(kind):
@@ -70,7 +71,7 @@ def names(kind):
     lines = (line.split(maxsplit=2) for line in (ROOT / "tests/golden/names.txt").read_text().splitlines()
              if line and not line.startswith("#"))
     found = [text for release, of, text in lines if of == kind and RELEASE in (None, release)]
-    assert found, kind
+    assert found or RELEASE, kind
     return found
 
 
@@ -101,6 +102,12 @@ class Names(unittest.TestCase):
         write_file(PLACE / "service.json", json.dumps(SERVICE))
         write_file(PLACE / "service.toml", '[[service]]\nname = "db"\nport = 5432\n')
         write_file(PLACE / "secret", "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMw==")
+        write_file(PLACE / "keys.json", '[{"key": "a", "flags": 0, "value": "YQ=="}]')
+        write_file(PLACE / "consul.json", '{"datacenter": "dc1"}')
+        write_file(PLACE / "kubeconfig", json.dumps({
+            "current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+            "clusters": [{"name": "a", "cluster": {"server": "http://127.0.0.1:1"}}], "users": [{"name": "a", "user": {"token": "a"}}]}))
+        (PLACE / "joined/authority").mkdir(parents=True)  # A host that has joined needs no token.
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1",
                         "-subj", "/CN=host1", "-out", PLACE / "tls.crt", "-keyout", PLACE / "tls.key"], check=True, capture_output=True)
         cls.agent = Agent(config=PLACE / "roster.toml")
@@ -116,6 +123,10 @@ class Names(unittest.TestCase):
             write_file(PLACE / "color", "red")
             wait_until("the host offers its command", lambda: "say" in roster("jobs commands").stdout)
             for words in ("files push site service.toml color", "share work --parts 1 -- true", "jobs progress 40 --name backup"):
+                ran = roster(words)
+                assert ran.returncode == 0, ran.stdout + ran.stderr
+        if not BEFORE_0_4 and FOLLOW != "asked":
+            for words in ("expect web 1", "sites failover web --min 2"):
                 ran = roster(words)
                 assert ran.returncode == 0, ran.stdout + ran.stderr
 

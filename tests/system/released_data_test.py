@@ -198,6 +198,7 @@ class Second(Released, unittest.TestCase):
 
 class Third(Second):
     release = "738178d"
+    version, journal_entries = "0.3.0", 33
     # The agent gets its own /srv. The program is opened first, because the checkout may be there.
     prefix = ("unshare", "--mount", *(("--map-root-user",) if os.geteuid() else ()),
               "sh", "-ec", 'exec 9<"$0"; mount --bind srv /srv; exec /proc/self/fd/9 "$@"')
@@ -246,15 +247,34 @@ class Third(Second):
 
     def test_the_journal_is_complete(self):
         entries = [entry for entry in self.start().get("/v1/roster/journal").json() if entry["TimeMs"] < (self.copied + 30) * 1000]
-        self.assertEqual(len(entries), 33)
+        self.assertEqual(len(entries), self.journal_entries)
         said = {(entry["Instance"] or entry["Key"] or entry["Node"], entry["What"], entry["Why"]) for entry in entries}
-        self.assertEqual({("host1", "registered", "its agent 0.3.0 has started"),
+        self.assertEqual({("host1", "registered", f"its agent {self.version} has started"),
                           ("web-1@host1", "passing -> warning", "check web-ttl: getting slow"),
                           ("api-1@host1", "draining on", "new version"),
                           ("bin", "PUT /v1/kv/bin", "by user root on host1"),
                           ("site", "pushed version 1", "first"),
                           ("site", "version 2 activated", "by Roster on host1"),
                           ("say", "ordered word=hello on all", "greeting")} - said, set())
+
+
+class Fourth(Third):
+    release = "96215cd"
+    version, journal_entries = "0.4.0", 41
+    more_services = (*Third.more_services, "cache", "rpc")
+
+    def expect_everything(self, agent):
+        super().expect_everything(agent)
+        [expected] = wait_until("the number is known", lambda: agent.get("/v1/roster/expected").json())
+        self.assertEqual((expected["Service"], expected["Expected"], expected["From"]), ("web", 7, "command"))
+        rules = wait_until("the rule is known", lambda: agent.get("/v1/roster/sites").json()["Rules"])
+        self.assertEqual([(rule["Service"], rule["Min"]) for rule in rules], [("web*", 2)])
+        self.assertEqual(self.services(agent, "cache")["cache"][0]["Tags"], ["v1.2"])
+        self.assertEqual(agent.addresses("v1.2.cache.service.roster.internal"), ["10.0.0.11"])
+        checks = self.services(agent, "rpc")["rpc"][1].values()
+        self.assertEqual(sorted(check["Type"] for check in checks), ["grpc", "tcp"])
+        wait_until("a check decides about the tag",
+                   lambda: any("the tag primary" in check["Output"] for check in self.services(agent, "rpc")["rpc"][1].values()))
 
 
 if __name__ == "__main__":
