@@ -57,6 +57,7 @@ std::optional<std::string> failed_check(const Session& session, const catalog::C
 std::optional<std::string> resolve_checks(Session& session, const catalog::Catalog& catalog) {
     const auto node = catalog.find_node(session.node);
     if (!node) return "Missing node registration";
+    session.node = node->record.name;
     // Older clients list checks of services among the node's.
     const auto of_services =
         std::stable_partition(session.node_checks.begin(),

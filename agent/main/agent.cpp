@@ -8,6 +8,7 @@
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/server_link.hpp"
 #include "agent/discovery/bridge/bridge.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/checks/alias_check.hpp"
@@ -271,8 +272,11 @@ void Agent::list_sources() {
         io_,
         registrar_,
         runner_,
-        containers::ContainerServicesOptions{
-            config_.containers, wall_clock_ms, sockets_ && !config_files_.is_dev()});
+        containers::ContainerServicesOptions{config_.containers,
+                                             wall_clock_ms,
+                                             sockets_ && !config_files_.is_dev(),
+                                             config_.finds_address,
+                                             config_.dns.listen});
     if (config_.kubernetes.is_on())
         parts_.make<kubernetes::PodServices>(
             client_, disk_, registrar_, catalog_, config_.kubernetes);
@@ -708,7 +712,7 @@ http::AgentParts Agent::http_parts() {
 
 // How long resolvers may cache an answer with the service.
 std::chrono::seconds Agent::longest_ttl(const std::string& service) const {
-    const auto view = catalog_.find_service(service);
+    const auto view = catalog::unite(catalog_.find_spellings(service));
     return view && dns_ ? catalog::longest_ttl(config_.dns, *view) : 0s;
 }
 

@@ -3,6 +3,7 @@
 #include "agent/base/model/addresses.hpp"
 #include "agent/base/model/check_rules.hpp"
 #include "agent/consul/query_failover.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/bodies.hpp"
@@ -48,7 +49,8 @@ services_of(const Api& api, const std::string& node, const std::string& service_
     std::set<std::string_view> names;
     for (const auto& [name, service] : api.catalog.services())
         for (const auto& instance : service.view->instances)
-            if (instance.record.id() == service_id && instance.record.node() == node)
+            if (instance.record.id() == service_id &&
+                agent::catalog::is_same_name(instance.record.node(), node))
                 names.emplace(name);
     return names;
 }
@@ -78,9 +80,11 @@ bool is_of_absent_agent(const Api& api, const CatalogRegistration& registration)
     const auto& service = registration.service;
     if (!service || api.catalog.find_node(registration.node.name)) return false;
     return std::ranges::any_of(api.picture.bulletins().hosts.absent, [&](const auto& host) {
-        return host.node == registration.node.name &&
+        return agent::catalog::is_same_name(host.node, registration.node.name) &&
                (service->enable_tag_override ||
-                std::ranges::count(host.services, service->name) > 0);
+                std::ranges::any_of(host.services, [&](const auto& name) {
+                    return agent::catalog::is_same_name(name, service->name);
+                }));
     });
 }
 

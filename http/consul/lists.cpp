@@ -68,7 +68,8 @@ struct ListChoice {
         if (item.instance != nullptr)
             return agent::catalog::is_same_name(item.instance->record.node(), wanted.read.near) &&
                    !sites.is_imported(*item.instance);
-        return what == Listed::nodes && item.node->record.name == wanted.read.near;
+        return what == Listed::nodes &&
+               agent::catalog::is_same_name(item.node->record.name, wanted.read.near);
     }
 
     // Parsing an item's text takes a fraction of the time that encoding it does.

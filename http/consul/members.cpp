@@ -1,6 +1,7 @@
 #include "http/consul/members.hpp"
 
 #include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/status/overview/host_keeper.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/consul/deed.hpp"
@@ -12,6 +13,8 @@
 #include "http/server/read.hpp"
 
 #include <boost/json.hpp>
+
+#include <algorithm>
 
 namespace http {
 namespace {
@@ -242,7 +245,11 @@ coord::Task<Response> get_members(Api& api, const Request& request) {
 
 coord::Task<Response> put_force_leave(AdminApi& api, const Request& request) {
     using Forgotten = agent::overview::HostKeeper::Forgotten;
-    const auto& node = request.parameter;
+    auto node = request.parameter;
+    const auto& absent = api.picture.bulletins().hosts.absent;
+    const auto known = std::ranges::find_if(
+        absent, [&](const auto& host) { return agent::catalog::is_same_name(host.node, node); });
+    if (known != absent.end()) node = known->node;
     if (auto refusal = co_await learn(api, SubjectKind::node, node)) co_return std::move(*refusal);
     if (api.catalog.find_node(node))
         co_return plain(409, node + " is here: it can be forgotten once its agent has stopped");

@@ -2,6 +2,7 @@
 
 #include "agent/base/host/sockets.hpp"
 #include "agent/base/model/field_json.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/server/api.hpp"
@@ -135,7 +136,8 @@ bool is_planned(const agent::overview::Overview& overview,
     const auto is_about = [&](const agent::overview::Line& line) {
         return finding.service.empty()
                    ? line.subject == Subject::host && line.name == finding.host
-                   : line.subject == Subject::service && line.name == finding.service;
+                   : line.subject == Subject::service &&
+                         agent::catalog::is_same_name(line.name, finding.service);
     };
     return std::any_of(overview.on_purpose.begin(), overview.on_purpose.end(), is_about) &&
            std::none_of(overview.wrong.begin(), overview.wrong.end(), is_about);

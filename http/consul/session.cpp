@@ -2,6 +2,7 @@
 
 #include "agent/consul/consul_store.hpp"
 #include "agent/consul/session_checks.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "http/consul/deed.hpp"
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
@@ -226,7 +227,7 @@ coord::Task<Response> get_sessions_of_node(Api& api, const Request& request) {
     if (request.parameter.empty()) co_return plain(400, "Missing node name");
     co_return co_await answer_sessions(
         api, request, [&node = request.parameter](const auto& session) {
-            return session.node == node;
+            return agent::catalog::is_same_name(session.node, node);
         });
 }
 

@@ -1,5 +1,7 @@
 #include "http/page/common.hpp"
 
+#include "agent/discovery/catalog/any_case.hpp"
+
 #include <algorithm>
 
 namespace http::page {
@@ -20,10 +22,7 @@ std::vector<Trait> traits_of(const InstanceView& instance, bool has_details) {
 bool has_trait(const InstanceView& instance, const Trait& trait) {
     if (trait.kind == "host") return instance.record.node() == trait.value;
     if (trait.kind == "zone") return instance.zone() == trait.value;
-    if (trait.kind == "tag") {
-        const auto tags = instance.record.tags();
-        return std::find(tags.begin(), tags.end(), trait.value) != tags.end();
-    }
+    if (trait.kind == "tag") return agent::catalog::has_tag(instance, trait.value);
     const auto meta = instance.record.meta();
     const auto found = meta.find(trait.key);
     return found != meta.end() && found->second == trait.value;

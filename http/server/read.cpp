@@ -2,6 +2,7 @@
 
 #include "agent/base/model/service.hpp"
 #include "agent/cluster/authority/join_token.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "http/server/api.hpp"
 #include "http/server/consul_view.hpp"
 #include "http/server/gate.hpp"
@@ -117,7 +118,8 @@ std::string name_of_query(const Request& request, std::string_view view) {
 
 std::optional<Response> refuse_scope(const Request& request, std::string_view datacenter) {
     const auto dc = request.query("dc");
-    if (!dc.empty() && dc != datacenter) return plain(500, "No path to datacenter");
+    if (!dc.empty() && !agent::catalog::is_same_name(dc, datacenter))
+        return plain(500, "No path to datacenter");
     if (const auto scope = foreign_scope(request); !scope.empty()) {
         return plain(400,
                      "Invalid query parameter: \"" + std::string(scope) +

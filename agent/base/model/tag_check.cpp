@@ -2,6 +2,7 @@
 #include "agent/base/model/tag_check.hpp"
 
 #include "agent/base/model/check.hpp"
+#include "agent/base/model/service.hpp"
 
 #include <fmt/format.h>
 
@@ -51,13 +52,13 @@ Health found_health(const Check& check) {
 
 void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags) {
     for (const auto& check : checks) {
-        const auto& tag = check.definition.tag;
+        const auto tag = fold_case(check.definition.tag);
         if (tag.empty()) continue;
-        std::erase(tags, tag);
+        std::erase_if(tags, [&](const std::string& one) { return fold_case(one) == tag; });
         const auto agrees = [&](const Check& other) {
-            return other.definition.tag != tag || found_health(other) == Health::passing;
+            return fold_case(other.definition.tag) != tag || found_health(other) == Health::passing;
         };
-        if (std::ranges::all_of(checks, agrees)) tags.push_back(tag);
+        if (std::ranges::all_of(checks, agrees)) tags.push_back(check.definition.tag);
     }
 }
 

@@ -23,9 +23,9 @@ constexpr std::uint32_t root = 0;
 
 // A service or a "prefix*".
 void allow(Rules& rules, Resource resource, std::string pattern, Access access) {
-    if (!pattern.ends_with('*')) return rules.set(resource, std::move(pattern), access);
+    if (!pattern.ends_with('*')) return rules.set(resource, pattern, access);
     pattern.pop_back();
-    rules.set_prefix(resource, std::move(pattern), access);
+    rules.set_prefix(resource, pattern, access);
 }
 
 Rules rules_of(const config::Right& right) {

@@ -104,7 +104,7 @@ private:
                         shown() + " needs a name: for all, write " + resource_ +
                             R"(_prefix "" { policy = "…" })");
         const auto name = is_whole || label == nullptr ? std::string() : *label;
-        const std::pair rule(is_whole ? std::string(resource) : resource_, name);
+        const std::pair rule(is_whole ? std::string(resource) : resource_, as_compared(of, name));
         if (*access == Access::deny) denied_.insert(rule);
         if (denied_.contains(rule)) access = Access::deny;
         if (is_prefix || is_whole)

@@ -1,7 +1,8 @@
 #include "agent/cluster/rights/rules.hpp"
 
+#include "agent/base/model/service.hpp"
+
 #include <algorithm>
-#include <utility>
 
 namespace agent::rights {
 namespace {
@@ -30,18 +31,24 @@ Access merged(Access a, Access b) {
 
 }  // namespace
 
+std::string as_compared(Resource resource, std::string_view name) {
+    const bool ignores_case = resource == Resource::service || resource == Resource::node ||
+                              resource == Resource::session || resource == Resource::agent;
+    return ignores_case ? fold_case(name) : std::string(name);
+}
+
 Rules Rules::everything() {
     Rules rules;
     for (auto& of : rules.rules_) of.prefixes[""] = Access::write;
     return rules;
 }
 
-void Rules::set(Resource resource, std::string name, Access access) {
-    rules_.at(static_cast<std::size_t>(resource)).names[std::move(name)] = access;
+void Rules::set(Resource resource, std::string_view name, Access access) {
+    rules_.at(static_cast<std::size_t>(resource)).names[as_compared(resource, name)] = access;
 }
 
-void Rules::set_prefix(Resource resource, std::string prefix, Access access) {
-    rules_.at(static_cast<std::size_t>(resource)).prefixes[std::move(prefix)] = access;
+void Rules::set_prefix(Resource resource, std::string_view prefix, Access access) {
+    rules_.at(static_cast<std::size_t>(resource)).prefixes[as_compared(resource, prefix)] = access;
 }
 
 void Rules::merge(const Rules& other) {
@@ -59,8 +66,11 @@ void Rules::merge(const Rules& other) {
 
 Access Rules::find(Resource resource, std::string_view name) const {
     const auto& [names, prefixes] = rules_.at(static_cast<std::size_t>(resource));
-    const auto exact = names.find(name);
-    return exact != names.end() ? exact->second : find_longest(prefixes, name);
+    if (names.empty() && prefixes.size() == 1 && prefixes.begin()->first.empty())
+        return prefixes.begin()->second;  // The usual case needs no copy of the name.
+    const auto compared = as_compared(resource, name);
+    const auto exact = names.find(compared);
+    return exact != names.end() ? exact->second : find_longest(prefixes, compared);
 }
 
 bool Rules::has(Resource resource, Access access) const {
@@ -70,7 +80,8 @@ bool Rules::has(Resource resource, Access access) const {
            std::any_of(prefixes.begin(), prefixes.end(), is_enough);
 }
 
-bool Rules::covers(Resource resource, std::string_view prefix, Access access) const {
+bool Rules::covers(Resource resource, std::string_view given, Access access) const {
+    const auto prefix = as_compared(resource, given);
     const auto& [names, prefixes] = rules_.at(static_cast<std::size_t>(resource));
     const auto is_enough = [&](const Names& rules) {
         auto rule = rules.lower_bound(prefix);

@@ -6,7 +6,7 @@
 // Read by: http, for each request; its lists leave out everything that the caller must not read.
 // Thread:  any; once built it is constant.
 // Holds:   a rule for a name takes precedence over one for a prefix, and a longer prefix over a
-//          shorter one. Everything else is denied.
+//          shorter one. Everything else is denied. Names of services and hosts ignore case.
 
 #include <array>
 #include <cstddef>
@@ -53,6 +53,9 @@ enum class Access {
     write,
 };
 
+// Lookups ignore the case of services and hosts, so a rule for "db" must cover "DB".
+std::string as_compared(Resource resource, std::string_view name);
+
 class Rules {
 public:
     using Names = std::map<std::string, Access, std::less<>>;
@@ -60,8 +63,8 @@ public:
     static Rules everything();
 
     // A later rule replaces an earlier one for the same name.
-    void set(Resource resource, std::string name, Access access);
-    void set_prefix(Resource resource, std::string prefix, Access access);
+    void set(Resource resource, std::string_view name, Access access);
+    void set_prefix(Resource resource, std::string_view prefix, Access access);
     // Adds the rules of `other`. If both have a rule for the same name, the greater access wins,
     // but `deny` always wins.
     void merge(const Rules& other);
@@ -69,8 +72,8 @@ public:
     [[nodiscard]] Access find(Resource resource, std::string_view name) const;
     // Whether this access is allowed to anything.
     [[nodiscard]] bool has(Resource resource, Access access) const;
-    // Whether this access is allowed to every name that begins with `prefix`.
-    [[nodiscard]] bool covers(Resource resource, std::string_view prefix, Access access) const;
+    // Whether this access is allowed to every name that begins with the given prefix.
+    [[nodiscard]] bool covers(Resource resource, std::string_view given, Access access) const;
 
 private:
     struct Of {

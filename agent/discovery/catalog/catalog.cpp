@@ -326,8 +326,13 @@ std::shared_ptr<const ServiceView> Catalog::find_service(std::string_view name) 
     return state_->tree.find_service(name);
 }
 
+std::vector<std::shared_ptr<const ServiceView>>
+Catalog::find_spellings(std::string_view name) const {
+    return state_->tree.find_spellings(name);
+}
+
 std::shared_ptr<const NodeView> Catalog::find_node(std::string_view name) const {
-    return state_->tree.find_node(name);
+    return state_->tree.find_node_in_any_case(name);
 }
 
 std::optional<InstanceView> Catalog::find_instance(std::string_view node,

@@ -58,6 +58,10 @@ public:
     // Publication::changed_at, if the published state is exact right now.
     [[nodiscard]] std::optional<CatalogIndex> exact_at() const;
     [[nodiscard]] std::shared_ptr<const ServiceView> find_service(std::string_view name) const;
+    // The services that lookups take for this one: unite() makes one view of them.
+    [[nodiscard]] std::vector<std::shared_ptr<const ServiceView>>
+    find_spellings(std::string_view name) const;
+    // In any spelling.
     [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
     // Not a held one. It takes time for the services of the node.
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/unit_transition.hpp"
 #include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
 
@@ -595,8 +596,22 @@ std::shared_ptr<const ServiceView> CatalogTree::find_service(std::string_view na
     return found == services_.end() ? nullptr : found->second.view;
 }
 
+std::vector<std::shared_ptr<const ServiceView>>
+CatalogTree::find_spellings(std::string_view name) const {
+    std::vector<std::shared_ptr<const ServiceView>> views;
+    for (const auto& spelling : spellings_in_byte_order(services_, name))
+        if (auto view = find_service(spelling)) views.push_back(std::move(view));
+    return views;
+}
+
 std::shared_ptr<const NodeView> CatalogTree::find_node(std::string_view name) const {
     return nodes_.find(name);
+}
+
+std::shared_ptr<const NodeView> CatalogTree::find_node_in_any_case(std::string_view name) const {
+    if (auto exact = find_node(name)) return exact;
+    const auto others = spellings_in_byte_order(nodes_.entries(), name);
+    return others.empty() ? nullptr : find_node(others.front());
 }
 
 }  // namespace agent::catalog

@@ -83,7 +83,11 @@ public:
     // Publication::changed_at, if nothing has changed since and that was exact.
     [[nodiscard]] std::optional<CatalogIndex> exact_at() const;
     [[nodiscard]] std::shared_ptr<const ServiceView> find_service(std::string_view name) const;
+    [[nodiscard]] std::vector<std::shared_ptr<const ServiceView>>
+    find_spellings(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
+    [[nodiscard]] std::shared_ptr<const NodeView>
+    find_node_in_any_case(std::string_view name) const;
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
                                                             std::string_view id) const;
     // Callable from any thread.

@@ -3,6 +3,7 @@
 
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/service.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/checks/probe.hpp"
 #include "agent/discovery/following/following.hpp"
 #include "agent/discovery/following/subject.hpp"
@@ -40,7 +41,7 @@ coord::Task<ProbeResult> AliasCheck::run() {
     const auto& id = check_.alias_service;
     const auto node = check_.alias_node.empty() ? registrar_.node().name : check_.alias_node;
     ProbeResult result;
-    if (node == registrar_.node().name)
+    if (catalog::is_same_name(node, registrar_.node().name))
         result.status = look_here();
     else
         result.status = co_await look_at(node);
@@ -53,7 +54,8 @@ CheckStatus AliasCheck::look_here() const {
     auto node = registrar_.node();
     std::erase_if(node.checks, [&](const Check& other) {
         const auto& of = other.definition.alias_node;
-        return other.definition.kind == CheckKind::alias && (of.empty() || of == node.name);
+        return other.definition.kind == CheckKind::alias &&
+               (of.empty() || catalog::is_same_name(of, node.name));
     });
     const auto& id = check_.alias_service;
     auto instance = id.empty() ? InstanceRecord() : registrar_.find_instance(id);
@@ -71,7 +73,7 @@ coord::Task<CheckStatus> AliasCheck::look_at(std::string node) {
     const auto host = catalog_.find_node(node);
     if (!host) co_return CheckStatus{Health::critical, "the node is not there"};
     if (id.empty()) co_return judge_alias(host->record, InstanceRecord());
-    const auto found = catalog_.find_instance(node, id);
+    const auto found = catalog_.find_instance(host->record.name, id);
     const auto now = std::chrono::steady_clock::now();
     subject = found ? following::Subject(Kind::service, found->record.service())
                     : following::Subject(Kind::instance, id);

@@ -5,6 +5,7 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/model/shell_word.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
 
 #include <fmt/format.h>
@@ -37,10 +38,10 @@ std::string find_role_fault(const catalog::ServiceView& service,
     for (const auto& instance : service.instances) {
         if (instance.hold != catalog::Hold::none) continue;
         const auto& record = instance.record;
-        if (std::ranges::count(record.tags(), tag) > 0)
+        if (catalog::has_tag(instance, tag))
             holders.push_back(fmt::format("{} on {}", record.id(), record.node()));
         for (const auto& [check, status] : record.checks()) {
-            if (check.tag != tag) continue;
+            if (!catalog::is_same_name(check.tag, tag)) continue;
             if (!std::exchange(is_reporter, true) && record.node() != here) return {};
             is_undecided = is_undecided || status.output.empty();
         }
@@ -65,19 +66,19 @@ void RoleWatch::update_checks(const std::set<std::string>& ids) {
 }
 
 Problems RoleWatch::problems() const {
-    std::set<std::pair<std::string, std::string>> roles;  // service name, tag
+    std::set<std::pair<std::string, std::string>> roles;  // service name, tag; in lower case
     for (const auto& [check, role] : roles_)
         if (const auto local = registrar_.services().get(role.first))
-            roles.emplace(local->definition.name, role.second);
+            roles.emplace(fold_case(local->definition.name), fold_case(role.second));
     Problems all;
     for (const auto& [name, tag] : roles) {
-        const auto service = catalog_.find_service(name);
+        const auto service = catalog::unite(catalog_.find_spellings(name));
         auto fault = service ? find_role_fault(*service, tag, registrar_.node().name) : "";
         if (fault.empty()) continue;
         all.push_back({.name = "role_unclear",
                        .text = std::move(fault),
                        .about = fmt::format("{}.{}", tag, name),
-                       .service = name,
+                       .service = service->name,
                        .next = "roster services " + shell_word(name)});
     }
     return all;

@@ -1,6 +1,7 @@
 #include "agent/discovery/gate/gate.hpp"
 
 #include "agent/base/model/field_json.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/waiters.hpp"
 #include "coord/base/backoff.hpp"
@@ -120,29 +121,41 @@ struct Gate::State {
         co_return all;
     }
 
-    using Numbers = std::map<std::string, std::size_t>;  // by service
+    using Numbers = std::map<std::string, std::size_t, catalog::FoldedOrder>;  // by service
 
     coord::Task<coord::Result<Numbers>> read_expected(const Permit& permit) {
+        std::set<std::string> spellings;  // Each may have a record.
+        for (const auto& instance : permit.instances) {
+            if (!instance.served || !spellings.insert(instance.service).second) continue;
+            spellings.insert(fold_case(instance.service));
+            for (const auto& view : catalog.find_spellings(instance.service))
+                spellings.insert(view->name);
+        }
         Numbers numbers;
-        for (const auto& instance : permit.instances)
-            if (instance.served) numbers[instance.service] = 0;
-        if (numbers.empty()) co_return numbers;
+        if (spellings.empty()) co_return numbers;
         std::vector<std::string> paths;
-        for (const auto& [service, number] : numbers)
+        paths.reserve(spellings.size());
+        for (const auto& service : spellings)
             paths.push_back(expectations::expectation_path(service));
         const auto znodes = co_await client.get_data_of(std::move(paths));
         if (!znodes) co_return znodes.error();
         auto znode = znodes->begin();
-        for (auto& [service, number] : numbers) {
+        std::set<std::string, catalog::FoldedOrder> commanded;
+        for (const auto& service : spellings) {
             const auto record =
                 *znode ? expectations::decode_expectation((*znode)->data).value : std::nullopt;
             // Work on the host that has lost the other instance may bring it back.
             const bool may_mend =
                 record && permit.is_whole_host && record->lost_on == permit.host(options.node);
-            if (record)
-                number = may_mend ? record->number().value_or(0)
-                                  : record->number_for_gate(options.clock_ms());
             ++znode;
+            if (!record) continue;
+            const bool is_final = record->commanded && record->commanded_by.empty();
+            if (!is_final && commanded.contains(service)) continue;
+            auto& number = numbers[service];
+            if (is_final && commanded.insert(service).second) number = 0;
+            number = std::max<std::size_t>(number,
+                                           may_mend ? record->number().value_or(0)
+                                                    : record->number_for_gate(options.clock_ms()));
         }
         co_return numbers;
     }
@@ -221,11 +234,12 @@ struct Gate::State {
         if (!expected || is_stopped) co_return Decision{without_core()};
         for (const auto& service : request.had_several)
             (*expected)[service] = std::max<std::size_t>((*expected)[service], 2);
-        const Situation situation{reading->held,
-                                  [this](const auto& name) { return catalog.find_service(name); },
-                                  [&expected](const auto& name) { return (*expected)[name]; },
-                                  options.clock_ms(),
-                                  request.settling};
+        const Situation situation{
+            reading->held,
+            [this](const auto& name) { return catalog::unite(catalog.find_spellings(name)); },
+            [&expected](const auto& name) { return (*expected)[name]; },
+            options.clock_ms(),
+            request.settling};
         Verdict verdict{Answer::wait,
                         request.find_obstacle ? request.find_obstacle(reading->held) : ""};
         if (verdict.why.empty()) verdict = judge(host, permit, situation);

@@ -22,7 +22,7 @@ std::vector<std::string> find_checks(const std::vector<std::string>& wanted,
         if (found == services.end()) continue;
         const auto& service = found->second.definition;
         const auto is_it = [&](const auto& one) {
-            return one == service.id || one == service.name;
+            return one == service.id || fold_case(one) == fold_case(service.name);
         };
         if (std::any_of(wanted.begin(), wanted.end(), is_it)) ids.push_back(id);
     }

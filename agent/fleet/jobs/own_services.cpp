@@ -1,5 +1,7 @@
 #include "agent/fleet/jobs/own_services.hpp"
 
+#include "agent/discovery/catalog/any_case.hpp"
+
 #include <algorithm>
 #include <set>
 
@@ -15,8 +17,14 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
     Serving serving;
     if (unconfirmed.contains("")) return serving;
     for (const auto& name : names) {
-        const auto service = catalog.find_service(name);
+        const auto service = catalog::unite(catalog.find_spellings(name));
         if (!service) continue;
+        const auto is_broken = [](const auto& one) {
+            return one.health == Health::critical && !one.draining && !one.maintenance;
+        };
+        const auto& all = service->instances;
+        if (!all.empty() && std::all_of(all.begin(), all.end(), is_broken))
+            serving.broken.insert(fold_case(name));
         for (const auto& instance : service->instances) {
             if (instance.record.node() != node) {
                 if (instance.health != Health::critical && instance.hold == catalog::Hold::none)

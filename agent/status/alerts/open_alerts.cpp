@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/service.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 
 #include <fmt/format.h>
 
@@ -151,7 +152,8 @@ void OpenAlerts::adopt(const bulletins::Finding& finding, const overview::Overvi
     alert.ended_ms = finding.ended_ms;
     alert.is_told = true;
     const auto line = std::find_if(overview.wrong.begin(), overview.wrong.end(), [&](auto& one) {
-        if (one.subject == Subject::service) return one.name == finding.service;
+        if (one.subject == Subject::service)
+            return catalog::is_same_name(one.name, finding.service);
         return finding.service.empty() && one.name == finding.host;
     });
     if (line != overview.wrong.end()) {

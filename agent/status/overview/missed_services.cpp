@@ -72,8 +72,9 @@ MissedServices::Lines MissedServices::list(const NameFilter& is_wanted,
     Missed wrong;
     Missed notices;
     for (const auto& [service, stored] : records_) {
-        if (!stored->expectation.is_missed() || !is_wanted(service)) continue;
-        (stored->expectation.is_notice() ? notices : wrong).push_back(stored.get());
+        const auto& record = stored->expectation;
+        if (!record.is_missed() || &record != &find(service) || !is_wanted(service)) continue;
+        (record.is_notice() ? notices : wrong).push_back(stored.get());
     }
     Lines lines{list_newest(wrong, lines_max, sees_host),
                 list_newest(notices, notices_max, sees_host),
@@ -84,8 +85,13 @@ MissedServices::Lines MissedServices::list(const NameFilter& is_wanted,
 
 const expectations::Expectation& MissedServices::find(std::string_view service) const {
     static const expectations::Expectation none;
-    const auto found = records_.find(service);
-    return found == records_.end() ? none : found->second->expectation;
+    const auto [first, last] = records_.equal_range(catalog::AnyCase{service});
+    const auto found = std::ranges::max_element(first, last, {}, [](const auto& entry) {
+        const auto& record = entry.second->expectation;
+        const bool is_final = record.commanded && record.commanded_by.empty();
+        return std::tuple(is_final, record.number(), !record.is_notice());
+    });
+    return found == last ? none : found->second->expectation;
 }
 
 }  // namespace agent::overview

@@ -7,6 +7,7 @@
 // Holds:   missed services take only a part of each list, the newest first. So thousands of them
 //          hide neither the host that took them along, nor the next problem.
 
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/status/overview/overview.hpp"
 
@@ -25,8 +26,7 @@ public:
     static constexpr std::size_t wrong_max = 100;
     static constexpr std::size_t notices_max = 10;
 
-    using Records =
-        std::map<std::string, std::shared_ptr<const expectations::StoredExpectation>, std::less<>>;
+    using Records = catalog::ByAnyCase<std::shared_ptr<const expectations::StoredExpectation>>;
     using NameFilter = std::function<bool(std::string_view)>;
 
     struct Lines {
@@ -43,7 +43,8 @@ public:
     [[nodiscard]] Lines list(const NameFilter& is_wanted,
                              const NameFilter& sees_host,
                              std::size_t lines_max = wrong_max) const;
-    // An empty record if the service has neither a number nor is missed.
+    // The record that counts among those of all spellings: a command's, or else the one with the
+    // largest number. An empty record if the service has neither a number nor is missed.
     [[nodiscard]] const expectations::Expectation& find(std::string_view service) const;
     // Those that have a number, or are missed.
     [[nodiscard]] const Records& records() const { return records_; }

@@ -69,7 +69,7 @@ int closeness(const Line& line, const bulletins::Finding& finding) {
     if (line.subject == Subject::service) {
         if (!line.problem.empty()) return 0;
         if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
-        if (finding.service != line.name) return 0;
+        if (!catalog::is_same_name(finding.service, line.name)) return 0;
         // Instances on several hosts may have the same id. The host is empty if it is hidden.
         const bool is_there = line.host.empty() || finding.host == line.host;
         if (finding.instance == line.instance && is_there) return 3;
@@ -137,8 +137,14 @@ void Picture::apply(const catalog::Publication& publication) {
         if (name == servers_service) continue;  // The core has its own section.
         const auto after = narrow(change.after, catalog::Scope::home);
         if (after == narrow(change.before, catalog::Scope::home)) continue;
-        if (after && !after->instances.empty()) {
-            const bool is_new = std::exchange(services_[name].view, after) == nullptr;
+        auto& service = services_[name];
+        auto& spellings = service.spellings;
+        std::erase_if(spellings, [&](const auto& view) { return view->name == name; });
+        if (after && !after->instances.empty())
+            spellings.insert(
+                std::ranges::lower_bound(spellings, name, {}, &catalog::ServiceView::name), after);
+        if (!spellings.empty()) {
+            const bool is_new = std::exchange(service.view, catalog::unite(spellings)) == nullptr;
             changed_.insert(name);
             if (is_new && has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
         } else {
@@ -211,8 +217,9 @@ void Picture::add_services(const Reader& reader, Overview& to) const {
     }
     for (const auto& name : noted_) {
         if (!sees(reader.sees_service, name)) continue;
-        const auto& sum = services_.find(name)->second.sum;
-        auto line = line_of(name, sum);
+        const auto& service = services_.find(name)->second;
+        const auto& sum = service.sum;
+        auto line = line_of(service.view->name, sum);
         if (!sees(reader.sees_host, line.host)) line.host.clear();
         if (sum.level == Level::off) {
             ++to.off;
@@ -576,7 +583,7 @@ std::optional<Line> Picture::find(const std::string& service, const Reader& read
     sum_up_changed();
     const auto found = services_.find(service);
     if (found == services_.end()) return std::nullopt;
-    auto line = line_of(service, found->second.sum);
+    auto line = line_of(found->second.view->name, found->second.sum);
     if (!sees(reader.sees_host, line.host)) line.host.clear();
     return line;
 }

@@ -7,9 +7,10 @@
 // Thread:  the reader's. All times are absolute; the clock only ends excuses.
 // Holds:   every agent has the same picture of the same catalog, plus what it knows of its own
 //          host. A changed service is summed up only when somebody looks. Lists have at most
-//          list_max lines; the rest is counted.
+//          list_max lines; the rest is counted. All spellings of a name are one service.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/status/overview/excuse.hpp"
 #include "agent/status/overview/missed_services.hpp"
 #include "agent/status/overview/overview.hpp"
@@ -76,7 +77,8 @@ public:
 
 private:
     struct Service {
-        std::shared_ptr<const catalog::ServiceView> view;
+        std::vector<std::shared_ptr<const catalog::ServiceView>> spellings;  // in byte order
+        std::shared_ptr<const catalog::ServiceView> view;                    // all of them as one
         ServiceSum sum;
     };
 
@@ -120,13 +122,13 @@ private:
     std::int64_t deadline_ms_ = 0;  // the first of all excuses; 0: there is none
     bool has_passed_deadline_ = false;
     gate::PlannedWork planned_;
-    std::map<std::string, Service, std::less<>> services_;  // those with instances
+    std::map<std::string, Service, catalog::FoldedOrder> services_;  // those with instances
     std::map<std::string, std::shared_ptr<const catalog::NodeView>, std::less<>> hosts_;
-    std::set<std::string> changed_;             // services to sum up
-    std::set<std::string, std::less<>> noted_;  // services that are not well
+    std::set<std::string, catalog::FoldedOrder> changed_;  // services to sum up
+    std::set<std::string, catalog::FoldedOrder> noted_;    // services that are not well
     MissedServices expected_;
     SiteLines sites_;
-    std::set<std::string> nameless_;  // services that DNS cannot answer for
+    std::set<std::string, catalog::FoldedOrder> nameless_;  // services that DNS cannot answer for
     bulletins::Bulletins bulletins_;
     OwnState own_;
     bool is_connected_ = false;
