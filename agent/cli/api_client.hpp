@@ -46,14 +46,15 @@ bool is_api_address(const std::string& address);
 // Where this host's agent listens: the first usable address in ROSTER_HTTP_LISTEN, or the default.
 std::string own_agent_address();
 
-// Sends the token in ROSTER_HTTP_TOKEN, or else in CONSUL_HTTP_TOKEN. There is no option for it, because all
-// users of a host can read a command's arguments.
+// Sends the token of ROSTER_HTTP_TOKEN, CONSUL_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN, in this order. If that
+// token cannot be read, every request fails. There is no option for it, because all users of a host can read
+// a command's arguments.
 class ApiClient {
 public:
     // `address` must pass is_api_address().
     explicit ApiClient(std::string address);
 
-    [[nodiscard]] const std::string& address() const { return address_; }
+    [[nodiscard]] std::string address() const;  // without a password, for messages
 
     [[nodiscard]] ApiResult get(const std::string& path) const;
     [[nodiscard]] ApiResult put(const std::string& path, const std::string& body) const;
@@ -75,10 +76,10 @@ public:
                                   std::function<bool(std::string_view)> take_body) const;
 
     [[nodiscard]] net::HttpRequest request(const std::string& path) const;
+    [[nodiscard]] ApiResult call(const net::HttpRequest& request) const;
 
 private:
     [[nodiscard]] net::HttpRequest put_request(const std::string& path, std::string body) const;
-    [[nodiscard]] ApiResult call(const net::HttpRequest& request) const;
     [[nodiscard]] ApiResult judge(std::variant<net::HttpReply, net::HttpFailure> answer) const;
 
     std::string address_;

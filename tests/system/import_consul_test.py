@@ -16,9 +16,11 @@ import threading
 import unittest
 import uuid
 from collections.abc import Iterator
+from types import SimpleNamespace
 from typing import Any
 
 import cases
+from consul_bridge import Relay
 from real_consul import Consul
 from roster import BINARY, PATIENCE, Agent, free_port, wait_until
 
@@ -229,6 +231,21 @@ class WithAcls(Case):
         self.run_import(self.consul, "--overwrite")
 
         self.assertEqual([self.may_write(each["SecretID"], "app/a") for each in (token, ours)], [True, False])
+
+    def test_no_url_has_the_secret_of_a_token(self) -> None:
+        self.policy("app", APP_RULES)
+        token = self.token("app")
+        self.run_import(self.consul)
+        paths: list[str] = []
+
+        def request(method: str, path: str, body: Any, secret: str) -> Any:
+            paths.append(path)
+            return Consul.request(SimpleNamespace(address="127.0.0.1", http_port=self.agent.http_port), method, path, body, secret)
+
+        self.run_import(self.consul, "--http-addr", self.enterContext(Relay(SimpleNamespace(request=request))).url)
+
+        self.assertIn("/v1/acl/token/self", paths)
+        self.assertNotIn(token["SecretID"], " ".join(paths))
 
     def test_legacy_anonymous_and_restricted_tokens_keep_their_rights(self) -> None:
         self.consul.put("/v1/acl/create", {"ID": "not-a-uuid", "Name": "old", "Type": "client", "Rules": 'key "app/" { policy = "write" }'})

@@ -249,9 +249,13 @@ void AclImport::copy_token(const json::value& token, const json::value& present)
 // Roster shows no secrets, but says whose a secret is.
 bool AclImport::has_secret(const std::string& accessor, const std::string& secret) {
     if (run_.has_failed()) return false;
-    const auto found =
-        read_object(run_.roster.get("/v1/acl/token/self?token=" + coord::percent_encode(secret)),
-                    [](const JsonReader& in) { return in.text("AccessorID"); });
+    if (coord::printable(secret) != secret) return false;  // It would end the header.
+    auto request = run_.roster.request("/v1/acl/token/self");
+    std::erase_if(request.header,
+                  [](const auto& field) { return field.first == "X-Consul-Token"; });
+    request.header.emplace_back("X-Consul-Token", secret);
+    const auto found = read_object(run_.roster.call(request),
+                                   [](const JsonReader& in) { return in.text("AccessorID"); });
     const auto* failure = std::get_if<ApiFailure>(&found);
     if (failure != nullptr && failure->status != 403) run_.fail(*failure);
     return failure == nullptr && std::get<std::string>(found) == accessor;

@@ -2,6 +2,8 @@
 #include "agent/cli/import/consul_client.hpp"
 
 #include "agent/base/config/texts.hpp"
+#include "agent/base/model/secret_text.hpp"
+#include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/base/net/tls_client.hpp"
 #include "agent/base/net/url.hpp"
@@ -34,7 +36,11 @@ constexpr std::size_t consul_error_bytes_max = 300;  // that are shown
 
 std::string consul_variable(const char* name) {
     const auto* const value = std::getenv(name);
-    return value == nullptr ? "" : value;
+    return std::string(unquoted(value == nullptr ? "" : value));
+}
+
+std::string name_file(const std::string& path) {
+    return may_be_key(path) ? "a file whose name is not shown because it may be a secret" : path;
 }
 
 std::string without_blanks(std::string text) {
@@ -49,7 +55,7 @@ coord::Parsed<std::string> read_consul_token(const std::string& file) {
         text.resize(consul_token_bytes_max + 1);
         in.read(text.data(), static_cast<std::streamsize>(text.size()));
         if (!in.is_open() || in.bad())
-            return {{}, "cannot read " + file + ": " + std::strerror(errno)};
+            return {{}, "cannot read " + name_file(file) + ": " + std::strerror(errno)};
         text.resize(static_cast<std::size_t>(in.gcount()));
     }
     auto token = without_blanks(config::to_utf8(text).value_or(text));
@@ -84,10 +90,10 @@ std::string set_consul_tls(const ConsulOptions& options, net::HttpRequest& reque
         return "give both --client-cert and --client-key, or neither";
     if (!options.client_cert.empty()) {
         tls.use_certificate_chain_file(options.client_cert, error);
-        if (error) return "cannot read a certificate in PEM from " + options.client_cert;
+        if (error) return "cannot read a certificate in PEM from " + name_file(options.client_cert);
         tls.use_private_key_file(options.client_key, ssl::context::pem, error);
         if (error)
-            return "cannot read the certificate's key from " + options.client_key +
+            return "cannot read the certificate's key from " + name_file(options.client_key) +
                    ": it must be PEM, without a password";
     }
     request.tls = std::make_shared<ssl::context>(std::move(tls));
@@ -128,6 +134,7 @@ std::optional<ApiFailure> ConsulClient::open(const ConsulOptions& options,
                                              const ApiClient& roster) {
     auto token = read_consul_token(options.token_file);
     ::unsetenv("CONSUL_HTTP_TOKEN");
+    ::unsetenv("CONSUL_HTTP_TOKEN_FILE");
     if (!token.value) return ApiFailure{exit_failed, token.error};
     token_ = std::move(*token.value);
 

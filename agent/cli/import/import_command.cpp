@@ -1,4 +1,5 @@
 // Tested by: tests/system/import_consul_test.py
+#include "agent/base/model/unquoted.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/import/cluster_import.hpp"
 #include "agent/cli/import/consul_client.hpp"
@@ -35,7 +36,11 @@ int import_consul(const Choice& choice, const ImportOptions& options) {
 void add_consul_access(CLI::App& command, ConsulOptions& consul) {
     const auto add =
         [&](const char* flag, std::string& to, const char* variable, const char* about) {
-            return command.add_option(flag, to, about)->envname(variable)->type_name("FILE");
+            const auto meant = [](const std::string& text) { return std::string(unquoted(text)); };
+            return command.add_option(flag, to, about)
+                ->envname(variable)
+                ->transform(meant)
+                ->type_name("FILE");
         };
     add("--token-file", consul.token_file, "CONSUL_HTTP_TOKEN_FILE", "Has Consul's token");
     add("--ca-file", consul.ca_file, "CONSUL_CACERT", "The authority of Consul's certificate");
