@@ -1,4 +1,5 @@
 // Runs, reloads and stops the Agent that agent.cpp has built.
+#include "agent/base/config/commands.hpp"
 #include "agent/base/config/coord.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/base/net/interfaces.hpp"
@@ -32,6 +33,9 @@ std::string list_file_faults(const config::Config& config) {
     if (const auto fault = host::find_command_fault("[alerts]", config.alerts.command);
         !fault.empty())
         lines = but + fault + "\n";
+    for (const auto& command : config.commands)
+        if (const auto fault = config::find_undeclared_param(command); !fault.empty())
+            lines += but + fault + "\n";
     for (const auto& sink : config.sinks) {
         const auto fault = sinks::find_template_fault(sink);
         if (!fault) continue;
@@ -57,7 +61,7 @@ Agent::End Agent::run() {
          [this] { return core_.list_servers(); }});
     parts_.start();
     config_files_.keep();
-    status_.start();
+    status_.start(dns_ && (!restored_ || following_));
     try {
         io_.run();
     } catch (...) {  // A part that cannot start has thrown earlier: this is a crash.

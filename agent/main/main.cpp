@@ -7,6 +7,7 @@
 #include "agent/base/host/signals.hpp"
 #include "agent/cli/command_line.hpp"
 #include "agent/main/agent.hpp"
+#include "agent/main/literal_names.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/journal.hpp"
@@ -101,6 +102,9 @@ int run_agent(const agent::config::AgentArguments& arguments, char** argv) {
     std::optional<agent::host::EphemeralDirectory> ephemeral;
     if (config.data_dir.empty()) config.data_dir = ephemeral.emplace().path();
     coord::set_log_levels(config.log.level, config.log.levels);
+    coord::Fault literal("agent", "variable_literal", coord::Severity::notice);
+    if (const auto warning = agent::main::keep_literal_names(config); !warning.empty())
+        literal.raise(warning);
     coord::Fault open_dev("agent", "dev_open", coord::Severity::notice);
     if (config.is_open_dev)
         open_dev.raise("THIS AGENT IS OPEN: with --dev, everybody who reaches its HTTP port can "

@@ -241,6 +241,12 @@ class Copies(Case):
         self.bridge(url=relay.url)
         self.await_whole()
 
+    def test_consul_gets_the_default_one_of_our_ports(self):
+        self.external("office", 0, self.new, name="print", Ports=[{"Name": "admin", "Port": 1}, {"Name": "ipp", "Port": 631, "Default": True}])
+        self.bridge()
+
+        self.await_equal(lambda: [entry["Service"]["Port"] for entry in entries(self.consul, "print").values()], [631])
+
     def test_nodes_whose_names_differ_only_in_case_clash(self):
         relay = self.enterContext(Relay(self.consul))
         self.external("Office", 9000, self.new, name="print")
@@ -396,6 +402,7 @@ class Failures(Case):
         consul_bridge.agent(self.folder, "empty", consul={"url": self.consul.url, "token_file": file}).stop()
         done = subprocess.run([BINARY, "validate", self.folder / "empty/roster.toml"], capture_output=True, text=True, check=False)
         self.assertIn(f"{file} is empty", done.stderr)
+        self.assertEqual(done.returncode, 1)
 
     def test_tls_with_a_client_certificate(self):
         authority, port = Authority(self.folder), free_port()

@@ -3,6 +3,7 @@
 
 import contextlib
 import http.server
+import json
 import pathlib
 import shutil
 import signal
@@ -192,6 +193,102 @@ class Configured(unittest.TestCase):
         self.assertEqual(wrong.returncode, 1)
         for part in (r"roster.toml:1:", "node", "roster.toml:3:", "roster.toml:5:", "70000"):
             self.assertIn(part, wrong.stdout + wrong.stderr)
+
+    def validate(self, text, name="other.toml"):
+        (self.directory / name).write_text(text)
+        return subprocess.run([BINARY, "validate", name], cwd=self.directory, capture_output=True, text=True, timeout=10)
+
+    def test_validate_fails_if_a_host_cannot_join(self):
+        (self.directory / "good").write_text("c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMw==")
+        (self.directory / "weak").write_text("secret")
+        server = 'data_dir = "data"\ncluster = {{ servers = ["a", "b"], secret_file = "{}" }}'
+        other = 'data_dir = "data"\ncluster.token_file = "{}"'
+        texts = [server.format("good"), server.format("missing"), server.format("weak"), other.format("missing"), other.format("weak")]
+
+        self.assertEqual([self.validate(text).returncode for text in texts], [0, 1, 1, 1, 1])
+        (self.directory / "data/authority").mkdir(parents=True)  # as after it has joined
+        self.assertEqual([(done.returncode, "warning" in done.stderr) for done in map(self.validate, texts)],
+                         [(0, False), (0, True), (0, True), (0, False), (0, False)])
+
+    def test_an_undeclared_parameter_fails_validate_and_reload_but_not_the_start(self):
+        command = '[[command]]\nname = "a"\nrun = {}\n'
+        for run in ('["/bin/sh", "-c", "echo ${HOME} {} {a,b} x{2} | awk \'{print}\'"]', '["/usr/bin/env", "awk", "{print}"]',
+                    '["/bin/echo", "%{http_code}", "{{end}}"]'):
+            self.assertEqual(self.validate(command.format(run)).returncode, 0, run)
+        wrong = command.format('["/bin/echo", "web@{instance}.service"]')
+
+        self.assertEqual(self.validate(wrong).returncode, 1)
+        self.config.write_text(self.config.read_text() + wrong)
+        self.assertIn(b"{instance}", self.start().request("PUT", "/v1/agent/reload").body)
+
+    def test_validate_warns_of_programs_that_are_missing(self):
+        check = '[[service]]\nname = "a"\ncheck = [{ args = ["/none"], interval = "1s" }]'
+        for done in (self.validate('command = [{ name = "a", run = ["/none"] }]'), self.validate(check, "services.d/a.toml")):
+            self.assertRegex(done.stderr, "warning.*/none")
+
+    def test_errors_do_not_quote_what_may_be_a_secret(self):
+        check = 'service = [{{ name = "a", check = [{{ interval = "1s", {} }}] }}]'
+        files = {"other.toml": ['catalog.servers = ["http://u:HUSH@host"]', 'consul = { url = "http://a", token = 31415926 }',
+                                'dns.key = [{ name = "a", secret_file = "c2VjcmV0LHUSHY3JldC1zZWNyZXQ=" }]', 'dns.cookie_secrets = ["HUSH"]',
+                                'alerts.command = "notify -pHUSH"', 'command = [{ name = "a", run = "mysql -pHUSH" }]',
+                                'service = [{ name = "a", address = "u:HUSH@db" }]', check.format('args = "mysqladmin -pHUSH"'),
+                                check.format('http = "htp://u:HUSH@host/"'), check.format('http = "ftp://host/?key=HUSH"'),
+                                check.format('http = "http://host/", header = "Token: HUSH"')],
+                 "services.d/a.hcl": ['service { name = "a"\n token = 5f1c2b7e-HUSH-4000-8000-000000000001 }']}
+        for name, texts in files.items():
+            for text in texts:
+                with self.subTest(text):
+                    done = self.validate(text, name)
+
+                    self.assertEqual(done.returncode, 1)
+                    self.assertNotRegex(done.stdout + done.stderr, "HUSH|31415926")
+
+    def test_a_duration_in_seconds_says_so(self):
+        self.assertIn("whole seconds", self.validate('dns.ttl = "500ms"').stderr)
+
+    def test_files_that_are_passed_over_are_named(self):
+        def named():
+            return sorted(pathlib.Path(line["Why"].split(":")[0]).name for line in agent.get("/v1/roster/overview").json()["Notices"]
+                          if line.get("Problem") == "file_not_read")
+
+        parts = self.directory / "roster.d"
+        parts.mkdir()
+        for folder in (parts, self.services_d):
+            for name in ("a.toml.bak", "a.toml~", "a.toml.dpkg-old", ".a.toml", "README", "ca.pem"):
+                (folder / name).write_text("a")
+            (folder / "check").write_text("#!/bin/sh")
+        (parts / "x.conf").write_text("")
+        agent = self.start()
+        self.write("y.toml.txt", "")
+        wait_until("both are named", lambda: named() == ["x.conf", "y.toml.txt"])
+
+        (parts / "x.conf").rename(parts / "x.toml")
+        (self.services_d / "y.toml.txt").rename(self.services_d / "y.toml")
+        self.roster(agent, "reload")
+
+        wait_until("none is named", lambda: named() == [])
+
+    def test_the_default_of_several_ports_is_the_port(self):
+        ports = [{"Name": "admin", "Port": 9090}, {"Name": "http", "Port": 8080, "Default": True}]
+        definition = 'service { name = "%s"\n ports = [{ name = "admin", port = 9090 }, { name = "http", port = 8080, default = true }] }'
+        self.write("a.hcl", definition % "hcl")
+        (self.directory / "consul.hcl").write_text(definition % "imported")
+        subprocess.run([BINARY, "import", "consul", "consul.hcl", "--into", "new"], cwd=self.directory, check=True, capture_output=True)
+        shutil.copytree(self.directory / "new/services.d", self.services_d, dirs_exist_ok=True)
+        agent = self.start()
+        agent.put("/v1/agent/service/register", {"Name": "http", "Address": "10.0.0.7", "Ports": ports})
+        agent.put("/v1/agent/service/register", {"Name": "none", "Address": "10.0.0.7", "Ports": ports[:1]})
+        agent.put("/v1/catalog/register", {"Node": "ext", "Address": "10.0.0.8", "Service": {"Service": "external", "Ports": ports}})
+        client = KazooClient(agent.coord)
+        client.start()
+        self.addCleanup(client.stop)
+        of_earlier_release = json.loads(client.get("/services/external/external@ext")[0]) | {"name": "earlier", "port": 0}
+        client.create("/services/earlier/external@ext", json.dumps(of_earlier_release).encode(), makepath=True)
+
+        for name, port in (("hcl", 8080), ("imported", 8080), ("http", 8080), ("external", 8080), ("earlier", 8080), ("none", 0)):
+            [entry] = wait_until(name, lambda name=name: agent.get(f"/v1/health/service/{name}").json())
+            self.assertEqual(entry["Service"]["Port"], port, name)
+        self.assertEqual(agent.dig("http.service.example.internal", "SRV")[1][0].split()[-2], "8080")
 
     def test_systemd_gets_state_changes_and_watchdog_pings(self):
         path = self.directory / "notify.sock"

@@ -10,6 +10,8 @@ import subprocess
 import tempfile
 import unittest
 
+from kazoo.client import KazooClient
+
 import cases
 import needs
 import private_host
@@ -114,6 +116,45 @@ class Variables(ContainerCase):
         self.assertEqual((status.returncode, validated.returncode), (0, 0))
         for text in (agent.log(), status.stdout, validated.stderr):
             self.assertRegex(text, "ROSTER_DOMIAN.*ROSTER_DOMAIN")
+
+    def test_the_quotes_and_crs_of_an_env_file_are_not_part_of_a_value(self):
+        agent = self.container(prefix=("env", "-C", self.folder), DATA_DIR=f'"{self.folder}/volume"\r', NODE="'n1'", ZONE='"a"\r', DOMAIN='""',
+                               DNS_WORKERS="1\r", DNS_LISTEN='"127.0.0.1:0","127.0.0.2:0"', HTTP_LISTEN='"127.0.0.1:9500"\r').start()
+        agent.wait_for_node("n1")
+        client = KazooClient(agent.coord)
+        client.start()
+        self.addCleanup(client.stop)
+
+        self.assertEqual(json.loads(client.get("/roster/nodes/n1")[0])["zone"], "a")
+        self.assertEqual(sorted(path.name for path in self.folder.iterdir()), ["log", "roster", "volume"])
+        self.assertEqual((agent.exec("services").returncode, agent.notices()), (0, set()))
+
+    def test_data_under_a_literal_name_stays_in_use_with_a_warning(self):
+        literal = self.folder / "volume\r"
+        earlier = self.container("--data-dir", literal, "--node", '"n1"').start()
+        earlier.put("/v1/kv/color", b"blue")
+        earlier.kill()
+
+        agent = self.container(DATA_DIR=literal, NODE='"n1"').start()
+
+        self.assertEqual((agent.get("/v1/kv/color?raw").body, agent.get("/v1/agent/self").json()["Config"]["NodeName"]), (b"blue", '"n1"'))
+        self.assertFalse((self.folder / "volume").exists())
+        wait_until("the notice", lambda: "variable_literal" in agent.notices())
+        self.assertIn("ROSTER_DATA_DIR", agent.exec("validate").stderr)
+
+    def test_a_secret_in_place_of_its_file_is_refused_and_not_repeated(self):
+        secrets = ("AQDx/HUSHq1v+Zk0p3HUSH9mWcT7yLr2uNe5", "/HUSHq1vZk0p3HUSH9mWcT7yLr2uNe5a/b=", "5f1c2b7e-HUSH-4000-8000-000000000001",
+                   "-----BEGIN PRIVATE KEY-----\nHUSH\n-----END PRIVATE KEY-----")
+        names = ("CLUSTER_TOKEN_FILE", "CLUSTER_SECRET_FILE", "CONSUL_TOKEN_FILE", "CONSUL_KEY_FILE", "HTTP_TLS_KEY", "DNS_TLS_KEY", "COORD_TLS_KEY",
+                 "DNS_COOKIE_SECRETS_FILE", "ZONE_FILE")
+        for name in names:
+            for secret in secrets:
+                with self.subTest(name=name, secret=secret):
+                    agent = self.container(**{name: secret}).start(wait=False)
+
+                    self.assertEqual(agent.exit_code(), 1)
+                    self.assertIn(f"ROSTER_{name}", agent.log())
+                    self.assertNotIn("HUSH", agent.log())
 
     def test_commands_find_the_data_directory_by_them(self):
         agent = self.container().start()

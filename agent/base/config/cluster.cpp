@@ -45,7 +45,7 @@ void take_join_file(TableReader& in,
                     const CoordConfig& coord,
                     std::filesystem::path& file) {
     std::string path;
-    in.take(key, path, text());
+    in.take(key, path, path_of_secret());
     file = path;
     const bool has_core =
         !coord.connect.empty() || !coord.peer_listen.empty() || !coord.tls.listen.empty();

@@ -113,6 +113,30 @@ CommandConfig read_command(TableReader& in) {
 
 }  // namespace
 
+std::string find_undeclared_param(const CommandConfig& command) {
+    for (const auto& word : command.run) {
+        // What follows may be a program of theirs, such as {print}.
+        const auto program = std::filesystem::path(word).filename().string();
+        if (program.ends_with("awk") || program == "jq") break;
+        const auto end_of_plain = std::min(word.find("awk "), word.find("jq "));
+        for (auto at = word.find('{'); at < end_of_plain; at = word.find('{', at + 1)) {
+            const auto end = word.find_first_of("{}", at + 1);
+            if (end == std::string::npos || word[end] != '}') continue;
+            const auto name = word.substr(at + 1, end - at - 1);
+            // ${HOME} of a shell, %{http_code} of curl, {{end}} of Go, x{2} of a pattern.
+            const bool is_foreign =
+                at > 0 && std::string_view("$%{\\").find(word[at - 1]) != std::string_view::npos;
+            if (is_foreign || !is_plain_name(name) || net::parse_decimal(name) ||
+                command.params.contains(name))
+                continue;
+            return "the command \"" + command.name + "\" has {" + name +
+                   "} in \"run\", but not in \"params\": add params = { " + name +
+                   " = \"PATTERN\" }";
+        }
+    }
+    return {};
+}
+
 std::string as_a_whole(const std::string& pattern) { return "\\A(?:" + pattern + ")\\z"; }
 
 void read_commands(TableReader& in, std::vector<CommandConfig>& commands) {

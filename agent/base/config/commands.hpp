@@ -15,6 +15,10 @@ namespace agent::config {
 class TableReader;
 void read_commands(TableReader& in, std::vector<CommandConfig>& commands);
 
+// Returns a sentence about a {name} in `run` that is no parameter; empty if there is none. The
+// agent still starts with such a command.
+std::string find_undeclared_param(const CommandConfig& command);
+
 // Returns the pattern that matches only a whole text. `pattern` must be valid by itself.
 std::string as_a_whole(const std::string& pattern);
 

@@ -2,6 +2,7 @@
 
 #include "agent/base/config/changed_keys.hpp"
 #include "agent/base/config/environment.hpp"
+#include "agent/base/config/overlooked.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
@@ -92,6 +93,10 @@ Configured<Config> ConfigFiles::check(const std::vector<ConfigText>& texts) cons
 Configured<Config> ConfigFiles::read() {
     auto texts = read_texts(arguments_);
     if (auto* errors = std::get_if<std::vector<ConfigError>>(&texts)) return std::move(*errors);
+    overlooked_->clear();
+    if (const auto why = find_overlooked_part(path());
+        !why.empty() && (arguments_.config || !is_dev()))
+        overlooked_->raise(why);
     auto configured = check(std::get<std::vector<ConfigText>>(texts));
     if (std::holds_alternative<Config>(configured)) {
         texts_ = std::get<std::vector<ConfigText>>(std::move(texts));

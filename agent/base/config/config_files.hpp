@@ -8,8 +8,10 @@
 
 #include "agent/base/config/agent_arguments.hpp"
 #include "agent/base/config/config.hpp"
+#include "coord/base/fault.hpp"
 
 #include <filesystem>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -43,6 +45,8 @@ private:
     std::filesystem::path copy_;  // empty: none
     std::vector<ConfigText> texts_;
     std::optional<std::vector<ConfigText>> at_start_;
+    std::unique_ptr<coord::Fault> overlooked_ =
+        std::make_unique<coord::Fault>("agent", "file_not_read", coord::Severity::notice);
 };
 
 }  // namespace agent::config

@@ -47,8 +47,8 @@ bool is_plain_and_exposed(const CoordConfig& coord) {
 
 void take_path(TableReader& in, std::string_view key, std::filesystem::path& out) {
     std::string path;
-    in.take(key, path, text_that("the path of a PEM file", [](const auto& value) {
-                return !value.empty();
+    in.take(key, path, text_that("the path of a PEM file", [](const std::string& value) {
+                return !value.empty() && path_of_secret().convert(toml::value(value));
             }));
     out = path;
 }

@@ -62,8 +62,8 @@ void read_dns_tls(TableReader& in, DnsConfig& dns, const Kind<std::string>& addr
     in.take_list("tls_listen", dns.tls_listen, address);
     std::string certificate;
     std::string key;
-    in.take("tls_certificate", certificate, text());
-    in.take("tls_key", key, text());
+    in.take("tls_certificate", certificate, path_of_secret());
+    in.take("tls_key", key, path_of_secret());
     dns.tls_certificate = certificate;
     dns.tls_key = key;
     if (!dns.tls_listen.empty() && (certificate.empty() || key.empty())) {

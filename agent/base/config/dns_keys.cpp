@@ -97,11 +97,12 @@ DnsKeyConfig read_key(TableReader& in) {
     in.take("mac_bits_min", key.mac_bits_min, integer<std::size_t>(80, 512));
     auto secret = take_secret(in);
     std::string file;
-    in.take("secret_file", file, text());
+    const auto errors_before = in.error_count();
+    in.take("secret_file", file, path_of_secret());
     in.finish();
     if (in.has("secret") == in.has("secret_file")) {
         in.report("a dns.key needs either \"secret\" or \"secret_file\"");
-    } else if (in.has("secret_file")) {
+    } else if (in.error_count() == errors_before && in.has("secret_file")) {
         secret = read_secret_file(in, file, key);
     }
     if (key.name.empty()) in.report("a dns.key needs a \"name\"");

@@ -3,12 +3,15 @@
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/plain_key.hpp"
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/model/secret_text.hpp"
+#include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <filesystem>
 #include <set>
 #include <unistd.h>
 #include <utility>
@@ -75,6 +78,8 @@ read_variable(const PlainKey& key, const std::string& name, const Variables& var
     auto value = variables.at(name);
     if (const auto plain = variable_of(key.name); name != plain) {
         if (variables.contains(plain)) return ConfigError{name, 0, plain + " is set too: keep one"};
+        if (std::error_code missing; may_be_key(value) && !std::filesystem::exists(value, missing))
+            return ConfigError{name, 0, "must be the path of a file, not its content"};
         const auto read = read_text(value);
         if (const auto* errors = std::get_if<std::vector<ConfigError>>(&read))
             return ConfigError{name, 0, format(errors->front())};
@@ -88,18 +93,49 @@ read_variable(const PlainKey& key, const std::string& name, const Variables& var
     return ConfigText{name, toml_line(key, value), true};
 }
 
-}  // namespace
-
-Variables own_variables() {
+Variables literal_variables() {
     Variables variables;
     for (char** one = ::environ; *one != nullptr; ++one) {
         const std::string_view entry = *one;
         const auto name = entry.substr(0, entry.find('='));
         const auto value = entry.substr(std::min(name.size() + 1, entry.size()));
-        if (may_be_setting(name, value)) variables.emplace(name, value);
+        if (may_be_setting(name, unquoted(value))) variables.emplace(name, value);
     }
     return variables;
 }
+
+// Release 0.4.0 took quotes and CRs literally, and made folders with such names.
+bool has_data_as_written(std::string_view name, const std::string& value) {
+    if (unquoted(value) == value || !(name.ends_with("_DIR") || name.ends_with("_FOLDER")))
+        return false;
+    std::error_code missing;
+    return !std::filesystem::is_empty(value, missing) && !missing;
+}
+
+}  // namespace
+
+Variables own_variables() {
+    auto variables = literal_variables();
+    for (auto& [name, value] : variables)
+        if (!has_data_as_written(name, value)) value = std::string(unquoted(value));
+    return variables;
+}
+
+std::vector<std::string> warn_of_literal_folders() {
+    std::vector<std::string> warnings;
+    for (const auto& [name, value] : literal_variables()) {
+        if (!has_data_as_written(name, value)) continue;
+        std::error_code unknown;
+        warnings.push_back(coord::printable(
+            name + " has quotes or white space, and the folder " +
+            std::filesystem::absolute(value, unknown).string() +
+            " has data, so it stays in use: stop the agent, and move its content to " +
+            std::string(unquoted(value))));
+    }
+    return warnings;
+}
+
+std::string literal_value(const std::string& name) { return literal_variables()[name]; }
 
 bool may_be_setting(std::string_view name, std::string_view value) {
     if (!name.starts_with(variable_prefix) || value.empty()) return false;
@@ -118,14 +154,11 @@ std::string variable_of(std::string_view key) {
 }
 
 std::vector<std::string> split_list(std::string_view value) {
-    constexpr std::string_view spaces = " \t\r\n";
     std::vector<std::string> elements;
     while (!value.empty()) {
         const auto element = value.substr(0, value.find(','));
         value.remove_prefix(std::min(element.size() + 1, value.size()));
-        const auto first = element.find_first_not_of(spaces);
-        if (first == std::string_view::npos) continue;
-        elements.emplace_back(element.substr(first, element.find_last_not_of(spaces) + 1 - first));
+        if (const auto meant = unquoted(element); !meant.empty()) elements.emplace_back(meant);
     }
     return elements;
 }

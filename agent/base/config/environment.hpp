@@ -21,14 +21,17 @@ namespace agent::config {
 
 using Variables = std::map<std::string, std::string>;  // by name
 
-// Returns the variables of this process that may be settings.
+// Returns the variables of this process that may be settings, without the quotes and CRs of an env
+// file. A folder keeps its literal name if there is data under that name.
 Variables own_variables();
+std::vector<std::string> warn_of_literal_folders();  // a sentence for each such folder
+std::string literal_value(const std::string& name);  // empty if the variable is not set
 // False for an empty variable, a name without ROSTER_, and what has another purpose: variables of
 // commands and of the programs that they start, and the links of Kubernetes and Docker.
 bool may_be_setting(std::string_view name, std::string_view value);
 
 std::string variable_of(std::string_view key);  // "dns.listen" -> "ROSTER_DNS_LISTEN"
-// Returns the elements without the spaces around them, and leaves out empty ones.
+// Returns the elements without the spaces and quotes around them, and leaves out empty ones.
 std::vector<std::string> split_list(std::string_view value);
 
 // Returns `files`, and after them a text for each variable that sets a key.

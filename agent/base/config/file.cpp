@@ -45,8 +45,8 @@ void read_http_tls(TableReader& in, HttpConfig& http) {
                  text_that("an address such as \"10.0.0.1:8501\"", net::is_listen_address));
     auto certificate = http.tls_certificate.string();
     auto key = http.tls_key.string();
-    in.take("tls_certificate", certificate, text());
-    in.take("tls_key", key, text());
+    in.take("tls_certificate", certificate, path_of_secret());
+    in.take("tls_key", key, path_of_secret());
     http.tls_certificate = certificate;
     http.tls_key = key;
     if (!http.tls_listen.empty() && (certificate.empty() || key.empty()))

@@ -1,5 +1,6 @@
 #include "agent/base/config/hcl_text.hpp"
 
+#include "agent/base/model/secret_text.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>
@@ -224,7 +225,7 @@ private:
         if (const auto integer = hcl_integer(word)) return *integer;
         const auto number = hcl_number<double>(word);
         if (number && word.find_first_of(".eE") != std::string::npos) return *number;
-        fail("\"" + word.substr(0, 64) + "\" is not a number: write strings in double quotes (\")",
+        fail(quote_unless_secret(word) + " is not a number: write strings in double quotes (\")",
              begin);
         return {};
     }

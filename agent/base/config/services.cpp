@@ -43,10 +43,8 @@ void take_text(TableReader& in, std::string_view key, const TextRule& rule, std:
     out = std::move(*given);
     const auto why = rule.find_fault == nullptr ? std::nullopt : rule.find_fault(out);
     if (!why) return;
-    constexpr std::size_t shown_max = 300;
-    in.report("\"" + std::string(key) + "\" must be " + std::string(rule.expected) +
-                  ", found the string \"" + out.substr(0, shown_max) + "\"" +
-                  (why->empty() ? "" : ": " + *why),
+    in.report("\"" + std::string(key) + "\" must be " + std::string(rule.expected) + ", found " +
+                  describe(toml::value(out)) + (why->empty() ? "" : ": " + *why),
               key);
 }
 

@@ -62,8 +62,9 @@ void read_kubernetes(TableReader& in, KubernetesConfig& kubernetes) {
 }
 
 void read_consul(TableReader& in, ConsulConfig& consul) {
-    const auto path =
-        text_that("an absolute path", [](const auto& file) { return file.starts_with('/'); });
+    const auto path = text_that("an absolute path", [](const std::string& file) {
+        return file.starts_with('/') && path_of_secret().convert(toml::value(file));
+    });
     // The errors do not quote these two, because they may have secrets.
     in.take("url", consul.url, text());
     in.take("token", consul.token, text());

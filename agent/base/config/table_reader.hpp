@@ -11,6 +11,7 @@
 #include "agent/base/config/config.hpp"
 #include "agent/base/config/plain_key.hpp"
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/short_duration.hpp"
 
 #include <toml++/toml.h>
@@ -18,11 +19,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -35,12 +38,10 @@ using NodePlaces = std::map<const toml::node*, toml::source_region>;
 
 // Describes a value for an error: `the string "8o"`, `the integer 5`, `a table`.
 inline std::string describe(const toml::node& node) {
-    constexpr std::size_t shown_max = 40;
     switch (node.type()) {
         case toml::node_type::string: {
             const std::string& text = **node.as_string();
-            const bool all = text.size() <= shown_max;
-            return "the string \"" + (all ? text : text.substr(0, shown_max) + "…") + "\"";
+            return (may_be_secret(text) ? "" : "the string ") + quote_unless_secret(text);
         }
         case toml::node_type::integer: return "the integer " + std::to_string(**node.as_integer());
         case toml::node_type::boolean: return **node.as_boolean() ? "true" : "false";
@@ -70,6 +71,14 @@ Kind<std::string> text_that(std::string expected, Accept accept) {
             }};
 }
 
+// For a file with a secret. Later messages name the path, so the secret itself must not pass.
+inline Kind<std::string> path_of_secret() {
+    return text_that("the path of a file, not its content", [](const std::string& path) {
+        std::error_code missing;
+        return !may_be_key(path) || std::filesystem::exists(path, missing);
+    });
+}
+
 inline Kind<bool> boolean() {
     return {"true or false", [](const toml::node& node) { return node.value_exact<bool>(); }};
 }
@@ -86,8 +95,9 @@ Kind<T> integer(std::int64_t min, std::int64_t max) {
 
 template <class T = std::chrono::milliseconds>
 Kind<T> duration(std::chrono::milliseconds min, std::chrono::milliseconds max) {
-    auto expected = "a duration from " + net::short_duration(min) + " to " +
-                    net::short_duration(max) + ", as the string \"" +
+    const auto* const unit = std::is_same_v<T, std::chrono::seconds> ? "in whole seconds " : "";
+    auto expected = std::string("a duration ") + unit + "from " + net::short_duration(min) +
+                    " to " + net::short_duration(max) + ", as the string \"" +
                     net::short_duration(std::max(min, std::chrono::milliseconds(10'000))) + "\"";
     return {std::move(expected), [min, max](const toml::node& node) -> std::optional<T> {
                 const auto written = node.value_exact<std::string>();
@@ -269,8 +279,11 @@ private:
     }
 
     void mistyped(std::string_view key, const toml::node& node, const std::string& expected) {
+        const bool is_hidden = may_hold_secret(key) && (node.is_string() || node.is_integer());
+        const auto* const type = node.is_string() ? "a string" : "an integer";
         add_error(place_of(node),
-                  "\"" + std::string(key) + "\" must be " + expected + ", found " + describe(node));
+                  "\"" + std::string(key) + "\" must be " + expected + ", found " +
+                      (is_hidden ? type : describe(node)));
     }
 
     void add_error(const toml::source_region& place, std::string message) {

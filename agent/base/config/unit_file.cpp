@@ -7,6 +7,7 @@
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/fields.hpp"
 #include "agent/base/model/plain_name.hpp"
+#include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/decimal.hpp"
 
 #include <algorithm>
@@ -153,8 +154,8 @@ std::string take(std::string_view key, const Written& written, Section& section)
     });
     if (!is_taken) return "unknown key \"" + std::string(key) + "\"" + suggestion(key, known);
     if (expected.empty()) return {};
-    return std::string(key) + "= must be " + expected + ", found \"" +
-           expand_specifiers(written.value, written.unit) + "\"";
+    return std::string(key) + "= must be " + expected + ", found " +
+           quote_unless_secret(expand_specifiers(written.value, written.unit));
 }
 
 std::string escape_specifiers(std::string_view text) {

@@ -1,5 +1,6 @@
 #include "agent/base/model/addresses.hpp"
 
+#include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/written_host.hpp"
 
@@ -24,10 +25,9 @@ void mend(std::string& address) {
 
 // `noun`: "service address"
 std::string find_fault(const std::string& noun, const std::string& address) {
-    constexpr std::size_t shown_max = 300;
     const auto written = net::read_host(address);
     if (written.fault.empty() && written.port == 0) return {};
-    return "Invalid " + noun + ": \"" + address.substr(0, shown_max) + "\" is " +
+    return "Invalid " + noun + ": " + quote_unless_secret(address) + " is " +
            (written.fault.empty() ? "an address with another port" : written.fault);
 }
 
@@ -45,6 +45,8 @@ std::string find_tagged_fault(const std::string& tag, const std::string& address
 
 void mend_addresses(ServiceDefinition& service) {
     mend(service.address, service.port);
+    for (const auto& named : service.ports)
+        if (service.port == 0 && named.is_default) service.port = named.port;
     for (auto& [tag, tagged] : service.tagged_addresses) mend(tagged.address, tagged.port);
 }
 

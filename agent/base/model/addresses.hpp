@@ -14,7 +14,7 @@
 namespace agent {
 
 // "[fd00::1]" becomes "fd00::1". "10.0.0.5:8080" also sets the port, unless the service has another
-// one.
+// one. A service that has only `ports` gets the one that is marked as the default.
 void mend_addresses(ServiceDefinition& service);
 void mend_addresses(NodeRecord& node);
 

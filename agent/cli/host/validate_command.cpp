@@ -1,19 +1,26 @@
 #include "agent/base/config/agent_arguments.hpp"
+#include "agent/base/config/commands.hpp"
 #include "agent/base/config/config.hpp"
 #include "agent/base/config/environment.hpp"
+#include "agent/base/config/overlooked.hpp"
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cluster/authority/join_token.hpp"
+#include "agent/cluster/authority/shared_secret.hpp"
 #include "agent/discovery/bridge/consul_access.hpp"
 #include "agent/discovery/kubernetes/kubeconfig.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
+#include <initializer_list>
 #include <map>
 #include <memory>
 #include <optional>
+#include <unistd.h>
 #include <utility>
 
 namespace agent::cli {
@@ -60,6 +67,66 @@ check_templates(const Console& console, const std::string& file, const config::C
     return errors;
 }
 
+// Finds what the agent starts with, but what cannot work.
+class UseValidation {
+public:
+    UseValidation(const Console& console, std::string file)
+        : console_(console), file_(std::move(file)) {}
+
+    // Prints the warnings, and returns the errors.
+    std::vector<std::string> operator()(const config::Config& config) {
+        errors_ = check_templates(console_, file_, config);
+        check_join_files(config);
+        if (const auto& path = config.kubernetes.kubeconfig; !path.empty())
+            report(kubernetes::read_api_access(config.kubernetes).error, {path});
+        const auto& consul = config.consul;
+        report(bridge::read_consul_access(consul).error,
+               {consul.token_file, consul.ca_file, consul.cert_file, consul.key_file});
+        for (const auto& command : config.commands) {
+            report(config::find_undeclared_param(command), {});
+            warn(host::find_command_fault("[[command]] " + command.name, command.run));
+        }
+        return errors_;
+    }
+
+private:
+    // A host needs these until it has joined. A server goes on using the secret, to admit others.
+    void check_join_files(const config::Config& config) {
+        const auto& [servers, secret_file, token_file, sidecar] = config.cluster;
+        std::error_code unknown;  // Another user cannot look into the data directory.
+        const bool has_joined = fs::exists(config.data_dir / "authority", unknown) || unknown;
+        const auto fault = secret_file.empty() ? "" : authority::read_secret(secret_file).error;
+        if (!fault.empty() && has_joined) warn("cluster.secret_file: " + fault);
+        if (has_joined) return;
+        if (!fault.empty()) report("cluster.secret_file: " + fault, {secret_file});
+        if (token_file.empty()) return;
+        auto token = authority::read_credential(token_file);
+        if (token.value && !authority::parse_token(*token.value))
+            token.error = token_file.string() + ": it has no complete token of 'roster invite'";
+        if (!token.error.empty()) report("cluster.token_file: " + token.error, {token_file});
+    }
+
+    // Only warns if this user may not read one of the files: the agent has another user.
+    void report(const std::string& fault, std::initializer_list<fs::path> files) {
+        const auto is_forbidden = [](const fs::path& path) {
+            return ::access(path.c_str(), R_OK) != 0 && errno == EACCES;
+        };
+        if (std::ranges::any_of(files, is_forbidden))
+            warn(fault);
+        else if (!fault.empty())
+            errors_.push_back(fault);
+    }
+
+    void warn(const std::string& fault) const {
+        if (!fault.empty())
+            console_.err << printable(file_) << ": warning: " << printable(fault) << "\n";
+    }
+
+    const Console& console_;
+    std::string file_;
+    std::vector<std::string> errors_;
+};
+
 // Reports problems that are not errors yet.
 void print_warnings(const Console& console,
                     const std::string& file,
@@ -69,12 +136,6 @@ void print_warnings(const Console& console,
     if (const auto fault = host::find_command_fault("[alerts]", config->alerts.command);
         !fault.empty())
         console.err << printable(file) << ": warning: " << printable(fault) << "\n";
-    if (!config->kubernetes.kubeconfig.empty()) {
-        if (const auto access = kubernetes::read_api_access(config->kubernetes); !access.value)
-            console.err << printable(file) << ": warning: " << printable(access.error) << "\n";
-    }
-    if (const auto access = bridge::read_consul_access(config->consul); !access.value)
-        console.err << printable(file) << ": warning: " << printable(access.error) << "\n";
     const auto& coord = config->coord;
     const auto* const peers = coord.peer_tls ? &*coord.peer_tls : nullptr;
     for (const auto* files : {&coord.tls.files, &coord.connect_tls.files, peers}) {
@@ -105,10 +166,8 @@ bool is_part_file(const fs::path& file) {
     return file.extension() == ".toml" && !is_hidden_file(file);
 }
 
-constexpr const char* unread_part =
-    "the agent does not read it: files in roster.d must be named *.toml";
-constexpr const char* unread_services =
-    "the agent does not read it: files with services must be named *.toml, *.json or *.hcl";
+using config::unread_part;
+using config::unread_services;
 
 std::vector<fs::path> sorted_entries(const fs::path& folder, std::error_code& error) {
     std::vector<fs::path> entries;
@@ -179,8 +238,17 @@ private:
             const auto [owner, is_new] = owners_.emplace(what, file);
             if (!is_new) warn(file, what + " is also declared by " + owner->second);
         };
-        for (const auto& service : declared.services) own("service \"" + service.id + "\"");
+        const auto find_program = [&](const CheckDefinition& check) {
+            if (check.kind != CheckKind::script) return;
+            const auto fault = host::find_command_fault("the check " + check.id, check.args);
+            if (!fault.empty()) warn(file, fault);
+        };
+        for (const auto& service : declared.services) {
+            own("service \"" + service.id + "\"");
+            std::ranges::for_each(service.checks, find_program);
+        }
         for (const auto& check : declared.node_checks) {
+            find_program(check);
             own("check \"" + check.id + "\"");
             if (!check.service_id.empty()) named_.emplace(check.service_id, file);
         }
@@ -238,9 +306,7 @@ bool validate_whole(const Choice& choice, const fs::path& file) {
     auto read = load_with_variables(file);
     add_faults(choice.find_faults, file.string(), read);
     print_warnings(console, file.string(), read);
-    add_faults([&](const auto& config) { return check_templates(console, file.string(), config); },
-               file.string(),
-               read);
+    add_faults(UseValidation(console, file.string()), file.string(), read);
     std::error_code reported;
     for (const auto& part : sorted_entries(file.parent_path() / "roster.d", reported)) {
         if (is_part_file(part) || is_hidden_file(part)) continue;
@@ -286,6 +352,7 @@ bool validate_default(const Choice& choice) {
     auto read = load_with_variables(std::nullopt);
     add_faults(choice.find_faults, origin, read);
     print_warnings(choice.console, origin, read);
+    add_faults(UseValidation(choice.console, origin), origin, read);
     if (!print(choice.console, origin, read)) return false;
     const auto& config = std::get<config::Config>(read);
     return validate_folder(choice, config.services_dir, &config);
@@ -294,6 +361,8 @@ bool validate_default(const Choice& choice) {
 int validate_all(const Choice& choice, const std::vector<std::string>& files) {
     for (const auto& unknown : config::find_unknown(config::own_variables()))
         choice.console.err << "roster validate: warning: " << format(unknown) << "\n";
+    for (const auto& warning : config::warn_of_literal_folders())
+        choice.console.err << "roster validate: warning: " << warning << "\n";
     bool all = !files.empty() || validate_default(choice);
     for (const auto& given : files) all = validate_given(choice, given) && all;
     return all ? exit_ok : exit_failed;

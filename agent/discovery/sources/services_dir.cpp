@@ -1,6 +1,7 @@
 #include "agent/discovery/sources/services_dir.hpp"
 
 #include "agent/base/config/file.hpp"
+#include "agent/base/config/overlooked.hpp"
 #include "agent/base/model/shell_word.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
@@ -34,6 +35,7 @@ constexpr std::chrono::milliseconds quiet{100};
 constexpr std::chrono::milliseconds unquiet_max{1'000};
 constexpr std::chrono::seconds absent_retry{1};
 constexpr std::size_t files_max = 10'000;
+constexpr std::size_t overlooked_max = 8;
 
 bool same(const config::ServicesFile& a, const config::ServicesFile& b) {
     return a.services == b.services && a.node_checks == b.node_checks && a.repairs == b.repairs;
@@ -212,8 +214,9 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
             if (!config::is_services_file(file) && fs::is_symlink(file, gone)) return read_all();
         }
         for (const auto& file : changed_files) {
-            if (!config::is_services_file(file)) continue;
-            if (fs::is_regular_file(file, gone))
+            if (!config::is_services_file(file))
+                note_unread(file);
+            else if (fs::is_regular_file(file, gone))
                 read(file);
             else
                 files.erase(file);
@@ -223,12 +226,15 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
 
     void read_all() {
         is_all_due = false;
+        std::erase_if(overlooked, [](const auto& file) { return !config::seems_overlooked(file); });
         std::set<std::string> present;
         std::error_code error;
         for (fs::directory_iterator entry(directory, error), end; !error && entry != end;
              entry.increment(error)) {
             std::error_code gone;
-            if (config::is_services_file(entry->path()) && entry->is_regular_file(gone))
+            if (!config::is_services_file(entry->path()))
+                note_unread(entry->path());
+            else if (entry->is_regular_file(gone))
                 present.insert(entry->path().string());
         }
         if (error && error != std::errc::no_such_file_or_directory && !directory.empty()) {
@@ -249,6 +255,13 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
         }
         std::erase_if(files, [&](const auto& file) { return !present.contains(file.first); });
         for (const auto& file : present) read(file);
+    }
+
+    void note_unread(const std::string& file) {
+        if (!config::seems_overlooked(file))
+            overlooked.erase(file);
+        else if (overlooked.size() < overlooked_max && overlooked.insert(file).second)
+            coord::logger("agent.services_dir").warn("{}: {}", file, config::unread_services);
     }
 
     void read(const std::string& file) {
@@ -324,6 +337,7 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
     bool is_all_due = true;
     std::optional<Clock::time_point> first_event;  // since the files were last read
     Files files;
+    std::set<std::string> overlooked;  // files that seem meant for us, but have another name
     bool is_readable = true;
     coord::Fault unwatched{"agent.services_dir", "directory_not_watched", coord::Severity::notice};
     coord::Fault unread{"agent.services_dir", "directory_not_read", coord::Severity::problem};
@@ -382,6 +396,9 @@ Problems ServicesDir::problems() const {
              .about = file,
              .next_here = "roster validate " + shell_word(file)});
     }
+    for (const auto& file : state_->overlooked)
+        all.push_back(
+            {"file_not_read", file + ": " + config::unread_services, Severity::notice, file});
     for (const auto& complaint : state_->complaints)
         all.push_back({"declaration_ignored", complaint, Severity::notice, complaint});
     return all;

@@ -1,0 +1,46 @@
+#include "agent/base/model/secret_text.hpp"
+
+#include "agent/base/model/service.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+namespace agent {
+
+bool may_be_key(std::string_view text) {
+    constexpr std::size_t key_bytes_min = 20;
+    constexpr std::size_t extension_bytes_max = 10;
+    constexpr auto none = std::string_view::npos;
+    if (text.size() < key_bytes_min) return false;
+    if (text.find('\n') != none) return true;
+    // Base64 has slashes too, but nearly always a capital before the first.
+    const auto rest = text.substr(text.starts_with('/') ? 1 : 0);
+    const auto end = rest.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._:-");
+    const bool has_folder = end != none && end > 0 && rest[end] == '/';
+    const bool has_extension = text.substr(text.size() - extension_bytes_max).find('.') != none;
+    return !has_folder && !has_extension;
+}
+
+bool may_be_secret(std::string_view text) {
+    const auto at = text.rfind('@');
+    const bool has_password = at != std::string_view::npos && text.find(':') < at;
+    return has_password || text.find('?') != std::string_view::npos || may_be_key(text);
+}
+
+bool may_hold_secret(std::string_view key) {
+    constexpr std::array words{
+        "args", "body", "command", "header", "password", "reload", "run", "secret", "token"};
+    auto name = fold_case(key.substr(0, key.find('.')));
+    if (name.ends_with("headers") || name.ends_with("secrets")) name.pop_back();
+    return name == "script" ||
+           std::ranges::any_of(words, [&](const char* word) { return name.ends_with(word); });
+}
+
+std::string quote_unless_secret(std::string_view text) {
+    constexpr std::size_t shown_max = 300;
+    if (may_be_secret(text)) return hidden_value;
+    return '"' + std::string(text.substr(0, shown_max)) + (text.size() > shown_max ? "…\"" : "\"");
+}
+
+}  // namespace agent

@@ -1,0 +1,25 @@
+#pragma once
+// Decides whether a message may quote a value. Messages go into logs, and into the status that
+// every host reads, and people paste a secret where its file's path belongs.
+//
+// Fed by:  the readers of files, variables and addresses, with the values that they refuse.
+// Thread:  any; pure functions.
+// Holds:   in doubt, a value is a secret. The message still names its place.
+
+#include <string>
+#include <string_view>
+
+namespace agent {
+
+// Whether the text is long, but looks like no path, file name, host name or URL.
+bool may_be_key(std::string_view text);
+// The same, or an address with a password or a query.
+bool may_be_secret(std::string_view text);
+// Whether any value of a setting with this name may be a secret: "token", "header.X", "args".
+bool may_hold_secret(std::string_view key);
+
+inline constexpr const char* hidden_value = "a value that is not shown because it may be a secret";
+// Returns the beginning of the text in quotes, or hidden_value.
+std::string quote_unless_secret(std::string_view text);
+
+}  // namespace agent
