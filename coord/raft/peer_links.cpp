@@ -458,8 +458,10 @@ PeerLinks::Parts::call(std::string where, PeerPurpose purpose, std::chrono::mill
     first.stream = track(std::make_shared<PeerStream>(io, user_timeout()), timeout);
     first.result = co_await exchange_hellos(first.stream, tls, where, hello(purpose));
     const auto member = register_->member_at(where);
-    if (stopped_ || std::holds_alternative<Hello>(first.result) || !sources_.contains(member) ||
-        where.starts_with(sources_.at(member) + ":"))
+    // If the member has connected meanwhile, a second request for a link would end that link.
+    const bool is_needed = purpose == PeerPurpose::fetch || link_to(member) == nullptr;
+    if (stopped_ || !is_needed || std::holds_alternative<Hello>(first.result) ||
+        !sources_.contains(member) || where.starts_with(sources_.at(member) + ":"))
         co_return first;
     first.stream->close();
     Call second;

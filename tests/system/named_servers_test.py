@@ -94,7 +94,7 @@ class NamedServers(BareHosts):
         for host in (first, self.other):
             wait_until(f"{host.name} is not synced", lambda host=host: host.roster("ready", "--synced", fails=None).returncode == 1)
             host.roster("ready")
-        first.kill()
+        first.stop()
         first.launch()
         first.roster("ready", "--wait", "1m")
         first.refusal("ready", "--synced")
