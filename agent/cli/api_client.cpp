@@ -1,14 +1,20 @@
 #include "agent/cli/api_client.hpp"
 
 #include "agent/base/config/environment.hpp"
+#include "agent/base/config/texts.hpp"
+#include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "agent/base/net/url.hpp"
 
 #include <algorithm>
 #include <cassert>
+#include <cerrno>
 #include <charconv>
 #include <cstdlib>
+#include <cstring>
+#include <fstream>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -32,16 +38,68 @@ std::string with_scheme(std::string address) {
     return has_scheme ? address : "http://" + address;
 }
 
+constexpr std::size_t token_bytes_max = 4096;
+constexpr const char* token_file_variable = "CONSUL_HTTP_TOKEN_FILE";
+
+std::string read_variable(const char* name) {
+    const auto* const value = std::getenv(name);
+    return std::string(unquoted(value == nullptr ? "" : value));
+}
+
 struct Token {
-    std::string variable;  // that holds it; empty: there is none
-    std::string text;
+    std::string variable;  // that holds it, or names its file
+    std::string text;      // empty: there is none
+    std::string fault = {};
 };
 
+Token checked_token(const char* variable, std::string text) {
+    if (text.size() <= token_bytes_max && printable(text) == text)
+        return {variable, std::move(text)};
+    return {variable, {}, std::string("the token of ") + variable + " must be one short line"};
+}
+
+// Messages do not have the path, because the token itself may have been given in its place.
+Token read_token_file(const std::string& path) {
+    const auto fault = [](const std::string& why) {
+        return Token{
+            token_file_variable, {}, std::string("the file in ") + token_file_variable + why};
+    };
+    std::ifstream in(path);
+    std::string text(token_bytes_max + 1, '\0');
+    in.read(text.data(), static_cast<std::streamsize>(text.size()));
+    if (!in.is_open() || in.bad())
+        return fault(std::string(" cannot be read: ") + std::strerror(errno));
+    text.resize(static_cast<std::size_t>(in.gcount()));
+    if (text.size() > token_bytes_max) return fault(" is too long for a token");
+    std::string token(unquoted(config::to_utf8(text).value_or(text)));
+    return token.empty() ? fault(" is empty")
+                         : checked_token(token_file_variable, std::move(token));
+}
+
+// As for Consul's commands, the file comes before CONSUL_HTTP_TOKEN.
 Token find_token() {
-    for (const auto* name : {"ROSTER_HTTP_TOKEN", "CONSUL_HTTP_TOKEN"}) {
-        if (const auto* token = std::getenv(name)) return {name, trimmed(token)};
+    const auto path = read_variable(token_file_variable);
+    const bool is_ours = std::getenv("ROSTER_HTTP_TOKEN") != nullptr;
+    if (is_ours || path.empty()) {
+        const auto* const name = is_ours ? "ROSTER_HTTP_TOKEN" : "CONSUL_HTTP_TOKEN";
+        return checked_token(name, read_variable(name));
     }
-    return {};
+    static std::map<std::string, Token> files;  // A pipe can be read only once.
+    if (!files.contains(path)) files.emplace(path, read_token_file(path));
+    return files.at(path);
+}
+
+// Roster and Consul answer with these words if they have no such route. Any other 404 is about a name.
+bool is_unknown_route(const net::HttpReply& reply) {
+    return reply.status == 404 && reply.body.starts_with("Invalid URL path");
+}
+
+std::string explain_unknown_route(const std::string& address) {
+    const auto url = net::parse_url(address);
+    if (url && url->target != "/") return "there is no API at " + address + ": leave out the path";
+    return "the agent at " + address +
+           " does not know this request: it is Consul's, or it or its servers have an earlier "
+           "release of Roster";
 }
 
 // All releases of the agent send this header, but some proxies remove it. So a reply must also look foreign:
@@ -109,8 +167,8 @@ bool is_api_address(const std::string& address) {
 }
 
 std::string own_agent_address() {
-    const auto* const listeners = std::getenv("ROSTER_HTTP_LISTEN");
-    for (const auto& listen : config::split_list(listeners == nullptr ? "" : listeners)) {
+    const auto listeners = read_variable("ROSTER_HTTP_LISTEN");
+    for (const auto& listen : config::split_list(listeners)) {
         if (!net::is_listen_address_or_unix(listen)) continue;
         if (listen.starts_with("unix:")) return listen;
         auto place = net::parse_host_port(listen).value();
@@ -124,38 +182,46 @@ ApiClient::ApiClient(std::string address) : address_(with_scheme(std::move(addre
     while (address_.ends_with('/')) address_.pop_back();
 }
 
+std::string ApiClient::address() const { return net::without_secrets(address_); }
+
 net::HttpRequest ApiClient::request(const std::string& path) const {
     net::HttpRequest request;
+    auto token = find_token();
+    // Without its token, a request could have more rights than were meant. So it gets no URL.
+    if (!token.fault.empty()) return request;
     request.url = address_ + (address_.starts_with("unix:") ? ":" : "") + path;
     request.header = {{"User-Agent", "roster"}};
-    if (auto token = find_token(); !token.text.empty())
-        request.header.emplace_back("X-Consul-Token", std::move(token.text));
+    if (!token.text.empty()) request.header.emplace_back("X-Consul-Token", std::move(token.text));
     request.body_bytes_max = std::size_t{1} << 30U;
     request.timeout = reply_patience;
     return request;
 }
 
 ApiResult ApiClient::judge(std::variant<net::HttpReply, net::HttpFailure> answer) const {
+    const auto token = find_token();
+    if (!token.fault.empty()) return ApiFailure{exit_failed, token.fault};
     if (const auto* failure = std::get_if<net::HttpFailure>(&answer)) {
         auto message =
             (failure->timed_out && !failure->unreachable ? "no answer from the agent at "
                                                          : "cannot reach the agent at ") +
-            address_ + ": " + failure->message;
+            address() + ": " + failure->message;
         if (failure->unreachable) message += " (is 'roster agent' running?)";
         return ApiFailure{exit_unreachable, std::move(message)};
     }
     auto& reply = std::get<net::HttpReply>(answer);
     if (is_from_another_program(reply)) {
         return ApiFailure{exit_unreachable,
-                          "another program answers at " + address_ +
+                          "another program answers at " + address() +
                               ": give the agent's address with --http-addr (http.listen in "
                               "roster.toml)"};
     }
     if (reply.status >= 200 && reply.status <= 299) return std::move(reply);
+    if (is_unknown_route(reply))
+        return ApiFailure{exit_failed, explain_unknown_route(address()), reply.status};
     auto said = trimmed(reply.body);
     if (said.empty())
         said = "the agent answered " + std::to_string(reply.status) + " " + reply.reason;
-    if (const auto token = find_token(); said == "ACL not found" && !token.text.empty())
+    if (said == "ACL not found" && !token.text.empty())
         said = "unknown token: correct it in " + token.variable + ", or unset that";
     if (const auto more = reply.find("X-Roster-Explanation"); !more.empty())
         said.append(said == reply.body ? ": " : "\nThe agent says: ").append(more);

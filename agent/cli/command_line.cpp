@@ -1,8 +1,10 @@
 #include "agent/cli/command_line.hpp"
 
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/duration.hpp"
+#include "agent/base/net/url.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/old_names.hpp"
@@ -12,6 +14,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <sstream>
 #include <string_view>
@@ -103,7 +106,8 @@ constexpr const char* roster_footer = R"(Exit codes:
 
 Environment:
   ROSTER_HTTP_ADDR    the agent, as with --http-addr
-  ROSTER_HTTP_TOKEN   a token of the API; otherwise CONSUL_HTTP_TOKEN
+  ROSTER_HTTP_TOKEN   a token of the API; otherwise that of
+                      CONSUL_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN
   ROSTER_SECTION_KEY  a key of roster.toml, such as ROSTER_DNS_LISTEN
   NO_COLOR            no colours
 
@@ -167,38 +171,50 @@ std::string suggest_option(const CLI::App& app, std::string_view word) {
     return is_option ? ": did you mean \"" + std::string(near) + "\"?" : "";
 }
 
+// Only what looks like a command is quoted. Anything else may be a pasted token.
+std::string name_unknown_command(const std::string& word, const CLI::App& app) {
+    constexpr std::size_t command_bytes_max = 16;
+    const auto is_plain = [](char c) { return (c >= 'a' && c <= 'z') || c == '-'; };
+    const bool is_shown = word.size() <= command_bytes_max && std::ranges::all_of(word, is_plain);
+    return "unknown command" + (is_shown ? " \"" + word + "\"" : "") +
+           config::suggestion(word, names_of(app));
+}
+
 // For "roster kv show", since kv has no command "show".
 std::string complaint_of_command(const CLI::App& app) {
     const auto chosen = app.get_subcommands();
     if (!chosen.empty()) return complaint_of_command(*chosen.front());
-    const auto known = names_of(app);
     const auto rest = app.remaining();
     if (!rest.empty() && !rest.front().starts_with('-'))
-        return "unknown command \"" + rest.front() + "\"" + config::suggestion(rest.front(), known);
+        return name_unknown_command(rest.front(), app);
     if (!rest.empty() && rest.front() == "--dev") return R"(did you mean "agent --dev"?)";
-    return "needs a command" + config::suggestion("", known);
+    return "needs a command" + config::suggestion("", names_of(app));
 }
 
-// Shortens CLI11's messages.
-std::string complaint(const CLI::App& app, const CLI::ParseError& wrong) {
+// Shortens CLI11's messages. A stray word or the value of an unknown option may be a secret, so it is
+// not quoted.
+std::string complaint(const CLI::App& app,
+                      const std::vector<std::string>& words,
+                      const CLI::ParseError& wrong) {
     std::string text = wrong.what();
     if (text == "A subcommand is required") return complaint_of_command(app);
     if (dynamic_cast<const CLI::ArgumentMismatch*>(&wrong) != nullptr && text.ends_with(" missing"))
         return text.substr(0, text.find(':')) + " needs a value";
-    // The value of an unknown option may have been taken for a file.
-    for (const auto& word : app.remaining(true)) {
-        if (dynamic_cast<const CLI::ExcludesError*>(&wrong) != nullptr && word.starts_with("--") &&
-            word != "--")
-            return "unknown option " + word + suggest_option(app, word);
+    const bool has_extras = dynamic_cast<const CLI::ExtrasError*>(&wrong) != nullptr;
+    // The value of an unknown option may have been taken for a name.
+    if (!has_extras && dynamic_cast<const CLI::ExcludesError*>(&wrong) == nullptr) return text;
+    auto rest = app.remaining(true);
+    std::erase(rest, "--");
+    for (const auto& word : rest) {
+        if (word.starts_with("--"))
+            return "unknown option " + word.substr(0, word.find_first_of("= \n")) +
+                   suggest_option(app, word);
     }
-    if (dynamic_cast<const CLI::ExtrasError*>(&wrong) == nullptr) return text;
-    // With an unknown option, its value is left over as well.
-    text.erase(0, text.rfind(": ") + 2);
-    if (const auto option = text.find("--"); option != std::string::npos) {
-        text = text.substr(option, text.find(' ', option) - option);
-        return "unknown option " + text + suggest_option(app, text);
-    }
-    return "unexpected argument: " + text;
+    if (!has_extras) return text;
+    const auto stray = std::find(words.rbegin(), words.rend(), rest.empty() ? "--" : rest.front());
+    if (stray == words.rend()) return "unexpected argument";
+    return "unexpected argument: word " + std::to_string(words.rend() - stray) + " after 'roster'" +
+           suggest_option(app, "-" + *stray);  // Consul's options have one hyphen.
 }
 
 // An option such as "--name=", for which CLI11 would take the next argument; empty if there is none.
@@ -244,10 +260,49 @@ std::vector<std::string> mark_literals(CLI::App& app, std::vector<std::string> w
     return words;
 }
 
+// `run --tag a b` takes all words up to the next option. CLI11 also lets it take the "--" behind them, and
+// then reads the program's options as ours. So that gets a second "--".
+std::vector<std::string> end_list_before_program(std::vector<std::string> words) {
+    const auto end = std::find(words.begin(), words.end(), "--");
+    const auto last = std::find_if(std::make_reverse_iterator(end),
+                                   words.rend(),
+                                   [](const auto& word) { return word.starts_with("--"); });
+    if (words.front() != "run" || last == words.rend()) return words;
+    const auto name = last->substr(0, last->find('='));
+    if (name != "--tag" && name != "--meta") return words;
+    if (end != words.end())
+        words.insert(end, "--");
+    else if (end - last.base() > (name == *last ? 2 : 1))
+        throw CLI::ValidationError(name, "write -- between its values and the program");
+    return words;
+}
+
+// CONSUL_HTTP_ADDR is not followed, because it leads to Consul while both run. But nobody should
+// believe that a command has acted on that other host.
+void warn_of_consul_address(const CLI::App& app, const Console& console) {
+    const auto* command = &app;
+    while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+    const auto* const option = command->get_option_no_throw("--http-addr");
+    const auto* const given = std::getenv("CONSUL_HTTP_ADDR");
+    const auto& group = app.get_subcommands().front()->get_name();
+    if (given == nullptr || option == nullptr || option->count() > 0 || group == "import" ||
+        group == "bridge")
+        return;
+    const std::string address(unquoted(given));
+    const auto url =
+        net::parse_url(address.find("://") == std::string::npos ? "http://" + address : address);
+    if (!url || url->scheme == net::Url::Scheme::unix_socket || url->host == "localhost" ||
+        url->host == "::1" || url->host.starts_with("127."))
+        return;
+    console.err << speaker(app)
+                << ": warning: this asks the agent of this host, not that of CONSUL_HTTP_ADDR: "
+                   "choose one with ROSTER_HTTP_ADDR\n";
+}
+
 std::variant<config::AgentArguments, int>
 parse(CLI::App& app, const std::vector<std::string>& arguments, Choice& choice) {
     try {
-        auto reversed = mark_literals(app, arguments);
+        auto reversed = mark_literals(app, end_list_before_program(arguments));
         std::reverse(reversed.begin(), reversed.end());  // As CLI11 wants them.
         app.parse(reversed);
     } catch (const CLI::Success& asked) {  // --help, --version
@@ -256,11 +311,12 @@ parse(CLI::App& app, const std::vector<std::string>& arguments, Choice& choice) 
         choice.console.out << wrap(text.str(), help_columns);
         return finish(choice.console, exit_ok);
     } catch (const CLI::ParseError& wrong) {
-        choice.console.err << speaker(app) << ": " << printable(complaint(app, wrong)) << "\nTry '"
-                           << speaker(app) << " --help'.\n";
+        choice.console.err << speaker(app) << ": " << printable(complaint(app, arguments, wrong))
+                           << "\nTry '" << speaker(app) << " --help'.\n";
         return exit_usage;
     }
     if (choice.agent) return std::move(*choice.agent);
+    warn_of_consul_address(app, choice.console);
     return finish(choice.console, choice.command());
 }
 
@@ -273,11 +329,15 @@ void add_http_addr(CLI::App& command, std::string& address) {
         ->type_name("ADDR")
         ->transform(CLI::Validator(
             [](std::string& value) {
+                // An empty line of an env file leaves its quotes or its CR.
+                if (!value.empty() && unquoted(value).empty()) value = own_agent_address();
+                value = std::string(unquoted(value));
                 if (const auto port = read_port_alone(value))
                     value = "http://127.0.0.1:" + std::to_string(*port);
-                return is_api_address(value)
-                           ? std::string()
-                           : "must be http://HOST:PORT or unix:/PATH, found \"" + value + "\"";
+                return std::string(
+                    is_api_address(value)
+                        ? ""
+                        : "it, or ROSTER_HTTP_ADDR, must be http://HOST:PORT or unix:/PATH");
             },
             ""))
         ->capture_default_str();
@@ -336,8 +396,7 @@ std::variant<config::AgentArguments, int> run_command_line(const std::vector<std
     choice.words = arguments;
     const auto& first = arguments.front();
     if (!first.starts_with('-') && !is_known(app, first)) {
-        console.err << "roster: unknown command \"" << printable(first) << "\""
-                    << config::suggestion(first, names_of(app)) << "\n";
+        console.err << "roster: " << name_unknown_command(first, app) << "\n";
         return exit_usage;
     }
     if (const auto option = find_empty_option(arguments); !option.empty()) {

@@ -38,7 +38,11 @@ bool is_printable(std::string_view path) {
 }
 
 Response refuse_unprintable() {
-    return plain(400, "Invalid URL path: it contains unprintable characters");
+    auto response = plain(400, "Invalid URL path: it contains unprintable characters");
+    response.header.emplace_back("X-Roster-Explanation",
+                                 "a name has a control character, such as the CR at the end of a "
+                                 "line from Windows");
+    return response;
 }
 
 Response unknown_path(std::string_view path) {

@@ -28,8 +28,8 @@ class CommandLine(unittest.TestCase):
     def tearDownClass(cls):
         cls.agent.stop()
 
-    def roster(self, *arguments, **options):
-        env = {**os.environ, "ROSTER_HTTP_ADDR": f"http://127.0.0.1:{self.agent.http_port}"}
+    def roster(self, *arguments, env=None, **options):
+        env = {**os.environ, "ROSTER_HTTP_ADDR": f"http://127.0.0.1:{self.agent.http_port}", **(env or {})}
         return subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=30, env=env, **options)
 
     def expect(self, code, *arguments, **options):
@@ -130,6 +130,81 @@ class CommandLine(unittest.TestCase):
             file.flush()
             self.expect(0, "register", file.name)
         wait_until("it is there", lambda: self.agent.healthy_ports("from-file") == [7])
+
+    def test_with_flags_the_word_after_register_is_a_name(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "named").write_text("the program of the service")
+        self.expect(0, "register", "named", "--port", "8080", cwd=folder)
+        wait_until("it is there", lambda: self.agent.healthy_ports("named") == [8080])
+
+        for words in (["named.toml"], ["./named"], ["-"], ["named", "--name", "other"]):
+            self.expect(2, "register", *words, "--port", "1", cwd=folder)
+        self.assertEqual(self.agent.healthy_ports("named"), [8080])
+
+    def test_a_list_of_tags_takes_no_word_of_the_program(self):
+        for flags in (["--tag", "a"], ["--tag", "a", "b"], ["--meta=a=b"]):
+            self.assertEqual(self.expect(0, "run", "--name", "tagged", *flags, "--", "echo", "--port", "1", "--", "x").stdout, "--port 1 -- x\n")
+        self.expect(0, "run", "--name", "tagged", "--tag", "a", "true")
+        self.expect(2, "run", "--name", "tagged", "--tag", "a", "nice", "true")
+
+    def test_the_name_of_a_file_is_not_stored_in_place_of_the_file(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("app.json", "plain"):
+            (folder / name).write_text("content")
+
+        for value, code, warns, stored in (("@daily", 0, False, "@daily"), ("@app.json", 2, True, "@daily"), (f"@{folder}/plain", 2, True, "@daily"),
+                                           ("@plain", 0, True, "@plain"), ("@example.org", 0, False, "@example.org"), ("@", 0, False, "@")):
+            said = self.expect(code, "kv", "put", "at", value, cwd=folder).stderr
+            self.assertEqual((bool(said), self.expect(0, "kv", "get", "at").stdout), (warns, stored), value)
+
+    def test_a_key_that_was_probably_meant_is_named(self):
+        self.expect(0, "kv", "put", "meant/a", "1")
+        for words in (["delete", "/meant/a"], ["delete", "meant/a\r"], ["get", "/meant/a"], ["delete", "/meant/a", "--recurse"]):
+            self.assertIn(" meant/a", self.expect(4, "kv", *words).stderr)
+        self.assertIn("--recurse", self.expect(4, "kv", "delete", "meant/").stderr)
+        self.assertIn(" meant", self.expect(0, "kv", "list", "/meant").stderr)
+        self.assertIn(" meant/a", self.expect(0, "kv", "put", "/meant/a", "2").stderr)
+        self.assertEqual(self.expect(0, "kv", "delete", "/meant/a").stderr, "")
+        self.assertEqual(self.expect(0, "kv", "get", "meant/a").stdout, "1")
+
+        self.assertEqual(self.expect(0, "kv", "delete", "meant/a").stderr, "")
+        self.assertIn("warning", self.expect(0, "kv", "delete", "meant/a").stderr)
+
+    def test_an_empty_variable_does_not_widen_a_command(self):
+        self.expect(0, "kv", "put", "guarded", "1")
+        for words in (["kv", "put", "guarded", "2", "--cas", ""], ["kv", "delete", "guarded", "--cas", ""],
+                      ["drain", "", "--node", "host1"], ["drain", "web", "--node", ""], ["undrain", "", "--node", "host1"]):
+            self.expect(2, *words)
+        self.assertEqual(self.expect(0, "kv", "get", "guarded").stdout, "1")
+
+    def test_a_failure_is_not_blamed_on_the_agent(self):
+        self.assertIn("control character", self.expect(1, "expect", "web\r").stderr)
+        for words in (["kv", "put", "big", "-"], ["kv", "put", "big", "-", "--ttl", "1m"], ["queue", "put", "big", "-"]):
+            self.assertIn("too large", self.expect(1, *words, input="x" * 20_000_000).stderr)
+        for words in (["status"], ["expect"], ["sites"], ["kv", "list"], ["kv", "get", "a"], ["queue", "take", "a", "--wait", "0s"]):
+            self.assertIn("leave out the path", self.expect(1, *words, "--http-addr", f"127.0.0.1:{self.agent.http_port}/v1").stderr)
+
+    def test_the_address_may_have_quotes_and_a_cr(self):
+        address = f"127.0.0.1:{self.agent.http_port}"
+        for env in ({"ROSTER_HTTP_ADDR": f'"{address}"\r'}, {"ROSTER_HTTP_ADDR": '""', "ROSTER_HTTP_LISTEN": f"'{address}'\r"}):
+            self.assertIn("host1", self.expect(0, "members", env=env).stdout)
+
+    def test_consuls_address_is_not_passed_over_in_silence(self):
+        env = {"ROSTER_HTTP_ADDR": "", "ROSTER_HTTP_LISTEN": f"127.0.0.1:{self.agent.http_port}"}
+        self.assertIn("CONSUL_HTTP_ADDR", self.expect(0, "members", env=env | {"CONSUL_HTTP_ADDR": "consul.invalid:8500"}).stderr)
+        self.assertEqual(self.expect(0, "members", env=env | {"CONSUL_HTTP_ADDR": f"localhost:{self.agent.http_port}"}).stderr, "")
+
+    def test_no_message_repeats_a_secret(self):
+        for words, env in ((["status", "HUSH"], {}), (["members", "--token=HUSH"], {}), (["status", "--token", "HUSH"], {}), (["members", "-token=HUSH"], {}),
+                           (["drain", "--all", "--token", "HUSH"], {}), (["HUSH"], {}), (["kv", "HUSH"], {}), (["kv", "put", "a", "b", "HUSH"], {}),
+                           (["register", "web", "--meta", "HUSH"], {}), (["jobs", "run", "a", "HUSH", "--on", "all"], {}),
+                           (["validate", "--coord-connect", "a:HUSH@"], {}),
+                           (["members"], {"ROSTER_HTTP_ADDR": f"http://a:HUSH@127.0.0.1:{free_port()}"}),
+                           (["members"], {"ROSTER_HTTP_ADDR": "http://a:HUSH@127.0.0.1:port"}),
+                           (["members"], {"CONSUL_HTTP_TOKEN_FILE": "HUSH"}), (["members"], {"ROSTER_HTTP_TOKEN": "HUSH\nHUSH"})):
+            done = self.roster(*words, env=env)
+            self.assertNotEqual(done.returncode, 0, words)
+            self.assertNotIn("HUSH", done.stdout + done.stderr)
 
     def test_members_lists_this_node(self):
         self.assertRegex(self.expect(0, "members").stdout, r"(?m)^host1\s+127\.0\.0\.1")

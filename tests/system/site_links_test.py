@@ -129,7 +129,7 @@ class ThreeSites(LinkedSites):
 
         west.first.znode("/roster/failover/web", {"min": 2})
         token = west.first.roster("sites", "invite", "--wan").stdout
-        self.assertEqual(east.first.join_site(token, "--export", "w*", "db").returncode, 0)
+        self.assertEqual(east.first.join_site("", "--export", "w*", "db", token.strip()).returncode, 0)
         wait_until("only the exports are left", lambda: not is_imported(west, east, "secret"))
         self.assertTrue(is_imported(west, east, "web"))
         wait_until("the addresses are those of the WAN", lambda: f"10.78.0.{west.first.machine.number}" in str(

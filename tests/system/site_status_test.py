@@ -76,6 +76,8 @@ class Operating(unittest.TestCase):
 
     def test_rules_are_set_listed_and_removed_and_wrong_ones_change_nothing(self):
         self.fake()
+        for words in (["web", "--to", "north", "dc1"], ["web", "--to=north,", "unknown"], ["--to", "dc1", "north", "web"]):
+            self.roster("sites", "failover", *words, code=2)
         warned = self.roster("sites", "failover", "Web", "api-*", "--min", "2", "--to", "NORTH,dc1").stderr
         self.assertEqual(("api-*" in warned, "web" in warned), (True, False))
         rules = [{"Service": name, "Min": 2, "To": ["north", "east"]} for name in ("api-*", "web")]

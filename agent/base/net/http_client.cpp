@@ -237,7 +237,7 @@ private:
         const auto request = to_bytes(message(url));
         const auto [unsent, sent] =
             co_await asio::async_write(stream, asio::buffer(request), coord::use_tuple);
-        if (unsent) co_return HttpFailure{"sending the request: " + sentence(unsent)};
+        // RFC 9112 §9.5: a server that refuses a large body answers and closes before it has all.
         beast::flat_buffer buffer;
         for (int interim = 0; interim <= interim_replies_max; ++interim) {
             Parser parser;
@@ -249,6 +249,8 @@ private:
                 !parser.is_header_done()) {  // The parser is not eager: it stops before the body.
                 const auto [unread, bytes] =
                     co_await beast::http::async_read_some(stream, buffer, parser, coord::use_tuple);
+                if (unread && unsent)
+                    co_return HttpFailure{"sending the request: " + sentence(unsent)};
                 if (unread) co_return HttpFailure{read_sentence(unread)};
             }
             const auto status = parser.get().result_int();

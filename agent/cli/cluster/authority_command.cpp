@@ -40,10 +40,10 @@ struct AuthorityOptions {
     std::string address;
 };
 
-std::string read_all(const fs::path& path) {
+std::string read_all(const fs::path& path, const std::string& name) {
     std::ifstream in(path, std::ios::binary);
     std::string text{std::istreambuf_iterator<char>(in), {}};
-    if (!in) throw std::runtime_error("cannot read " + path.string());
+    if (!in) throw std::runtime_error("cannot read " + name);
     return text;
 }
 
@@ -59,7 +59,8 @@ std::string find_passphrase(const fs::path& file, bool is_new) {
         passphrase = typed.data();
         ::OPENSSL_cleanse(typed.data(), typed.size());
     } else {
-        passphrase = read_all(file);
+        // The passphrase itself may have been given in place of the path.
+        passphrase = read_all(file, "the file of --passphrase-file");
         passphrase.resize(passphrase.find_last_not_of("\r\n") + 1);
     }
     if (is_new && passphrase.size() < passphrase_bytes_min)
@@ -95,7 +96,7 @@ int restore(const Console& console, const AuthorityOptions& options) {
     if (!net::is_ip_address(options.address) || options.address.find('%') != std::string::npos)
         throw std::runtime_error("\"" + options.address +
                                  "\" is not an IP address: give one that other hosts can reach");
-    const auto saved = read_all(options.file);
+    const auto saved = read_all(options.file, options.file.string());
     const auto core = find_host(options.where);
     auto key = authority::decrypt_key(saved, find_passphrase(options.passphrase_file, false));
     if (!key || !authority::is_key_of(saved, *key)) {

@@ -5,6 +5,7 @@
 #include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
+#include "agent/cluster/sites/greeting.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
@@ -86,7 +87,13 @@ int invite_site(const Console& console, const SiteLinkOptions& options) {
 
 int join_site(const Console& console, const SiteLinkOptions& given) {
     auto options = given;
-    options.token = take_token(console, given.token, "sites ");
+    // --export takes all words up to the next option, and so also a token at the end.
+    if (options.token.empty() && options.exports.size() > 1 &&
+        sites::parse_site_token(options.exports.back()).value) {
+        options.token = options.exports.back();
+        options.exports.pop_back();
+    }
+    options.token = take_token(console, options.token, "sites ");
     const InterruptNotice notice(
         "sites join",
         "the link may still be made\n  look: roster sites\n  end it: roster sites remove SITE");

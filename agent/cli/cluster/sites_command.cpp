@@ -1,4 +1,5 @@
 // Tested by: tests/system/site_status_test.py
+#include "agent/base/model/service.hpp"
 #include "agent/cli/cluster/site_link_commands.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/refused_writes.hpp"
@@ -8,6 +9,7 @@
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 #include <optional>
 
@@ -27,6 +29,7 @@ struct SitesOptions {
     std::vector<std::string> services;
     std::uint16_t min = 1;
     std::optional<std::string> to;
+    std::string after_to;  // the service that directly follows the value of --to
     bool unsets = false;
 };
 
@@ -166,7 +169,36 @@ int unset_rules(const Console& console, const SitesOptions& options) {
     return exit_ok;
 }
 
+std::string find_word_after_to(const std::vector<std::string>& words) {
+    for (std::size_t i = 0; i < words.size(); ++i) {
+        const auto next = words[i] == "--to" ? i + 2 : i + 1;
+        if (words[i].starts_with("--to") && next < words.size() && !words[next].starts_with('-'))
+            return words[next];
+    }
+    return {};
+}
+
+// "web --to east west" and "--to east west web" mean two sites. "--to east web" does not.
+bool has_site_as_service(const SitesOptions& options) {
+    if (options.after_to.empty() || options.services.size() < 2) return false;
+    if (options.services.front() != options.after_to) return true;
+    const auto read =
+        read_object(ApiClient(options.http_addr).get("/v1/roster/sites"), [](const JsonReader& in) {
+            return read_list(in, "Sites", [](const JsonReader& site) { return site.text("Name"); });
+        });
+    const auto* const names = std::get_if<std::vector<std::string>>(&read);
+    return names != nullptr && std::ranges::any_of(*names, [&](const auto& name) {
+               return fold_case(name) == fold_case(options.after_to);
+           });
+}
+
 int set_rules(const Console& console, const SitesOptions& options) {
+    if (has_site_as_service(options))
+        return complain(console,
+                        "sites",
+                        {exit_usage,
+                         "--to takes one word: separate sites with commas, as in --to east,west, "
+                         "and name the services before it"});
     const auto read = read_objects(
         ApiClient(options.http_addr).put(failover_path(options), {}),
         [](const JsonReader& rule) { return std::pair(row_of_rule(rule), rule.flag("Offered")); });
@@ -212,6 +244,7 @@ void add_failover_command(CLI::App& sites, Choice& choice) {
     command->add_flag("--json", options->json, "Print the API's JSON")->excludes(services);
     add_http_addr(*command, options->http_addr);
     command->callback([options, &choice] {
+        options->after_to = find_word_after_to(choice.words);
         choice.command = [options, &console = choice.console] {
             if (options->services.empty()) return list_sites(console, *options);
             return options->unsets ? unset_rules(console, *options) : set_rules(console, *options);

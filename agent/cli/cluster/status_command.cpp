@@ -81,7 +81,7 @@ int print_status(const Console& console, const StatusOptions& options) {
     auto reply = ApiClient(options.http_addr).get(overview_path);
     constexpr int not_found = 404;
     if (auto* failure = std::get_if<ApiFailure>(&reply); failure && failure->status == not_found)
-        failure->message = "this agent has an earlier release: use 'roster services'";
+        failure->message += "\nWith an earlier release, use 'roster services'.";
     const auto read =
         read_object(reply, [&](const JsonReader& in) { return read_overview(console, in); });
     if (const auto* failure = std::get_if<ApiFailure>(&read))

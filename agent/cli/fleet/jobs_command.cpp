@@ -86,7 +86,8 @@ int run_job(const Console& console, const JobsOptions& options) {
     for (const auto& param : options.params) {
         const auto equals = param.find('=');
         if (equals == std::string::npos)
-            return misused("a parameter is NAME=VALUE, not \"" + printable(param) + "\"");
+            return misused(
+                "each parameter must be NAME=VALUE. For several hosts, write --on host1,host2");
         if (!params.emplace(param.substr(0, equals), param.substr(equals + 1)).second)
             return misused("the parameter " + printable(param.substr(0, equals)) +
                            " is given twice");

@@ -15,7 +15,7 @@ template <class Accept>
 CLI::Validator must_be(const std::string& what, Accept accept) {
     return CLI::Validator(
         [what, accept](std::string& value) {
-            return accept(value) ? std::string() : "must be " + what + ", found \"" + value + "\"";
+            return accept(value) ? std::string() : "must be " + what;
         },
         "");
 }

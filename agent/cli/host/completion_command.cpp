@@ -1,3 +1,4 @@
+#include "agent/base/model/unquoted.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 
@@ -81,7 +82,7 @@ Candidates commands_of(const CLI::App& command) {
 // in a list. None if the agent does not answer.
 Candidates names_at(const char* path) {
     auto address = own_agent_address();
-    if (const auto* given = std::getenv("ROSTER_HTTP_ADDR")) address = given;
+    if (const auto* given = std::getenv("ROSTER_HTTP_ADDR")) address = unquoted(given);
     if (!is_api_address(address)) return {};
     const auto reply = ApiClient(address).get(path);
     Candidates names;

@@ -65,7 +65,7 @@ std::optional<std::string> find_relay_refusal(const ApiClient& api, const std::s
         const auto trial = api.get(relay_path(server));
         const auto* failure = std::get_if<ApiFailure>(&trial);
         if (failure == nullptr || failure->status == 502) return std::nullopt;
-        refusal = failure->status == 404 ? "it is older than 0.4.0" : failure->message;
+        refusal = failure->message;
         if (failure->status != 501) break;
     }
     return refusal;

@@ -1,5 +1,6 @@
 #include "agent/base/host/child_process.hpp"
 #include "agent/base/model/process_label.hpp"
+#include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/import/import_report.hpp"
@@ -10,6 +11,7 @@
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/stored_keys.hpp"
+#include "agent/cli/whole_number.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -25,6 +27,7 @@
 #include <fstream>
 #include <iostream>
 #include <iterator>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -47,16 +50,40 @@ struct KvOptions {
     bool json = false;
 };
 
-int complain_of_kv(const Console& console, const std::string& key, const ApiFailure& failure) {
-    const bool is_missing = failure.code == exit_not_found;
-    return complain(
-        console, "kv", is_missing ? ApiFailure{exit_not_found, "no key " + key} : failure);
+// Whether the key certainly does not exist, or with `is_prefix` any key that begins with it.
+bool is_absent(const ApiClient& api, const std::string& key, bool is_prefix) {
+    const auto found =
+        api.get(path_of_key(key) + (is_prefix ? "?keys&separator=/&" : "?") + "consistent");
+    const auto* const failure = std::get_if<ApiFailure>(&found);
+    if (failure == nullptr) return false;
+    // An unknown name with a control character gets 400.
+    return failure->code == exit_not_found || (failure->status == 400 && printable(key) != key);
+}
+
+// Returns ", but a exists" for the absent key "/a" or "a\r"; empty: nothing else can have been meant.
+std::string name_similar_key(const ApiClient& api, const std::string& key, bool is_prefix) {
+    auto plain = std::string(unquoted(key));
+    plain.erase(0, plain.find_first_not_of('/'));
+    if (plain == key || !std::holds_alternative<net::HttpReply>(
+                            api.get(path_of_key(plain) + (is_prefix ? "?keys&separator=/" : ""))))
+        return {};
+    if (!is_prefix) return ", but " + printable(plain) + " exists";
+    return plain.empty() ? ", but there are other keys"
+                         : ", but some begin with " + printable(plain);
+}
+
+std::string name_absent_key(const std::string& key, bool is_prefix) {
+    return (is_prefix ? "no key begins with " : "no key ") + printable(key);
+}
+
+void warn_of_kv(const Console& console, const std::string& text) {
+    console.err << "roster kv: warning: " << printable(text) << "\n";
 }
 
 // A compare-and-set that did not match answers "false".
 int judge_write(const Console& console, const KvOptions& options, const ApiResult& result) {
     if (const auto* failure = std::get_if<ApiFailure>(&result))
-        return complain_of_kv(console, options.key, *failure);
+        return complain(console, "kv", *failure);
     if (std::get<net::HttpReply>(result).body != "false") return exit_ok;
     return complain(
         console,
@@ -65,10 +92,14 @@ int judge_write(const Console& console, const KvOptions& options, const ApiResul
 }
 
 int get_key(const Console& console, const KvOptions& options) {
-    const auto result =
-        ApiClient(options.http_addr).get(path_of_key(options.key) + (options.json ? "" : "?raw"));
-    if (const auto* failure = std::get_if<ApiFailure>(&result))
-        return complain_of_kv(console, options.key, *failure);
+    const ApiClient api(options.http_addr);
+    auto result = api.get(path_of_key(options.key) + (options.json ? "" : "?raw"));
+    if (auto* failure = std::get_if<ApiFailure>(&result)) {
+        if (failure->code == exit_not_found)
+            failure->message =
+                name_absent_key(options.key, false) + name_similar_key(api, options.key, false);
+        return complain(console, "kv", *failure);
+    }
     warn_if_old(console, "kv", result);
     exact(console.out) << std::get<net::HttpReply>(result).body;
     if (options.json || ::isatty(STDOUT_FILENO) == 1) console.out << "\n";
@@ -141,26 +172,67 @@ int put_with_expiry(const Console& console, const KvOptions& options, const std:
          options.key + " has changed or was locked meanwhile: read it again, then retry"});
 }
 
+// For Consul's command, "@app.json" is the content of that file. Here no file is read unasked, because
+// a value may come from a stranger. A plain word such as "@daily" is stored even if a file has its name.
+bool may_store_as_text(const Console& console, const std::string& value) {
+    std::error_code unknown;
+    if (!value.starts_with('@') || !std::filesystem::exists(value.substr(1), unknown) ||
+        std::filesystem::is_directory(value.substr(1), unknown))
+        return true;
+    const std::string advice = "To store the file, run: roster kv put KEY - <FILE";
+    if (value.find_first_of("./") == std::string::npos) {
+        warn_of_kv(console,
+                   "the value is the text with its @, not the file of that name. " + advice);
+        return true;
+    }
+    complain(console,
+             "kv",
+             {exit_usage,
+              "the value names a file after its @, so nothing is stored\n" + advice +
+                  "\nTo store the text, run: printf %s @TEXT | roster kv put KEY -"});
+    return false;
+}
+
 int put_key(const Console& console, const KvOptions& given) {
+    if (!may_store_as_text(console, given.value)) return exit_usage;
     auto options = given;
     if (options.value == "-") options.value.assign(std::istreambuf_iterator<char>(std::cin), {});
     const ApiClient api(options.http_addr);
     const auto found = read_key(options);
     const auto* key = std::get_if<StoredKey>(&found);
+    if (key != nullptr && key->index == 0) {
+        if (const auto similar = name_similar_key(api, options.key, false); !similar.empty())
+            warn_of_kv(console, options.key + " is a new key" + similar);
+    }
     const auto before = key == nullptr ? "" : find_expiry(api, *key);
     if (!options.ttl.empty() || !before.empty()) return put_with_expiry(console, options, before);
     return judge_write(console, options, api.put(with_cas(options), options.value));
 }
 
+// To delete a key twice is no failure, unless another key was probably meant.
 int delete_key(const Console& console, const KvOptions& options) {
-    const auto path = options.recurse ? path_of_key(options.key) + "?recurse" : with_cas(options);
-    return judge_write(console, options, ApiClient(options.http_addr).send("DELETE", path));
+    const ApiClient api(options.http_addr);
+    const auto& key = options.key;
+    const bool was_absent = is_absent(api, key, options.recurse);
+    const auto path = options.recurse ? path_of_key(key) + "?recurse" : with_cas(options);
+    const int code = judge_write(console, options, api.send("DELETE", path));
+    if (code != exit_ok || !was_absent) return code;
+    auto similar = name_similar_key(api, key, options.recurse);
+    if (!options.recurse && key.ends_with('/') && !is_absent(api, key, true))
+        similar = ", but --recurse deletes the keys that begin with it";
+    const auto text = "nothing was deleted: " + name_absent_key(key, options.recurse) + similar;
+    if (!similar.empty()) return complain(console, "kv", {exit_not_found, text});
+    warn_of_kv(console, text);
+    return exit_ok;
 }
 
 int list_keys(const Console& console, const KvOptions& options) {
-    const auto reply = ApiClient(options.http_addr).get(path_of_key(options.key) + "?keys");
+    const ApiClient api(options.http_addr);
+    const auto reply = api.get(path_of_key(options.key) + "?keys");
     const auto* failure = std::get_if<ApiFailure>(&reply);
     if (failure != nullptr && failure->code == exit_not_found) {
+        if (const auto similar = name_similar_key(api, options.key, true); !similar.empty())
+            warn_of_kv(console, name_absent_key(options.key, true) + similar);
         if (failure->hidden.empty()) return exit_ok;
         return complain(console, "kv", {exit_not_found, "no keys: " + failure->hidden});
     }
@@ -328,7 +400,8 @@ void add_cas(CLI::App& command, KvOptions& options) {
         .add_option("--cas",
                     options.cas,
                     "Only if this is the key's ModifyIndex; 0: only if the key does not exist")
-        ->type_name("INDEX");
+        ->type_name("INDEX")
+        ->transform(whole_number(0, std::numeric_limits<std::int64_t>::max()));
 }
 
 void add_export_and_import(CLI::App& kv, Choice& choice) {

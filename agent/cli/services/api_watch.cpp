@@ -208,7 +208,7 @@ private:
         const auto* failure = std::get_if<ApiFailure>(&result);
         if (failure != nullptr && failure->status == not_found)
             return ApiFailure{failure->code,
-                              "this agent has an earlier release: use 'roster watch'"};
+                              failure->message + "\nWith an earlier release, use 'roster watch'."};
         if (failure != nullptr) return *failure;
         return is_first_ ? std::optional(unexpected_reply("it has no events")) : std::nullopt;
     }

@@ -479,6 +479,11 @@ std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run 
     auto* node =
         command.add_option("--node", options->node, "All services on HOST, or only ID there")
             ->type_name("HOST");
+    // A script's variable that is not set must not mean the whole host, or this host.
+    for (auto* option : {id, node})
+        option->check([](const std::string& text) {
+            return std::string(text.empty() ? "must not be empty" : "");
+        });
     command.add_flag("--all", options->all, "All services of the agent's host")
         ->excludes(id)
         ->excludes(node);

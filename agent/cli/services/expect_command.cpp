@@ -24,12 +24,6 @@ struct ExpectOptions {
     }
 };
 
-int refuse_expect(const Console& console, ApiFailure failure) {
-    if (failure.message.starts_with("Invalid URL path"))
-        failure = {exit_failed, "the agent has an earlier release: upgrade it, or ask another"};
-    return complain(console, "expect", failure);
-}
-
 Row row_of_expected(const Console& console, const JsonReader& in) {
     const auto state = in.text("State");
     const bool is_wrong = state == "missed" || state == "short";
@@ -49,12 +43,12 @@ int list_expected(const Console& console, const ExpectOptions& options) {
     if (options.service.empty()) {
         const auto all = read_objects(reply, read);
         if (const auto* failure = std::get_if<ApiFailure>(&all))
-            return refuse_expect(console, *failure);
+            return complain(console, "expect", *failure);
         rows.insert(rows.end(), std::get<0>(all).begin(), std::get<0>(all).end());
     } else {
         const auto one = read_object(reply, read);
         if (const auto* failure = std::get_if<ApiFailure>(&one))
-            return refuse_expect(console, *failure);
+            return complain(console, "expect", *failure);
         rows.push_back(std::get<Row>(one));
     }
     warn_if_old(console, "expect", reply);
@@ -70,7 +64,7 @@ int set_expected(const Console& console, const ExpectOptions& options) {
         options.count ? api.put(options.path() + "?count=" + std::to_string(*options.count), {})
                       : api.send("DELETE", options.path());
     if (const auto* failure = std::get_if<ApiFailure>(&result))
-        return refuse_expect(console, *failure);
+        return complain(console, "expect", *failure);
     print_warning(console, "expect", std::get<net::HttpReply>(result));
     console.out << printable(options.service);
     if (!options.count)
@@ -90,6 +84,7 @@ void add_expect_command(CLI::App& app, Choice& choice) {
         app.add_subcommand("expect", "Say how many instances a service should have, or list that");
     command->footer("'roster status' fails while fewer instances serve. The number wins over\n"
                     "'expect' in the service's definition. 0 says that it is gone on purpose.\n"
+                    "To lower what somebody else has set, you need the right 'register SERVICE'.\n"
                     "The list also has the services that are missed without a number.");
     const auto options = std::make_shared<ExpectOptions>();
     auto* name = command->add_option("service", options->service, "The service's name")

@@ -10,11 +10,13 @@
 #include <boost/json.hpp>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <optional>
 #include <set>
 #include <sstream>
+#include <utility>
 
 namespace agent::cli {
 namespace {
@@ -93,7 +95,7 @@ std::variant<Registrations, ApiFailure> from_file(const std::string& file) {
 std::variant<Registrations, ApiFailure> read(const RegisterOptions& options) {
     if (!options.file.empty()) return from_file(options.file);
     if (options.service.definition.name.empty())
-        return ApiFailure{exit_usage, "FILE or --name is required"};
+        return ApiFailure{exit_usage, "FILE, or a name with flags such as --port, is required"};
     auto service = read_service(options.service);
     if (auto* failure = std::get_if<ApiFailure>(&service)) return std::move(*failure);
     return Registrations{{registration_of(std::get<ServiceDefinition>(service))}, {}};
@@ -191,30 +193,43 @@ int register_all(const Console& console, const RegisterOptions& options) {
     return failure ? fail(*failure) : exit_ok;
 }
 
+// With flags that describe a service, the word is its name: `roster register web --port 8080`. A
+// file of that name may well exist, such as the service's program.
+void take_name(RegisterOptions& options, const std::vector<CLI::Option*>& flags) {
+    const auto given = std::ranges::find_if(flags, [](auto* flag) { return flag->count() > 0; });
+    if (options.file.empty() || given == flags.end()) return;
+    const auto& word = options.file;
+    if (word == "-" || word.find('/') != std::string::npos || word.ends_with(".toml") ||
+        word.ends_with(".json") || word.ends_with(".hcl"))
+        throw CLI::ValidationError((*given)->get_name(), "cannot be used with a file");
+    if (!options.service.definition.name.empty())
+        throw CLI::ValidationError("--name", "another argument is a name or a file as well");
+    options.service.definition.name = std::exchange(options.file, {});
+}
+
 }  // namespace
 
 void add_register_command(CLI::App& app, Choice& choice) {
     auto* command = app.add_subcommand("register", "Register a service with this agent");
     const auto options = std::make_shared<RegisterOptions>();
-    auto* file = command
-                     ->add_option("file",
-                                  options->file,
-                                  "Services in TOML, in the API's JSON, or in Consul's JSON or "
-                                  "HCL; - for standard input")
-                     ->type_name("FILE");
     add_service_flags(*command, options->service);
-    for (auto* flag : command->get_options())
-        if (flag != file && flag != command->get_help_ptr()) flag->excludes(file);
     command
         ->add_option("--unit",
                      options->unit,
                      "Register it while this systemd unit is active, by a drop-in file")
-        ->type_name("UNIT")
-        ->excludes(file);
+        ->type_name("UNIT");
+    const auto flags = command->get_options();
+    command
+        ->add_option("file",
+                     options->file,
+                     "Services in TOML, in the API's JSON, or in Consul's JSON or HCL; - for "
+                     "standard input. With flags such as --port: the service's name")
+        ->type_name("FILE|NAME");
     command->add_flag(
         "--replace-checks", options->replace_checks, "Remove the service's earlier checks");
     add_http_addr(*command, options->http_addr);
-    command->callback([options, &choice] {
+    command->callback([options, flags, &choice] {
+        take_name(*options, flags);
         choice.command = [options, &console = choice.console] {
             return options->unit.empty() ? register_all(console, *options)
                                          : register_unit(console, *options);

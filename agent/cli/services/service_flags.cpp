@@ -12,9 +12,7 @@ namespace {
 std::string read_meta(const std::vector<std::string>& pairs, ServiceDefinition& service) {
     for (const auto& pair : pairs) {
         const auto equals = pair.find('=');
-        if (equals == std::string::npos || equals == 0) {
-            return "--meta must be KEY=VALUE, found \"" + pair + "\"";
-        }
+        if (equals == std::string::npos || equals == 0) return "each --meta must be KEY=VALUE";
         service.meta[pair.substr(0, equals)] = pair.substr(equals + 1);
     }
     return {};

@@ -340,7 +340,7 @@ std::variant<std::vector<ServiceSum>, ApiFailure>
 ask_for_sums(const Console& console, const ApiClient& api, const ServicesOptions& options) {
     const auto reply = api.get("/v1/roster/services");
     const auto* refusal = std::get_if<ApiFailure>(&reply);
-    if (refusal != nullptr && refusal->code == exit_not_found) return ask_each(api, options);
+    if (refusal != nullptr && refusal->status == 404) return ask_each(api, options);
     warn_if_old(console, "services", reply);
     return read_objects(reply, read_sum);
 }

@@ -146,7 +146,7 @@ TEST_F(RegisterCommand, wrong_arguments_are_told) {
     EXPECT_EQ(run({}).code, agent::cli::exit_usage);
     EXPECT_EQ(run({"--name", "x", "--port", "0"}).code, agent::cli::exit_usage);
     EXPECT_EQ(run({"--name", "x", "--meta", "novalue"}).err,
-              "roster register: --meta must be KEY=VALUE, found \"novalue\"\n");
+              "roster register: each --meta must be KEY=VALUE\n");
     EXPECT_EQ(run({"--name", "x", "--check-ttl", "soon"}).code, agent::cli::exit_usage);
     EXPECT_EQ(run({"/nowhere.json"}).err,
               "roster register: /nowhere.json: cannot open: No such file or directory\n");
