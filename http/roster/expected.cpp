@@ -7,6 +7,7 @@
 #include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/fleet/jobs/job_engine.hpp"
 #include "agent/status/overview/picture.hpp"
+#include "coord/base/encoding.hpp"
 #include "http/consul/deed.hpp"
 #include "http/roster/jobs.hpp"
 #include "http/server/api.hpp"
@@ -24,6 +25,9 @@ namespace {
 
 using ExpectedNumber = std::optional<std::uint16_t>;
 
+constexpr int number_of_another = 409;  // Only the agent of the caller sees this status.
+constexpr std::size_t expecting_owner_bytes_max = 512;
+
 json::object encode_expected(Api& api, const std::string& service) {
     const auto& record = api.picture.expected().find(service);
     const auto line = api.picture.find(service);
@@ -37,9 +41,9 @@ json::object encode_expected(Api& api, const std::string& service) {
     return {{"Service", text(service)},
             {"Expected", record.number() ? json::value(*record.number()) : json::value()},
             {"From",
-             record.commanded  ? "command"
-             : record.declared ? "definition"
-                               : ""},
+             record.commanded && record.commanded == record.number() ? "command"
+             : record.declared                                       ? "definition"
+                                                                     : ""},
             {"Serving", serving},
             {"State", state},
             {"Why", text(is_missed ? agent::overview::explain_missed(record) : std::string())},
@@ -55,60 +59,85 @@ std::optional<Response> refuse_expected_name(const std::string& name) {
     return std::nullopt;
 }
 
-// Lookups ignore case, but numbers and rights do not. A number for "WEB" would miss a living "web".
-std::optional<Response> refuse_other_spelling(Api& api, const Request& request) {
-    if (api.picture.find(request.parameter)) return std::nullopt;
-    for (const auto& one : agent::catalog::spellings(api.catalog.services(), request.parameter)) {
-        const auto& name = one.view->name;
-        if (api.picture.find(name) &&
-            !request.principal->is_hidden(agent::rights::Resource::service, name))
-            return plain(400, "This service is registered as '" + name + "': use that spelling");
-    }
-    return std::nullopt;
+// Each spelling of a name may have a record. Returns the spelling whose record counts.
+std::string find_expected_spelling(Api& api, const std::string& name) {
+    const auto& expected = api.picture.expected();
+    for (const auto& stored : agent::catalog::spellings(expected.records(), name))
+        if (&stored->expectation == &expected.find(name)) return stored->service;
+    const auto line = api.picture.find(name);
+    return line ? line->name : name;
 }
 
 // On the agent thread. Half of the records are kept for the services that exist.
-coord::Task<Response>
-write_expected(FleetApi& api, std::string service, ExpectedNumber number, PreparedNote note) {
+coord::Task<Response> write_expected(FleetApi& api,
+                                     std::string service,
+                                     ExpectedNumber number,
+                                     std::string owner,
+                                     PreparedNote note) {
     auto& store = api.parts.expectations;
     const bool is_full = store.records().size() >= agent::expectations::records_max / 2;
     if (number && is_full && !store.find(service))
         co_return plain(429, "Too many services are expected: see 'roster expect'");
-    const auto error = co_await store.set(service, number, note.make());
-    if (error == coord::Errc::no_auth)
+    const bool is_known = store.find(service) != nullptr;
+    const auto done = co_await store.set(service, number, std::move(owner), note.make());
+    if (!done && done.error() == coord::Errc::no_auth)
         co_return plain(403, "Only a server of the core may write this: run it on one");
-    if (error) co_return plain(503, "No cluster leader: " + error.message());
-    co_return Response{};
+    if (!done) co_return plain(503, "No cluster leader: " + done.error().message());
+    if (!done.value()) co_return plain(number_of_another, "Somebody else has set this number");
+    Response response;
+    if (number.value_or(0) == 0 && !is_known && store.is_synced())
+        response.header.emplace_back("X-Roster-Warning",
+                                     "no service with this name had a number or was missed");
+    co_return response;
+}
+
+// `owner` is as Expectation::commanded_by.
+coord::Task<Response>
+submit_expected(FleetApi& api, const Request& request, ExpectedNumber number, std::string owner) {
+    if (api.parts.job_engine.is_member()) {
+        auto passed = co_await pass_to_server(api, request, owner);
+        if (passed && passed->status == 404)
+            co_return plain(501, "The servers have an earlier release");
+        co_return std::move(passed).value_or(Response());
+    }
+    PreparedNote note{&api.stores.notes, name_deed(request)};
+    note.deed.kind = agent::journal::Subject::service;
+    note.deed.service = find_expected_spelling(api, request.parameter);
+    note.deed.what = number ? "expected: " + std::to_string(*number) : "expected: no number";
+    note.deed.by = co_await find_author(api, request);
+    std::function<coord::Task<Response>()> write = [&api, number, owner, note] {
+        return write_expected(api, note.deed.service, number, owner, note);
+    };
+    co_return co_await on_agent(api, std::move(write));
 }
 
 coord::Task<Response>
 change_expected(FleetApi& api, const Request& request, ExpectedNumber number) {
+    using agent::rights::Access;
+    using agent::rights::Resource;
     const auto& service = request.parameter;
     if (auto refusal = refuse_expected_name(service)) co_return std::move(*refusal);
     const auto who = co_await api.gate.complete(request.principal);
-    if (who->caller.host.empty() || !who->token.empty()) {
-        auto refused = api.gate.refuse(
-            *who, agent::rights::Resource::service, service, agent::rights::Access::own);
+    const bool is_checked_here = who->caller.host.empty() || !who->token.empty();
+    std::string owner;
+    if (is_checked_here) {
+        auto refused = api.gate.refuse(*who, Resource::service, service, Access::own);
         if (refused) co_return plain(403, std::move(refused->message));
-    }
-    if (number.value_or(0) > 0) {
-        if (auto refusal = refuse_other_spelling(api, request)) co_return std::move(*refusal);
-    }
-    Response response;
-    if (api.parts.job_engine.is_member()) {
-        auto passed = co_await pass_to_server(api, request);
-        response = std::move(passed).value_or(Response());
-        if (response.status == 404) co_return plain(501, "The servers have an earlier release");
+        if (who->rules->find(Resource::service, service) < Access::write)
+            owner = coord::percent_encode(who->owner().user) + "@" +
+                    coord::percent_encode(api.options.node);
     } else {
-        PreparedNote note{&api.stores.notes, name_deed(request)};
-        note.deed.kind = agent::journal::Subject::service;
-        note.deed.service = service;
-        note.deed.what = number ? "expected: " + std::to_string(*number) : "expected: no number";
-        note.deed.by = co_await find_author(api, request);
-        std::function<coord::Task<Response>()> write = [&api, service, number, note] {
-            return write_expected(api, service, number, note);
-        };
-        response = co_await on_agent(api, std::move(write));
+        owner = agent::valid_utf8(request.find_header(owner_header), expecting_owner_bytes_max);
+    }
+    auto response = co_await submit_expected(api, request, number, std::move(owner));
+    if (response.status == number_of_another && is_checked_here) {
+        const auto refused = api.gate.refuse(*who, Resource::service, service, Access::write);
+        if (refused)
+            co_return plain(403,
+                            refused->message + "\nWithout it, you can lower only a number that you "
+                                               "have set with 'roster expect' on this host.");
+        // Access control only warns.
+        response = co_await submit_expected(api, request, number, std::string());
     }
     if (response.status != 200) co_return response;
     // The caller's next look at this agent has the number.
@@ -132,9 +161,11 @@ coord::Task<Response> get_expected(Api& api, const Request& request) {
         co_return plain(503, "No cluster leader: this agent has not read the catalog yet");
     json::array all;
     for (const auto& [service, stored] : api.picture.expected().records()) {
-        const bool is_asked = request.parameter.empty() || request.parameter == service;
+        const bool is_asked =
+            request.parameter.empty() || agent::catalog::is_same_name(request.parameter, service);
+        const bool counts = &stored->expectation == &api.picture.expected().find(service);
         const bool is_back = !stored->expectation.number() && api.picture.find(service);
-        if (is_asked && !is_back &&
+        if (is_asked && counts && !is_back &&
             !request.principal->is_hidden(agent::rights::Resource::service, service))
             all.push_back(encode_expected(api, service));
     }

@@ -136,13 +136,15 @@ std::string describe_command_job(const jobs::JobRequest& wanted) {
 
 }  // namespace
 
-coord::Task<std::optional<Response>> pass_to_server(FleetApi& api, const Request& request) {
+coord::Task<std::optional<Response>>
+pass_to_server(FleetApi& api, const Request& request, std::string_view owner) {
     auto& engine = api.parts.job_engine;
     if (engine.cache() != nullptr) co_return std::nullopt;
     request.is_noted = true;
     const auto author = co_await find_author(api, request);
     auto passed = to_pass_on(api, request);
     passed.header.emplace_back(author_header, coord::percent_encode(author));
+    if (!owner.empty()) passed.header.emplace_back(owner_header, owner);
     std::function<coord::Task<Response>()> work = [&engine, passed]() -> coord::Task<Response> {
         if (!engine.is_member()) co_return plain(501, engine.check_enabled().why());
         auto answer = co_await engine.pass_on(passed);

@@ -23,8 +23,12 @@ coord::Task<Response> put_command(FleetApi& api, const Request& request);
 
 // For every kind of job:
 
+// Names the caller of a request that is passed on, if it may change only what is its own.
+inline constexpr const char* owner_header = "X-Roster-Owner";
+
 // Returns nothing on a server's agent, which must answer itself.
-coord::Task<std::optional<Response>> pass_to_server(FleetApi& api, const Request& request);
+coord::Task<std::optional<Response>>
+pass_to_server(FleetApi& api, const Request& request, std::string_view owner = {});
 // "user deploy on host4", also if that host has passed the request on.
 coord::Task<std::string> find_author(Api& api, const Request& request);
 Response reply_job_answer(const Request& request, const agent::jobs::JobAnswer& answer);

@@ -96,12 +96,14 @@ class OneHost(unittest.TestCase):
         self.roster("expect", "web", "0")
         self.roster("status")
 
-    def test_a_number_for_another_spelling_of_a_living_service_is_refused(self):
+    def test_all_spellings_of_a_name_have_one_number(self):
         self.register("web")
-        self.roster("expect", "web", "1")
-        self.assertEqual(self.agent.request("PUT", "/v1/roster/expected/WEB?count=1").status, 400)
+        self.roster("expect", "WEB", "2")
+        self.await_status({"web": (1, 2)})
+        self.roster("expect", "Web", "1")
         self.roster("status")
-        self.roster("expect", "WEB", "0")
+        self.assertEqual((self.agent.get("/v1/roster/expected/wEB").json()["Expected"], self.records()), (1, ["web"]))
+        self.assertIn("warning", self.roster("expect", "wbe", "0").stderr)
 
     def test_a_name_that_never_existed_is_expected_with_a_warning(self):
         self.assertIn("warning", self.roster("expect", "a b/c", "2").stderr)

@@ -177,6 +177,48 @@ class Strangers(unittest.TestCase):
         self.assertIn('grant = [{ user = "nobody", may = ["register web"] }]', replies[1][1])
         self.assertEqual(agent.get("/v1/agent/services").json()["roots"]["Port"], 1)
 
+    @absent_if_asked
+    def test_a_user_cannot_lower_the_number_of_another(self):
+        server = self.agent('access_control = "on"')
+        for agent in (server, self.join(server)):
+            def expect(user, *changes, agent=agent):
+                requests = [("DELETE" if count is None else "PUT", f"/v1/roster/expected/{name}-{agent.http_port}" + ("" if count is None else f"?count={count}"))
+                            for name, count in changes]
+                return [status for status, _ in self.send(agent, requests, prefix=[*agent.prefix, "setpriv", f"--reuid={user}"])]
+
+            def number(name, agent=agent):
+                return server.get(f"/v1/roster/expected/{name}-{agent.http_port}")
+
+            server.put("/v1/agent/service/register", {"Name": f"declared-{agent.http_port}", "Expect": 2})
+            wait_until("the definition counts", lambda: number("declared").status == 200)
+            self.assertEqual(expect(0, ("roots", 3)), [200])
+
+            self.assertEqual(expect(NOBODY, ("roots", 0), ("roots", None), ("roots", 4), ("roots", 3)), [403, 403, 200, 403])
+            self.assertEqual(expect(NOBODY, ("declared", 1), ("declared", None), ("DECLARED", 0)), [403] * 3)
+            self.assertEqual(expect(NOBODY, ("mine", 3), ("mine", 2)), [200, 200])
+            self.assertEqual(expect(NOBODY - 1, ("mine", 1)), [403])
+            self.assertEqual([number(name).json()["Expected"] for name in ("roots", "declared", "mine")], [4, 2, 2])
+            self.assertEqual(expect(NOBODY, ("mine", 0), ("mine", None)), [200, 200])
+            self.assertEqual(expect(0, ("roots", 0), ("declared", 0)), [200, 200])
+
+    def test_root_with_a_token_file_has_only_the_rights_of_the_token(self):
+        agent = self.agent('access_control = "on"')
+        agent.put("/v1/acl/policy", {"Name": "app", "Rules": 'key_prefix "app/" { policy = "write" }'})
+        secret = agent.put("/v1/acl/token", {"Policies": [{"Name": "app"}]}).json()["SecretID"]
+        file = agent.data_dir.with_suffix(".token")
+
+        def put(key, **env):
+            return subprocess.run([BINARY, "kv", "put", key, "1", "--http-addr", str(agent.http_port)], env=env, capture_output=True, timeout=60).returncode
+
+        file.write_text(f'\ufeff"{secret}"\r\n')
+        wait_until("the token counts", lambda: put("first", ROSTER_HTTP_TOKEN=secret) == 1)
+        for env in ({"CONSUL_HTTP_TOKEN_FILE": f'"{file}"\r', "CONSUL_HTTP_TOKEN": "wrong"}, {"CONSUL_HTTP_TOKEN": f"'{secret}'"},
+                    {"ROSTER_HTTP_TOKEN": f'"{secret}"\r', "CONSUL_HTTP_TOKEN_FILE": "/nowhere"}):
+            self.assertEqual([put("app/a", **env), put("other", **env)], [0, 1], env)
+        file.write_text("\n")
+        self.assertEqual([put("other", CONSUL_HTTP_TOKEN_FILE=str(path)) for path in (file, "/nowhere", "/", "/dev/zero")], [1] * 4)
+        self.assertEqual(agent.get("/v1/kv/other").status, 404)
+
     def test_users_can_end_only_their_own_sessions_and_root_all(self):
         agent = self.agent()
         create, destroy = "/v1/session/create", "/v1/session/destroy/"

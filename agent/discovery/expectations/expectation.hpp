@@ -10,6 +10,7 @@
 #include "agent/base/model/fields.hpp"
 #include "coord/base/change.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -36,10 +37,13 @@ struct Expectation {
     std::int64_t short_ms = 0;  // since when it has fewer instances than its number; 0: it has not
     std::int64_t lost_ms = 0;   // while it has one instance: when another was lost; 0: none was
     std::string lost_on = {};   // the host of that one
+    // Who has set `commanded`: "1000@host1". Empty: somebody who may change all instances of the name.
+    std::string commanded_by = {};
 
     // The number in force: so many instances should serve. 0: the service may be gone.
     [[nodiscard]] std::optional<std::uint16_t> number() const {
-        return commanded ? commanded : declared;
+        if (!commanded) return declared;
+        return commanded_by.empty() ? commanded : std::max(commanded, declared);
     }
     // Without a number, a service has several instances for a while after it has lost all but one.
     [[nodiscard]] std::uint16_t number_for_gate(std::int64_t now_ms) const {
@@ -70,8 +74,14 @@ constexpr auto fields_of(const Expectation*) {
         Field{&Expectation::short_ms, {.znode = "short"}},
         Field{&Expectation::lost_ms, {.znode = "lost"}},
         Field{&Expectation::lost_on, {.znode = "lostOn"}},
+        Field{&Expectation::commanded_by, {.znode = "commandedBy"}},
     };
 }
+
+// Returns the record after `roster expect`; no number means --unset. `by` is as `commanded_by`.
+// Returns nothing if `by` may not do this, because it would end an alarm that others rely on.
+std::optional<Expectation>
+with_command(Expectation record, std::optional<std::uint16_t> number, const std::string& by);
 
 std::string expectation_path(std::string_view service);
 std::string encode(const Expectation& expectation);

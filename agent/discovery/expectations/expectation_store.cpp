@@ -48,20 +48,24 @@ Problems ExpectationStore::problems() const {
              .next = "roster expect"}};
 }
 
-coord::Task<coord::Error>
-ExpectationStore::set(std::string service, std::optional<std::uint16_t> number, coord::Note note) {
-    coord::ZnodeEdit edit = [number](std::optional<std::string>& content, const coord::Stat&) {
-        if (!content && !number) return;
-        auto record = decode_expectation(content.value_or("{}")).value.value_or(Expectation());
-        record.commanded = number;
-        if (!number) record.declared.reset();  // The master restores that of a living definition.
-        content = encode(record);
+coord::Task<coord::Result<bool>> ExpectationStore::set(std::string service,
+                                                       std::optional<std::uint16_t> number,
+                                                       std::string by,
+                                                       coord::Note note) {
+    bool is_allowed = true;
+    coord::ZnodeEdit edit = [&](std::optional<std::string>& content, const coord::Stat&) {
+        const auto known = decode_expectation(content.value_or("{}")).value.value_or(Expectation());
+        const auto record = with_command(known, number, by);
+        is_allowed = record.has_value();
+        if (record && (content || number)) content = encode(*record);
     };
-    return coord::update_znode(client_,
-                               expectation_path(service),
-                               std::move(edit),
-                               coord::CreateMode::persistent,
-                               std::move(note));
+    const auto error = co_await coord::update_znode(client_,
+                                                    expectation_path(service),
+                                                    std::move(edit),
+                                                    coord::CreateMode::persistent,
+                                                    std::move(note));
+    if (error) co_return coord::Result<bool>(boost::system::in_place_error, error);
+    co_return coord::Result<bool>(boost::system::in_place_value, is_allowed);
 }
 
 coord::Task<void> ExpectationStore::catch_up() {

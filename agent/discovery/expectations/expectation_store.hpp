@@ -38,10 +38,9 @@ public:
     void stop() { cache_.stop(); }
     [[nodiscard]] Problems problems() const;
 
-    // Sets the number of `roster expect`. Without one, it removes that, and the number of
-    // definitions that are gone.
-    coord::Task<coord::Error>
-    set(std::string service, std::optional<std::uint16_t> number, coord::Note note);
+    // Writes what with_command() returns. Returns false if that refuses it.
+    coord::Task<coord::Result<bool>>
+    set(std::string service, std::optional<std::uint16_t> number, std::string by, coord::Note note);
     // Waits until everything that is committed now has been published, or for a second.
     coord::Task<void> catch_up();
 

@@ -50,7 +50,10 @@ void note_age(Expectation& record, Instances::Range instances, std::int64_t now_
 void note_instances(Expectation& record, const Instances& instances, std::int64_t now_ms) {
     note_definitions(record, instances);
     note_age(record, registered_of(instances), now_ms);
-    if (record.ended_ms != 0 && record.commanded == 0) record.commanded.reset();
+    if (record.ended_ms != 0 && record.commanded == 0) {
+        record.commanded.reset();
+        record.commanded_by.clear();
+    }
     if (!has_host(instances, record.host)) {
         const auto& first = instances.front().record;
         record.host = first.external() ? std::string_view() : first.node();
@@ -106,8 +109,10 @@ std::optional<Expectation> review(Expectation known, const SeenService& seen, st
     if (away > missed_services_kept) {
         // While a sink has its name, a new record would miss it anew.
         if (known.commanded.value_or(0) == 0 && seen.sink.empty()) return std::nullopt;
-        return Expectation{
-            .commanded = known.commanded, .since_ms = known.since_ms, .ended_ms = known.ended_ms};
+        return Expectation{.commanded = known.commanded,
+                           .since_ms = known.since_ms,
+                           .ended_ms = known.ended_ms,
+                           .commanded_by = known.commanded_by};
     }
     const bool may_return = known.is_established && away <= established_after;
     if (known.is_missed() || known.commanded || !seen.sink.empty() || may_return) return known;

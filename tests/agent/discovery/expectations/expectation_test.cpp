@@ -22,6 +22,26 @@ TEST(Expectation, TheCommandWinsOverTheDefinition) {
     EXPECT_FALSE((Expectation{.commanded = 0, .loss = "lost", .sink = "edge"}.is_missed()));
 }
 
+TEST(Expectation, AUserCannotSilenceAServiceWithoutANumber) {
+    const Expectation living{.since_ms = 1};
+    const Expectation missed{.since_ms = 1, .is_established = true, .ended_ms = 2, .loss = "lost"};
+    const Expectation notice{.since_ms = 1, .ended_ms = 2, .loss = "lost"};
+
+    for (const auto& record : {living, missed, Expectation{.sink = "edge"}}) {
+        EXPECT_FALSE(with_command(record, 0, "1000@a"));
+        EXPECT_TRUE(with_command(record, 0, ""));
+        const auto own = with_command(record, 2, "1000@a").value_or(Expectation());
+        EXPECT_EQ(own.number(), 2);
+        EXPECT_FALSE(with_command(own, 0, "1000@a"));
+        EXPECT_EQ(with_command(own, std::nullopt, "1000@a"), record);
+    }
+    EXPECT_TRUE(with_command(notice, 0, "1000@a"));
+}
+
+TEST(Expectation, AUsersNumberDoesNotLowerALaterDefinition) {
+    EXPECT_EQ((Expectation{.commanded = 1, .declared = 3, .commanded_by = "1000@a"}.number()), 3);
+}
+
 TEST(Expectation, AnyNameIsOnePathComponent) {
     EXPECT_EQ(expectation_path("a/b"), "/roster/expected/a%2Fb");
 }
