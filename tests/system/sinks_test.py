@@ -213,7 +213,7 @@ class Nginx(SinkTest):
                 include {self.folder}/upstreams.conf;
                 server {{ listen 127.0.0.1:{self.port}; location / {{ proxy_pass http://web; }} }}
             }}""")
-        self.run_daemon("nginx", "-c", str(self.folder / "nginx.conf"))
+        self.nginx = self.run_daemon("nginx", "-c", str(self.folder / "nginx.conf"))
         wait_until("nginx runs", lambda: (self.folder / "pid").exists() and (self.folder / "pid").read_text())
         self.start_agent(self.sink_table())
 
@@ -302,6 +302,25 @@ class Nginx(SinkTest):
 
         self.expect_state("written")
         self.assertIn("pid_file", self.sink()["Note"])
+
+    def test_nginx_starts_with_a_file_that_was_first_written_while_it_was_down(self):
+        self.nginx.terminate()
+        self.nginx.wait(20)
+        first, = self.instances(1)
+        for pid_file in (True, False):
+            self.agent.stop()
+            (self.folder / "upstreams.conf").unlink()
+            self.start_agent(self.sink_table(pid_file=pid_file))
+            self.register(first)
+            wait_until("the reload has failed, and the file has the instance",
+                       lambda: self.sink()["Error"] and f":{first.port}" in (self.folder / "upstreams.conf").read_text(), 30)
+
+            nginx = self.run_daemon("nginx", "-c", str(self.folder / "nginx.conf"))
+
+            self.expect_answers(first)
+            wait_until("the sink has no error", lambda: not self.sink()["Error"], 30)
+            nginx.terminate()
+            nginx.wait(20)
 
     def test_a_starting_agent_notices_that_nginx_has_an_old_file(self):
         first, second = self.instances(2)

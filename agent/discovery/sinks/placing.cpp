@@ -33,8 +33,8 @@ coord::Task<Outcome> Placing::place(std::string content) {
         const auto hash = std::hash<std::string>()(content);
         // Another program may trigger a reload as soon as the file changes.
         before_ = co_await on_disk(disk_, [this] { return host::find_workers(placement_.reload); });
-        if (!found.is_same) outcome.result = co_await replace(std::move(content));
-        if (!outcome.result.failed()) outcome.result = co_await reload();
+        if (!found.is_same) outcome.result = co_await replace(content);
+        if (!outcome.result.failed()) outcome.result = co_await reload(content, found.is_first);
         if (!outcome.result.failed()) placed_ = hash;
     }
     outcome.is_confirmed = reading_->is_confirmed;
@@ -79,11 +79,12 @@ Placing::Look Placing::look(const std::string& content) {
     reading_ = find_reading();
     return {.is_same = old == content,
             .is_approved = file_.is_approved(),
+            .is_first = file_.is_first(),
             .is_foreign = placed_ && std::hash<std::string>()(old) != *placed_,
             .is_unread = is_first && reading_->is_due};
 }
 
-coord::Task<coord::Fallible> Placing::replace(std::string content) {
+coord::Task<coord::Fallible> Placing::replace(const std::string& content) {
     auto staged = co_await on_disk(disk_, [this, &content] { return file_.stage(content); });
     if (staged.failed()) co_return staged;
     auto validate = placement_.validate;
@@ -100,12 +101,14 @@ coord::Task<coord::Fallible> Placing::replace(std::string content) {
     });
 }
 
-coord::Task<coord::Fallible> Placing::reload() {
-    const auto reloaded = co_await host::reload(io_, disk_, placement_.reload, *before_);
+coord::Task<coord::Fallible> Placing::reload(const std::string& content, bool was_kept) {
+    auto reloaded = co_await host::reload(io_, disk_, placement_.reload, *before_);
+    bool may_stay = false;
     bool stays = false;
-    auto settled = co_await on_disk(disk_, [this, &reloaded, &stays] {
+    auto settled = co_await on_disk(disk_, [&] {
         // A stopped program has not refused the file, and may be unable to start without it.
-        stays = reading_->is_stopped && file_.is_first();
+        may_stay = !before_->is_running && file_.is_first();
+        stays = may_stay && (reading_->is_stopped || was_kept);
         reading_ = find_reading();
         if (!reloaded.failed()) return file_.approve();
         return stays ? coord::Fallible() : file_.restore();
@@ -114,6 +117,11 @@ coord::Task<coord::Fallible> Placing::reload() {
     if (stays) co_return reloaded;
     if (settled.failed()) co_return coord::failure(reloaded.why() + "; " + settled.why());
     const auto again = co_await run(placement_.reload.command);
+    // The program cannot be seen. The reload fails without the file too, so that is not the cause.
+    if (again.failed() && may_stay) {
+        auto replaced = co_await replace(content);
+        co_return replaced.failed() ? std::move(replaced) : std::move(reloaded);
+    }
     co_return coord::failure("restored the last good file, because " + reloaded.why() +
                              (again.failed() ? "; this failed again with the restored file" : ""));
 }

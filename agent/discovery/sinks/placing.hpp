@@ -9,7 +9,8 @@
 //          The program's old workers serve the old file until they have ended. They are tracked
 //          only with a pid file.
 // Fails:   the last good file is in place again, and the program has been reloaded. If there is
-//          none and the program is stopped, the new file stays.
+//          none, the new file stays if the program is stopped. A program that cannot be seen counts
+//          as stopped if its reload also fails with an empty file.
 
 #include "agent/base/host/former_processes.hpp"
 #include "agent/base/host/reload.hpp"
@@ -43,6 +44,7 @@ private:
     struct Look {
         bool is_same = false;
         bool is_approved = false;
+        bool is_first = false;    // it was kept without a reload, because there is no good one
         bool is_foreign = false;  // another program has written it
         bool is_unread = false;   // the program has not read it since
     };
@@ -55,8 +57,8 @@ private:
         bool is_stopped = false;
     };
 
-    coord::Task<coord::Fallible> replace(std::string content);
-    coord::Task<coord::Fallible> reload();
+    coord::Task<coord::Fallible> replace(const std::string& content);
+    coord::Task<coord::Fallible> reload(const std::string& content, bool was_kept);
     coord::Task<coord::Fallible> run(std::vector<std::string> args);
     [[nodiscard]] Look look(const std::string& content);
     [[nodiscard]] Reading find_reading();

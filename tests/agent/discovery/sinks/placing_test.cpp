@@ -84,6 +84,19 @@ TEST_F(PlacingTest, a_stopped_program_gets_a_first_file_and_keeps_a_good_one) {
     EXPECT_EQ(text_of("a.conf"), "b");
 }
 
+TEST_F(PlacingTest, a_first_file_stays_unless_the_reload_works_without_it) {
+    auto refusing = placing("true", "test ! -s a.conf");
+    EXPECT_TRUE(place(refusing, "bad").result.failed());
+    EXPECT_EQ(text_of("a.conf"), "");
+
+    auto stopped = placing("true", "echo \"<$(cat a.conf)>\" >> seen; false");
+    for (const auto* text : {"a", "a", "b"}) {
+        EXPECT_TRUE(place(stopped, text).result.failed());
+        EXPECT_EQ(text_of("a.conf"), text);
+    }
+    EXPECT_EQ(text_of("seen"), "<a>\n<>\n<a>\n<b>\n") << "it is empty only once";
+}
+
 TEST_F(PlacingTest, tells_whether_processes_from_before_the_reload_still_run) {
     const auto script = "cd " + folder_.path().string() +
                         "; sleep 600 & echo $! >old; echo $$ >pid; wait; exec sleep 600";
