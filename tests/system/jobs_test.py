@@ -48,6 +48,7 @@ class Jobs(BareHosts):
                             "until [ -e open ]; do sleep 0.1; done"),
             command("deaf", "trap '' TERM; echo $$ >pid; echo deaf; while :; do sleep 0.1; done"),
             command("boot", "echo $ROSTER_JOB >>runs", "reboots = true"),
+            command("in-vain", "true", "recovery = '1s'"),
             command("flood", "yes", "timeout = '1s'"),
             command("only-here", "true") if host.name == "host2" else ""])
 
@@ -133,6 +134,18 @@ class Jobs(BareHosts):
         self.first.roster("members", "revoke", "host4")
         wait_until("a revoked host allows nothing", lambda: [one["Nodes"] for one in self.ask("jobs", "commands", host=self.first)
                                                              if one["Name"] == "say"] == [NAMES[:3]], 30)
+
+    def test_a_rolling_job_fails_if_all_instances_stay_broken(self):
+        def code(on, *flags):
+            return self.first.roster("jobs", "run", "in-vain", "--on", on, "--batch", "1", *flags, fails=None).returncode
+
+        for host in self.hosts[:2]:
+            host.roster("register", "--name", "web", "--check-ttl", "1h")
+        self.assertEqual([code("service=web"), code("host1,host2"), code("service=web", "--force")], [1, 1, 0])
+
+        self.hosts[2].roster("register", "--name", "api")
+        wait_until("api is known", lambda: self.ask("services", "api", host=self.first))
+        self.assertEqual([code("service=web,api"), code("service=api")], [1, 0])
 
     def test_a_job_outlives_its_caller_and_can_be_cancelled(self):
         with subprocess.Popen([*self.first.inside, BINARY, "jobs", "run", "deaf", "--on", "all", "--batch", "1"], stdout=subprocess.PIPE,

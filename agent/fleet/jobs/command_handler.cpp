@@ -232,30 +232,42 @@ private:
 
     // A host waits only for what served before, so `done` alone would hide that nothing was mended.
     void warn_if_still_out() {
-        if (task_.batch == 0 || command_.recovery.count() == 0 || !task_.warning.empty() ||
-            !is_recovery())
-            return;
-        task_.warning = "no instance of " + task_.services.front() +
-                        " serves here yet; none did before, so the job does not wait for one";
+        if (task_.batch == 0 || command_.recovery.count() == 0 || !task_.warning.empty()) return;
+        const auto broken = options_.find_serving(std::nullopt, {}).broken;
+        if (is_recovery())
+            task_.warning = "no instance of " + task_.services.front() +
+                            " serves here yet; none did before, so the job does not wait for one";
+        else if (task_.services.empty() && !broken.empty())
+            task_.warning = "no instance of " + *broken.begin() + " serves on any host";
     }
 
-    // Whether the job would end without an instance of its services on any host.
-    [[nodiscard]] bool leaves_none() const {
-        if (!task_.is_last || task_.is_forced || command_.recovery.count() == 0 || !is_recovery())
-            return false;
-        const auto elsewhere = options_.find_serving(std::nullopt, task_.services).elsewhere;
-        return std::none_of(task_.services.begin(), task_.services.end(), [&](const auto& name) {
+    // Returns a service of the job that would be left without an instance on any host; empty: there is
+    // none. A job that names no service is taken to be for those of this host, if none of them serves.
+    [[nodiscard]] std::string find_dead_service() const {
+        if (!task_.is_last || task_.is_forced || command_.recovery.count() == 0) return {};
+        const auto& chosen = task_.services;
+        const auto now = options_.find_serving(std::nullopt, chosen);
+        const auto is_excused = [&](const std::string& name) {
             const auto stopped = stopped_.find(name);
-            return elsewhere.contains(name) ||
+            return now.elsewhere.contains(name) ||
                    (stopped != stopped_.end() && Clock::now() < stopped->second);
-        });
+        };
+        if (is_recovery() && std::ranges::none_of(chosen, is_excused)) return chosen.front();
+        for (const auto& name : now.broken) {
+            const bool is_chosen =
+                chosen.empty() ? now.instances.empty() : std::ranges::count(chosen, name) > 0;
+            if (is_chosen && !is_excused(name)) return name;
+        }
+        return {};
     }
 
     // All hosts have had their turn, so this delays no recovery. Returns why it has failed.
     coord::Task<std::string> await_any_instance() {
         const auto begun = Clock::now();
-        while (leaves_none() && !claimed_->is_abandoned()) {
-            const auto what = "an instance of " + task_.services.front() + " on any host";
+        while (!claimed_->is_abandoned()) {
+            const auto service = find_dead_service();
+            if (service.empty()) break;
+            const auto what = "an instance of " + service + " on any host";
             if (task_.is_cancelled) co_return "did not wait for " + what;
             if (Clock::now() - begun >= command_.recovery)
                 co_return "waited " + net::short_duration(command_.recovery) + " in vain for " +

@@ -25,6 +25,8 @@ struct Serving {
     std::map<std::string, std::size_t> instances = {};
     std::int64_t since_ms = 0;             // when the last of them began to serve
     std::set<std::string> elsewhere = {};  // services that serve on another host, in lower case
+    // Services whose instances are all broken, on all hosts, in lower case. A drained one is not broken.
+    std::set<std::string> broken = {};
 
     bool operator==(const Serving&) const = default;
 };
