@@ -39,6 +39,7 @@ void follow_slices(const kubernetes::ObjectPage& page, bool uses_node_ports) {
         followed.replace(resource, page.objects);
     const auto added = followed.take_changes();
     followed.replace(Resource::slices, {});
+    followed.replace(Resource::services, {});
     fuzz::expect(followed.take_changes().size() == added.size() && followed.problems().size() == 1);
 }
 

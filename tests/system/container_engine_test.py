@@ -17,7 +17,7 @@ import unittest
 
 import cases
 from container_hosts import await_equal, status_lines
-from roster import BINARY, PATIENCE, Agent, wait_until
+from roster import BINARY, PATIENCE, Agent, free_port, wait_until
 
 
 def reply(status, body, version="1.41"):
@@ -62,7 +62,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Engine(socketserver.ThreadingUnixStreamServer):
-    """Docker's API, as far as it is needed to follow containers. All of them publish `port`."""
+    """Docker's API, as far as it is needed to follow containers. All of them listen on `port`, and publish it."""
 
     daemon_threads, request_queue_size = True, 1024
 
@@ -96,18 +96,20 @@ class Engine(socketserver.ThreadingUnixStreamServer):
         is_running = container["State"]["Running"]
         return {"Id": container["Id"], "Names": [container["Name"]], "Image": "app", "Labels": container["Config"]["Labels"],
                 "State": container["State"]["Status"], "Status": "Up 1 hour" if is_running else "Exited (137) 1 second ago",
-                "Ports": [{"IP": "0.0.0.0", "PrivatePort": 80, "PublicPort": self.port, "Type": "tcp"}] if is_running else []}
+                "Ports": [{"IP": "0.0.0.0", "PrivatePort": self.port, "PublicPort": self.port, "Type": "tcp"}] if is_running else []}
 
-    def add(self, name):
-        identity = hashlib.sha256(name.encode()).hexdigest()
-        self.containers[identity] = {
+    def add(self, name, **changes):
+        """`changes` has other fields for the parts of the description, such as Config={"Env": […]}."""
+        identity, port = hashlib.sha256(name.encode()).hexdigest(), f"{self.port}/tcp"
+        container = {
             "Id": identity, "Name": f"/{name}", "RestartCount": 0,
             "State": {"Status": "running", "Running": True, "Paused": False, "Restarting": False, "OOMKilled": False, "ExitCode": 0,
                       "StartedAt": "2020-01-01T00:00:00Z", "FinishedAt": "0001-01-01T00:00:00Z"},
-            "Config": {"Image": "app", "Env": [], "Labels": {"roster.name": "web"}, "ExposedPorts": {"80/tcp": {}}},
-            "HostConfig": {"NetworkMode": "default", "PortBindings": {"80/tcp": [{"HostIp": "", "HostPort": ""}]}},
-            "NetworkSettings": {"Ports": {"80/tcp": [{"HostIp": "0.0.0.0", "HostPort": str(self.port)}]},
+            "Config": {"Image": "app", "Env": [], "Labels": {"roster.name": "web"}, "ExposedPorts": {port: {}}},
+            "HostConfig": {"NetworkMode": "default", "PortBindings": {port: [{"HostIp": "", "HostPort": ""}]}},
+            "NetworkSettings": {"Ports": {port: [{"HostIp": "0.0.0.0", "HostPort": str(self.port)}]},
                                 "Networks": {"bridge": {"IPAddress": "127.0.0.1"}}}}
+        self.containers[identity] = container | {part: container[part] | fields for part, fields in changes.items()}
         return identity
 
     def send(self, line):
@@ -119,8 +121,8 @@ class Engine(socketserver.ThreadingUnixStreamServer):
         self.send(json.dumps({"Type": "container", "Action": action, "Actor": {"ID": identity, "Attributes": attributes},
                               "timeNano": time.time_ns()}).encode())
 
-    def start(self, name):
-        identity = self.add(name)
+    def start(self, name, **changes):
+        identity = self.add(name, **changes)
         self.announce("start", identity)
         return identity
 
@@ -138,6 +140,14 @@ class Listener(socketserver.ThreadingTCPServer):
     def finish_request(self, request, _):
         with contextlib.suppress(OSError):
             request.recv(1)
+
+
+class LateProxy(Listener):
+    """An engine's proxy on a busy machine, in front of a container that does not listen."""
+
+    def finish_request(self, request, _):
+        request.settimeout(0.1)
+        super().finish_request(request, _)
 
 
 class MockEngine(unittest.TestCase):
@@ -188,6 +198,37 @@ class MockEngine(unittest.TestCase):
         for identity in started:
             self.engine.remove(identity)
         await_equal("the number of instances", lambda: len(self.agent.get("/v1/health/service/web").json()), 1, 30)
+
+    def await_critical(self, *names):
+        def critical():
+            return {check["ServiceID"] for check in self.agent.get("/v1/health/checks/web").json() if check["Status"] == "critical"}
+        await_equal("the critical instances", critical, set(names), 15)
+
+    def start_behind(self, name, host_port, port, address):
+        self.engine.start(name, Config={"ExposedPorts": {}}, HostConfig={"PortBindings": {}}, NetworkSettings={
+            "Ports": {f"{port}/tcp": [{"HostIp": "0.0.0.0", "HostPort": str(host_port)}]}, "Networks": {"bridge": {"IPAddress": address}}})
+
+    def test_the_word_of_a_proxy_alone_does_not_count(self):
+        self.follow()
+        self.start_behind("behind-a-stalled-proxy", self.engine.port, free_port(), "127.0.0.1")
+        self.start_behind("out-of-reach", self.serve(LateProxy(("127.0.0.1", 0), None)).server_address[1], 80, "")
+        self.start_behind("out-of-reach-and-well", self.engine.port, 80, "")
+        self.await_critical("behind-a-stalled-proxy", "out-of-reach")
+        self.await_passing("first", "out-of-reach-and-well")
+
+    def test_a_port_of_a_routed_network_is_on_the_containers_address(self):
+        self.follow()
+        self.start_behind("routed", "", self.engine.port, "127.0.0.1")
+        self.await_passing("first", "routed")
+        service = self.agent.get("/v1/agent/service/routed").json()
+        self.assertEqual((service["Address"], service["Port"]), ("127.0.0.1", self.engine.port))
+
+    def test_an_unknown_health_does_not_pass(self):
+        self.follow()
+        for name, health, test in ("unpaused", "reset", "CMD"), ("new", "of-a-later-release", "CMD"), ("unchecked", "reset", "NONE"):
+            self.engine.start(name, State={"Health": {"Status": health}}, Config={"Healthcheck": {"Test": [test]}})
+        self.await_critical("unpaused", "new")
+        self.await_passing("first", "unchecked")
 
     def test_a_new_engine_that_refuses_older_versions_is_followed(self):
         self.engine.oldest = self.engine.newest = 99

@@ -30,7 +30,7 @@ def pack_busybox(file):
         archive.add(busybox, "bin/busybox")
         for library in libraries:
             archive.add(library)
-        for command in ("cat", "hostname", "httpd", "rm", "sh", "sleep", "tail", "touch"):
+        for command in ("cat", "hostname", "httpd", "nc", "rm", "sh", "sleep", "tail", "touch", "wget"):
             link = tarfile.TarInfo(f"bin/{command}")
             link.type, link.linkname = tarfile.SYMTYPE, "busybox"
             archive.addfile(link)
@@ -56,12 +56,12 @@ class ContainerHost(contextlib.ExitStack):
             self.push(stack.pop_all())
         return self
 
-    def configure(self, settings=""):
-        """Makes sure that the agent runs with these further lines in [containers]."""
-        if settings != self.settings:
+    def configure(self, settings="", host=f'address = "{ADDRESS}"'):
+        """Makes sure that the agent runs with these further lines in [containers], and before it."""
+        if (settings, host) != self.settings:
             self.engine.host.write("/etc/roster/roster.toml",
-                                   f'node = "host1"\naddress = "{ADDRESS}"\n[containers]\nsocket = "{self.socket}"\n{settings}\n')
-            self.settings = settings
+                                   f'node = "host1"\n{host}\n[containers]\nsocket = "{self.socket}"\n{settings}\n')
+            self.settings = settings, host
             self.run("systemctl", "restart", "roster")
         self.run("systemctl", "start", "roster")
         self.run(ROSTER, "ready", "--wait", "1m")

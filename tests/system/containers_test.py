@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Containers of the real Docker and Podman are services. The agent runs under its packaged units, and the root helper holds the socket."""
 
+import itertools
 import json
 import subprocess
 import unittest
@@ -107,6 +108,34 @@ class OnBothEngines:
         self.assertNotIn("hidden", json.dumps(service))
         self.assertIn("udp", self.host.get("catalog/services")["shop-53"])
 
+    def test_no_secret_of_a_variable_is_published(self):
+        self.host.start("db1", "--publish=80", "--env=SERVICE_NAME=db", "--env=SERVICE_REGION=north", "--env=SERVICE_CHECK_SCRIPT=mysqladmin ping -pHUSH",
+                        "--env=SERVICE_DSN=shop:HUSH@tcp(db)/shop", "--env=SERVICE_CHECK_TIMEOUT=HUSH")
+        self.host.start("refused", "--publish=80", "--label=roster.name=shop:HUSH@db")
+        wait_until("status names both", lambda: self.host.problems("container_left_out") and self.host.problems("container_refused"), 10)
+        self.assertIn("SERVICE_DSN", self.host.problems("container_left_out")[0]["Why"])
+        self.assertEqual(self.host.instances("db")["host1:db1:80"]["Service"]["Meta"], {"region": "north"})
+        shown = [self.host.get("health/service/db"), self.host.get("agent/checks"), self.host.status(), self.host.run("journalctl", "--unit=roster").stdout]
+        self.assertNotIn("HUSH", json.dumps(shown))
+
+    def test_an_env_file_from_windows_and_odd_labels_keep_no_container_out(self):
+        self.engine.host.write("/app.env", f'SERVICE_80_NAME="web"\r\nSERVICE_ID=\'one\'\r\nSERVICE_NOTES={"x" * 513}\r\n')
+        self.host.start("web1", "--publish=80", "--publish=80/udp", "--env-file=/app.env",
+                        *labels('roster.tags="blue,edge"\r', "roster.tgas=red", "traefik.enable=true", "traefik.http.services.a.loadbalancer.server.port=81"))
+        self.host.await_states("web", {"one": "passing", "one:80:udp": "passing"})
+        self.assertEqual(self.host.instances("web")["one"]["Service"]["Tags"], ["blue", "edge"])
+        wait_until("status says so", lambda: self.host.problems("container_left_out"), 10)
+        for word in "roster.tgas", "Traefik", "SERVICE_NOTES", "SERVICE_ID":
+            self.assertIn(word, self.host.problems("container_left_out")[0]["Why"])
+
+    def test_on_a_single_host_a_container_gets_an_address_that_other_containers_reach(self):
+        self.host.configure(host="")
+        self.start_web()
+        (address, port), = self.host.endpoints("web")
+        self.host.start("client", script=IDLE)
+        self.assertEqual(self.engine.run("exec", "client", "wget", "-qO-", f"http://{address}:{port}").stdout.strip(), "web1")
+        self.assertEqual(self.host.fetch(f"{address}:{port}"), "web1")
+
     def test_a_container_leaves_the_answers_when_it_is_told_to_stop(self):
         self.start_web()
         port, pid = self.host.published("web1"), self.host.inspect("web1")["State"]["Pid"]
@@ -134,11 +163,19 @@ class OnBothEngines:
         self.engine.run("exec", "web1", "rm", "/sign-of-health")
         self.await_critical("sign-of-health")
 
-    def test_a_container_is_critical_until_it_listens(self):
+    def test_a_container_is_critical_while_it_does_not_listen(self):
         self.host.start("web1", *WEB, script=IDLE)
         self.await_critical("starting")
-        self.engine.run("exec", "--detach", "web1", "httpd", "-f", "-p", "80")
+        self.engine.run("exec", "--detach", "web1", "sh", "-c", "echo $$ >/pid; exec httpd -f -p 80")
         self.host.await_states("web", {"web1": "passing"})
+        self.engine.run("exec", "web1", "sh", "-c", "kill $(cat /pid)")
+        self.await_critical("stopped listening")
+
+    def test_the_program_sees_no_test_of_its_port(self):
+        self.host.start("web1", *WEB, script="exec nc -l -p 80 -e sh -c 'echo first; sleep 1'")  # It takes one connection.
+        self.host.await_states("web", {"web1": "passing"})
+        self.await_reading()
+        self.assertEqual(self.host.fetch("--http0.9", f"{ADDRESS}:{self.host.published('web1')}"), "first")
 
     def test_a_container_that_restarts_in_a_loop_is_critical_with_its_exit_code(self):
         self.host.start("web1", *WEB, "--restart=always", script="httpd -p 80; sleep 0.5; exit 47")
@@ -153,7 +190,7 @@ class OnBothEngines:
         wait_until("it has run once more", has_run_again)
 
     def test_status_names_the_containers_that_are_refused(self):
-        refused = {"typo": ("roster.tgas", [*WEB, "--label=roster.tgas=blue"]),
+        refused = {"typo": ("roster.nmae", ["--publish=80", "--label=roster.nmae=web"]),
                    "invalid": ("roster.port", [*WEB, "--label=roster.port=eighty"]),
                    "ten-ports": ("roster.port", ["--label=roster.name=web", "--publish=8000-8009"]),
                    "portless": ("port", ["--label=roster.name=web"])}
@@ -250,6 +287,12 @@ class OnBothEngines:
 class Docker(OnBothEngines, unittest.TestCase):
     kind = engines.Docker
 
+    def test_a_single_host_says_that_containers_cannot_reach_its_own_services(self):
+        self.host.configure(host='dns.listen = ["127.0.0.1:8600", "172.17.0.1:53"]')
+        self.addCleanup(self.host.run, ROSTER, "deregister", "db")
+        self.host.run(ROSTER, "register", "--name=db", "--port=5432")
+        wait_until("status says so", lambda: self.host.problems("address_loopback"), 10)
+
     def test_a_paused_container_is_critical(self):
         """Podman runs without control groups here, so it cannot pause."""
         self.start_web()
@@ -342,6 +385,17 @@ class Docker(OnBothEngines, unittest.TestCase):
 @needs.root
 class Podman(OnBothEngines, unittest.TestCase):
     kind = engines.Podman
+
+    def test_an_idle_engine_is_asked_only_now_and_then(self):
+        """Podman logs each request."""
+        def has_rested():
+            log = self.host.run("journalctl", "--unit=podman.service", "--output=short-unix", f"--since=@{started}").stdout
+            times = [float(line.split()[0]) for line in log.splitlines() if "/containers/json" in line]
+            return any(later - earlier > 4 for earlier, later in itertools.pairwise(times))
+
+        self.start_web()
+        started = self.host.run("date", "+%s").stdout.strip()
+        wait_until("two lists are seconds apart", has_rested, 15, every=0.5)
 
     def test_a_restart_of_the_engine_changes_nothing(self):
         self.start_web()

@@ -81,8 +81,8 @@ class Kubernetes(contextlib.ExitStack):
             addresses = [{"type": "Hostname", "address": name}, {"type": "InternalIP", "address": address}]
             self.call("POST", "/api/v1/nodes", {"metadata": {"name": name}, "status": {"addresses": addresses}})
         self.kubectl("apply", "-f", "-", input=manual("yaml", "ClusterRole"))
-        first = Namespace(self, "roster")
-        self.token = self.account("roster")
+        self.token = self.kubectl(*manual("console", "create token").split()[2:]).strip()
+        first = Namespace(self, "first")
         first.service("first", {"roster.name": ""})
         wait_until("the controllers work", self.slices, 30)
         first.clear()
@@ -139,11 +139,11 @@ class Namespace:
         self.kubernetes, self.name, self.path = kubernetes, name, f"/api/v1/namespaces/{name}"
         kubernetes.call("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
 
-    def service(self, name, labels, ports=None, type="ClusterIP"):
+    def service(self, name, labels, ports=None, **spec):
         """`ports` are the pods' ports by name. The Service's own are 80, 81 and so on."""
         listed = [{"name": key, "port": 80 + i, "targetPort": port} for i, (key, port) in enumerate((ports or {"": 8080}).items())]
         return self.kubernetes.call("POST", f"{self.path}/services", {
-            "metadata": {"name": name, "labels": labels}, "spec": {"type": type, "selector": {"app": name.split("-")[0]}, "ports": listed}})
+            "metadata": {"name": name, "labels": labels}, "spec": {"selector": {"app": name.split("-")[0]}, "ports": listed, **spec}})
 
     def label(self, service, labels):
         """Changes labels. None removes one."""
@@ -264,7 +264,9 @@ class MockRequest(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         mock, query = self.server, dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query))
         version, number = query.get("continue", f"{mock.version}/0+=").removesuffix("+=").split("/")
-        if (query["resourceVersion"] if "watch" in query else version) != str(mock.version):
+        if not self.path.startswith(SLICES):
+            self.answer(403, b"{}")  # The agent needs no other right.
+        elif (query["resourceVersion"] if "watch" in query else version) != str(mock.version):
             self.answer(410, json.dumps(mock.GONE).encode())
         elif "watch" in query:
             self.watch()

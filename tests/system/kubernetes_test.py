@@ -157,18 +157,60 @@ class Pods(Real):
         self.assertEqual((service["Tags"], service["Meta"].get("rack")), (["blue", "v2"], "r7"))
         self.await_equal(lambda: [(line["Name"], line["Serving"], line["Expected"]) for line in self.status()], [("web", 1, 2)])
 
-    def test_a_service_with_bad_labels_is_named_and_has_no_instances(self):
-        bad = {"web-typo": {"roster.port": "http", "roster.tgas": "blue"}, "web-large": {"roster.port": "70000"}, "web-unknown": {"roster.port": "grpc"},
-               "web-unclear": {}, "web-expect": {"roster.port": "http", "roster.expect": "many"}}
-        for name, labels in bad.items():
-            self.shop.service(name, {"roster.name": "", **labels}, TWO_PORTS)
+    def test_a_service_without_a_clear_port_is_refused_and_other_bad_labels_are_left_out(self):
+        bad = {"web-large": {"roster.port": "70000"}, "web-unknown": {"roster.port": "grpc"}, "web-unclear": {}}
+        odd = {"web-typo": {"roster.tgas": "blue"}, "web-expect": {"roster.expect": "many"}, "web-meta": {"roster.meta.a.b": "c"}}
+        for name, labels in (bad | odd).items():
+            self.shop.service(name, {"roster.name": "", **labels}, TWO_PORTS if name in bad else {"http": 8080})
         self.follow()
         self.await_named("kubernetes_refused", *bad)
-        self.await_dns(A)
-        self.assertEqual([name for name in bad if self.entries(name)], [])
-        for name in bad:
-            self.shop.label(name, {"roster.port": "http", "roster.tgas": None, "roster.expect": None})
+        self.await_named("kubernetes_left_out", *odd)
+        for name in "web", *odd:
             self.await_dns(A, service=name)
+        self.assertEqual([name for name in bad if self.entries(name)], [])
+        for name in bad | odd:
+            self.shop.label(name, {"roster.port": "http", "roster.tgas": None, "roster.expect": None, "roster.meta.a.b": None})
+            self.await_dns(A, service=name)
+        self.await_problems()
+
+    def test_a_service_that_cannot_have_instances_is_named(self):
+        self.shop.service("outside", {"roster.name": ""}, type="ExternalName", externalName="db.example.com", selector=None)
+        self.shop.service("web-misspelt", {"roster.name": ""}, {"": "htpp"})
+        self.shop.service("unselected", {"roster.name": ""}, selector=None)
+        self.follow()
+        self.await_named("kubernetes_refused", "outside", "web-misspelt")
+        self.await_named("kubernetes_empty", "unselected")
+        self.assertEqual(self.entries("web-misspelt"), [])
+
+    def test_a_headless_service_needs_no_port(self):
+        self.kubernetes.call("POST", f"{self.shop.path}/services", {
+            "metadata": {"name": "peers", "labels": {"roster.name": ""}}, "spec": {"clusterIP": "None", "selector": {"app": "web"}}})
+        self.follow()
+        self.await_dns(A, service="peers")
+
+    def test_a_pod_that_is_published_before_it_is_ready_is_found_but_does_not_pass(self):
+        self.shop.pod("peers-b", B, ready=False)
+        self.shop.service("peers", {"roster.name": ""}, publishNotReadyAddresses=True)
+        self.follow()
+        self.await_dns(B, service="peers")
+        self.assertEqual(self.client.healthy_ports("peers"), [])
+        self.await_named("kubernetes_not_ready", "peers")
+        before = self.entries("peers")
+        self.shop.pod("web-c", C)
+        self.await_dns(A, C)
+        self.assertEqual(self.entries("peers"), before)
+        self.shop.set_ready("peers-b", True)
+        self.await_equal(lambda: self.client.healthy_ports("peers"), [8080])
+        self.await_problems()
+
+    def test_one_name_in_two_namespaces_is_a_notice(self):
+        other = self.namespace()
+        other.pod("web-b", B)
+        other.service("web", WEB)
+        self.follow()
+        self.await_dns(A, B)
+        self.await_problems("kubernetes_merged")
+        other.label("web", {"roster.name": "staging"})
         self.await_problems()
 
     def test_instances_go_with_the_label_and_with_the_service(self):
@@ -274,7 +316,9 @@ class Credentials(Real):
         kubernetes.kubectl("config", "set-credentials", "another", "--token=wrong", config=folder / "contexts")
         kubernetes.kubectl("config", "set-context", "another", "--cluster=test", "--user=another", config=folder / "contexts")
         (folder / "no-root").write_text((folder / "contexts").read_text().replace("ca.pem", "server.pem"))
-        names = ["contexts", "embedded", "files", "json", "no-root"]
+        token = f"token: {kubernetes.token}"
+        (folder / "merged").write_text(f"shared: &login {{{token}}}\n" + (folder / "contexts").read_text().replace(token, "<<: *login"))
+        names = ["contexts", "embedded", "files", "json", "merged", "no-root"]
         for name in names:
             self.follow(f"with-{name}", kubeconfig=folder / name, name=name)
         self.await_equal(lambda: sorted(entry["Node"]["Node"] for entry in self.entries()), names)
@@ -286,6 +330,7 @@ class Credentials(Real):
         broken = {"missing": None, "empty": "", "garbage": "clusters: [{\n\t\0", "plugin": plugin.read_text(),
                   "context": good.replace("current-context: me@test", "current-context: another"),
                   "token": good.replace(self.kubernetes.token, "wrong"),
+                  "misplaced": good.replace("token:", "tokenFile:"),
                   "authority": good.replace(str(self.kubernetes.authority.pem), str(Authority(self.folder).pem))}
         for name, text in broken.items():
             if text is not None:
@@ -294,7 +339,12 @@ class Credentials(Real):
         self.await_equal(lambda: {line["Name"] for line in self.status() if line["Problem"] == "kubernetes_away"}, {f"with-{name}" for name in broken})
         self.assertEqual(self.entries(), [])
         self.assertFalse((self.folder / "ran").exists())
-        self.assertIn(f"{self.folder}/context:", private_host.roster("validate", str(self.folder / "with-context/roster.toml")).stderr)
+        self.assertNotIn(self.kubernetes.token[:40], json.dumps(self.status()))
+        for name in "missing", "empty", "garbage", "plugin", "context", "misplaced":
+            ran = private_host.roster("validate", str(self.folder / f"with-{name}/roster.toml"))
+            self.assertEqual(ran.returncode, 1, name)
+            self.assertIn(f"{self.folder}/{name}:", ran.stderr)
+            self.assertNotIn(self.kubernetes.token[:40], ran.stderr)
         for name in broken:
             (self.folder / name).write_text(good)
         self.await_equal(lambda: sorted(entry["Node"]["Node"] for entry in self.entries()), sorted(broken))
@@ -395,7 +445,7 @@ class Failures(Real):
         self.await_dns(A)
         link, kubeconfig = self.linked()
         self.follow("second", kubeconfig=kubeconfig).wait_for_node()
-        wait_until("it has listed, and watches", lambda: len(link.clients) > 1)
+        wait_until("it has listed, and watches", lambda: len(link.clients) > 3)  # slices and Services
         self.follow("third").wait_for_node()
         link.silence()
         self.shop.pod("web-b", B)

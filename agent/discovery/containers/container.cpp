@@ -2,10 +2,12 @@
 
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/service.hpp"
+#include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/interfaces.hpp"
 #include "agent/base/net/moment.hpp"
+#include "agent/discovery/containers/secret_values.hpp"
 #include "agent/discovery/sources/labels.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/parsed.hpp"
@@ -13,7 +15,6 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
-#include <array>
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
@@ -64,17 +65,7 @@ bool asks_for_registration(std::string_view key) {
            word.starts_with("check_");
 }
 
-bool may_be_secret(std::string_view key, std::string_view value) {
-    constexpr std::array<std::string_view, 6> words{
-        "pass", "pwd", "secret", "token", "key", "credential"};
-    const auto folded = fold_case(key);
-    const bool has_user = value.find('@', value.find("://")) != std::string_view::npos;
-    return (has_user && !asks_for_registration(key)) || std::ranges::any_of(words, [&](auto word) {
-               return folded.find(word) != std::string::npos;
-           });
-}
-
-sources::Labels select_labels(const JsonReader& config) {
+void select_labels(const JsonReader& config, Container& out) {
     sources::Labels all;
     for (const auto& variable : config.get<std::vector<std::string>>("Env")) {
         const auto equals = variable.find('=');
@@ -82,6 +73,7 @@ sources::Labels select_labels(const JsonReader& config) {
             all[variable.substr(0, equals)] = variable.substr(equals + 1);
     }
     for (auto& [key, value] : config.get<sources::Labels>("Labels")) all[key] = std::move(value);
+    for (auto& [key, value] : all) value = std::string(unquoted(value));
     // An image that Compose has built has the name of its service, too.
     if (!all.contains("com.docker.compose.container-number")) all.erase(compose_service_label);
     const bool is_of_registrator =
@@ -90,17 +82,32 @@ sources::Labels select_labels(const JsonReader& config) {
         });
     const auto declares = [&](const auto& label) {
         const auto& key = label.first;
-        if (key.starts_with(registrator_prefix))
-            return is_of_registrator && !may_be_secret(key, label.second);
+        if (key.starts_with(registrator_prefix)) return is_of_registrator;
         return sources::is_roster_label(key) || key == compose_service_label;
     };
     // `docker compose run` starts a command with the labels of its service.
     const bool is_one_off = sources::find_label(all, "com.docker.compose.oneoff") == "True";
-    if (is_one_off || std::ranges::none_of(all, declares)) return {};
-    std::erase_if(all, [&](const auto& label) {
-        return !declares(label) && !label.first.starts_with("traefik.");
-    });
-    return all;
+    if (is_one_off || std::ranges::none_of(all, declares)) return;
+    for (const auto& label : all) {
+        const auto& [key, value] = label;
+        if (!declares(label) && !key.starts_with("traefik.")) continue;
+        const bool is_metadata = key.starts_with(registrator_prefix) && !asks_for_registration(key);
+        if (is_metadata && may_be_secret(key, value))
+            out.withheld.push_back(key);
+        else
+            out.labels.insert(label);
+    }
+}
+
+// Podman calls a container with --no-healthcheck "reset" for ever. One whose check has not begun
+// may have no health at all.
+void mend_health(const JsonReader& config, Container& out) {
+    const auto test = config.inner("Healthcheck").get<std::vector<std::string>>("Test");
+    const auto kind = test.empty() ? "" : test.front();
+    if (kind == "NONE" || out.health == "none")
+        out.health.clear();
+    else if (out.health.empty() && kind.starts_with("CMD"))
+        out.health = "starting";
 }
 
 void read_state(const JsonReader& state, Container& out) {
@@ -139,9 +146,9 @@ void read_bindings(const JsonReader& ports, std::string_view key, ContainerPort&
         if (rank(address) >= best) continue;
         best = rank(address);
         port.is_published = true;
-        port.host_address = address == "::" ? "" : address;
         port.host_port =
             static_cast<std::uint16_t>(to_number(binding.text("HostPort"), UINT16_MAX));
+        port.host_address = address == "::" && port.host_port != 0 ? "" : address;
     }
 }
 
@@ -174,9 +181,10 @@ Container read_container(const JsonReader& in) {
     if (out.name.starts_with('/')) out.name.erase(0, 1);
     const auto config = in.inner("Config");
     out.image = config.text("Image");
-    out.labels = select_labels(config);
+    select_labels(config, out);
     out.stop_signal = to_signal(config.text("StopSignal"));
     read_state(in.inner("State"), out);
+    mend_health(config, out);
     if (out.name.empty()) in.wrong("Name", "a name");
     if (out.status.empty()) in.wrong("State.Status", "a state");
     out.restart_count = in.number("RestartCount", 0, INT32_MAX);
@@ -189,6 +197,9 @@ Container read_container(const JsonReader& in) {
         auto address = networks.inner(name).text("IPAddress");
         if (address.empty()) address = networks.inner(name).text("GlobalIPv6Address");
         if (net::is_ip_address(address)) out.addresses[name] = std::move(address);
+        const auto gateway = networks.inner(name).text("Gateway");
+        if (net::is_ip_address(gateway) && (out.gateway.empty() || name == out.network_mode))
+            out.gateway = gateway;
     }
     out.ports = read_ports(in, out.status == "running");
     return out;

@@ -4,7 +4,8 @@
 // Fed by:  EngineWatch, with the engine's replies.
 // Read by: FollowedContainers; the root helper sends it to the agent as JSON.
 // Thread:  any; values and pure functions.
-// Holds:   a Container has only the labels and variables that can declare a service.
+// Holds:   a Container has only the labels and variables that can declare a service, without the
+//          quotes of an env file. Metadata that may be a secret is not among them.
 // Fails:   an error message: see Parsed. Unknown fields are skipped.
 // Source:  Docker Engine API 1.41 to 1.52, which Podman serves too.
 
@@ -29,7 +30,8 @@ struct ContainerPort {
     bool is_udp = false;
     bool is_published = false;
     std::string host_address = {};  // empty: all of the host's
-    std::uint16_t host_port = 0;    // may be 0 while the container does not run
+    // 0 while it runs: its network is routed, so the port is open on the container's own address.
+    std::uint16_t host_port = 0;
 
     bool operator==(const ContainerPort&) const = default;
 };
@@ -39,9 +41,11 @@ struct Container {
     std::string name = {};
     std::string image = {};
     sources::Labels labels = {};  // with registrator's variables; empty: it declares nothing
+    std::vector<std::string> withheld = {};  // the keys of those that may be secrets
 
     std::string status = {};  // "running", "restarting", "exited", …
-    std::string health = {};  // "starting", "healthy", "unhealthy"; empty: it has no health check
+    std::string health =
+        {};  // "starting", "healthy", "unhealthy", …; empty: it has no health check
     std::string health_output = {};
     std::int64_t exit_code = 0;  // of the last run that has ended
     bool is_oom_killed = false;
@@ -54,6 +58,7 @@ struct Container {
 
     std::string network_mode = {};                      // "host", "container:ID", or a network
     std::map<std::string, std::string> addresses = {};  // by network
+    std::string gateway = {};                           // of its main network
     std::vector<ContainerPort> ports = {};              // TCP first, then by number
 
     bool operator==(const Container&) const = default;
@@ -104,6 +109,7 @@ constexpr auto fields_of(const Container*) {
         Field{&C::name, {.znode = "name"}},
         Field{&C::image, {.znode = "image"}},
         Field{&C::labels, {.znode = "labels"}},
+        Field{&C::withheld, {.znode = "withheld"}},
         Field{&C::status, {.znode = "status"}},
         Field{&C::health, {.znode = "health"}},
         Field{&C::health_output, {.znode = "healthOutput"}},
@@ -117,6 +123,7 @@ constexpr auto fields_of(const Container*) {
         Field{&C::told_to_stop_ms, {.znode = "toldToStopMs"}},
         Field{&C::network_mode, {.znode = "networkMode"}},
         Field{&C::addresses, {.znode = "addresses"}},
+        Field{&C::gateway, {.znode = "gateway"}},
         Field{&C::ports, {.znode = "ports"}},
     };
 }

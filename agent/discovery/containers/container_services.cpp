@@ -5,10 +5,12 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/unit_transition.hpp"
 #include "agent/base/net/endpoint.hpp"
+#include "agent/base/net/interfaces.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/containers/container.hpp"
 #include "agent/discovery/containers/engine_watch.hpp"
 #include "agent/discovery/containers/followed_containers.hpp"
+#include "agent/discovery/containers/port_trial.hpp"
 #include "agent/discovery/containers/root_duty.hpp"
 #include "agent/discovery/registry/local_services.hpp"
 #include "agent/discovery/registry/registrar.hpp"
@@ -17,15 +19,10 @@
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
 
-#include <boost/asio/buffer.hpp>
-#include <boost/asio/error.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/address.hpp>
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
-#include <array>
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -38,37 +35,12 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr std::chrono::seconds register_again_every{5};
-constexpr std::chrono::seconds probe_patience{1};
-constexpr std::chrono::milliseconds proxy_closes_within{15};
+constexpr std::chrono::milliseconds unseen_probe_every{1'000};
+constexpr std::chrono::milliseconds seen_probe_every{5'000};
+constexpr std::chrono::milliseconds probe_pause_per_service{10};
 
 std::string container_check_of(const std::string& service_id) {
     return std::string(container_check_prefix) + service_id;
-}
-
-// An engine's proxy accepts every connection, and closes it if the container does not.
-coord::Task<PortState> try_port(asio::io_context& io, net::HostPort at) {
-    boost::system::error_code is_name;
-    const asio::ip::tcp::endpoint endpoint(asio::ip::make_address(at.host, is_name), at.port);
-    if (is_name) co_return PortState::unclear;
-    const auto socket = std::make_shared<asio::ip::tcp::socket>(io);
-    const auto give_up = [socket](const auto& cancelled) {
-        boost::system::error_code ignored;
-        if (!cancelled) socket->cancel(ignored);
-    };
-    asio::steady_timer deadline(io, probe_patience);
-    deadline.async_wait(give_up);
-    const auto [unconnected] = co_await socket->async_connect(endpoint, coord::use_tuple);
-    if (unconnected == asio::error::connection_refused ||
-        unconnected == asio::error::connection_reset)
-        co_return PortState::closed;
-    if (unconnected) co_return PortState::unclear;
-    deadline.expires_after(proxy_closes_within);
-    deadline.async_wait(give_up);
-    std::array<char, 1> greeting{};
-    const auto [unread, size] =
-        co_await socket->async_read_some(asio::buffer(greeting), coord::use_tuple);
-    const bool was_closed = unread.failed() && unread != asio::error::operation_aborted;
-    co_return was_closed ? PortState::closed : PortState::open;
 }
 
 }  // namespace
@@ -104,8 +76,9 @@ coord::Task<void> ContainerServices::follow() {
         auto request = uses_helper(options_.is_systemd_service, socket)
                            ? ask_for_news(io_, socket, token)
                            : own->read_news(token);
-        const auto news = co_await std::move(request);
+        auto news = co_await std::move(request);
         if (is_stopped_) co_return;
+        drop_unusable_gateways(news);
         // The first failure after news may be a restart of the root helper.
         const bool is_first_failure = std::exchange(token, news.token) != 0 && token == 0;
         if (is_first_failure) continue;
@@ -122,13 +95,34 @@ coord::Task<void> ContainerServices::follow() {
 
 coord::Task<void> ContainerServices::probe(PortProbe probe) {
     coord::Backoff backoff(std::chrono::milliseconds(10), std::chrono::milliseconds(500));
-    for (bool goes_on = true; goes_on;) {
-        const auto found = co_await try_port(io_, probe.at);
+    for (;;) {
+        const auto found = co_await try_container_port(&io_, probe);
         if (is_stopped_) co_return;
-        goes_on = followed_.take(probe, found);
+        const bool goes_on = followed_.take(probe, found.state);
         carry_out();
-        if (goes_on) co_await sources::pause_for(io_, backoff.next());
+        if (!goes_on) co_return;
+        const auto services = static_cast<std::int64_t>(registrar_.services().size());
+        auto pause = std::max(found.was_seen ? seen_probe_every : unseen_probe_every,
+                              services * probe_pause_per_service);
+        if (found.state == PortState::closed)
+            pause = backoff.next();
+        else
+            backoff.reset();
+        co_await sources::pause_for(io_, pause);
     }
+}
+
+// A host that has nothing to do with others publishes 127.0.0.1.
+bool ContainerServices::is_alone() const {
+    return options_.finds_address && net::is_loopback_host(registrar_.node().address);
+}
+
+// Only this host and its containers reach a gateway. That of a rootless engine is not the host's.
+void ContainerServices::drop_unusable_gateways(ContainerNews& news) const {
+    if (news.changed.empty()) return;
+    const auto own = is_alone() ? net::list_own_addresses() : net::OwnAddresses();
+    for (auto& container : news.changed)
+        if (net::find_address(own, container.gateway) == nullptr) container.gateway.clear();
 }
 
 // The coroutines begin in this order, and each changes the registrar before it waits.
@@ -194,8 +188,27 @@ coord::Task<void> ContainerServices::withdraw(ServiceOrder order) {
     co_await registrar_.withdraw_service(order.id);
 }
 
+// The host keeps its address: with another one, programs that listen only on loopback would be lost.
+Problems ContainerServices::find_loopback_answers() const {
+    const auto is_for_containers = [](const std::string& place) {
+        const auto listener = net::parse_host_port(place);
+        return listener && !net::is_loopback_host(listener->host);
+    };
+    if (!is_alone() || std::ranges::none_of(options_.dns_listen, is_for_containers)) return {};
+    for (const auto& [id, service] : registrar_.services()) {
+        if (!service.definition.address.empty()) continue;
+        return {{.name = "address_loopback",
+                 .text = "its own services are published with 127.0.0.1, which its containers "
+                         "cannot reach: set \"address\" in roster.toml",
+                 .severity = Severity::notice,
+                 .about = "containers"}};
+    }
+    return {};
+}
+
 Problems ContainerServices::problems() const {
     auto all = followed_.problems();
+    add_problems(all, find_loopback_answers());
     Problems refusals;
     for (const auto& [id, why] : refused_)
         refusals.push_back({.name = "container_refused",

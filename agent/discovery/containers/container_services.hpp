@@ -22,6 +22,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace agent::containers {
 
@@ -29,6 +30,8 @@ struct ContainerServicesOptions {
     config::ContainersConfig config;
     std::function<std::int64_t()> clock_ms;  // since 1970
     bool is_systemd_service = false;         // so there may be a root helper
+    bool finds_address = false;              // the configuration names no address of the host
+    std::vector<std::string> dns_listen = {};
 };
 
 class ContainerServices {
@@ -50,6 +53,9 @@ private:
     coord::Task<void> define(ServiceOrder order);
     coord::Task<void> report(ServiceOrder order);
     coord::Task<void> withdraw(ServiceOrder order);
+    [[nodiscard]] bool is_alone() const;
+    void drop_unusable_gateways(ContainerNews& news) const;
+    [[nodiscard]] Problems find_loopback_answers() const;
     [[nodiscard]] bool owns(const std::string& id) const;
 
     boost::asio::io_context& io_;

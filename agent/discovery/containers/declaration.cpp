@@ -2,6 +2,7 @@
 
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/check_rules.hpp"
+#include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/duration.hpp"
@@ -14,6 +15,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -56,6 +58,31 @@ std::string with_value(std::string text, std::string_view variable, const std::s
     return text;
 }
 
+std::string name_setting(std::string key) {
+    for (char& c : key)
+        if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
+    return std::string(registrator_prefix) + key;
+}
+
+bool is_check_setting(std::string_view key) {
+    constexpr std::array<std::string_view, 15> known{"http",
+                                                     "https",
+                                                     "tcp",
+                                                     "grpc",
+                                                     "ttl",
+                                                     "script",
+                                                     "cmd",
+                                                     "interval",
+                                                     "timeout",
+                                                     "http_method",
+                                                     "https_method",
+                                                     "grpc_use_tls",
+                                                     "tls_skip_verify",
+                                                     "initial_status",
+                                                     "deregister_after"};
+    return std::ranges::find(known, key) != known.end();
+}
+
 // registrator's keys for one port, in lower case and without their prefix.
 struct PortSettings {
     Labels values;
@@ -80,23 +107,27 @@ PortSettings settings_for(const Labels& labels, std::uint16_t port) {
     return {std::move(own), has_own_name};
 }
 
-// Keeps the first fault, and goes on.
+// Keeps the first fault of a service, and goes on.
 class DeclarationReader {
 public:
-    DeclarationReader(const Container& container, const DeclarationRules& rules)
-        : container_(container), labels_(container.labels), rules_(rules) {}
+    DeclarationReader(const Container& container,
+                      const DeclarationRules& rules,
+                      sources::LeftOut& left_out)
+        : container_(container), labels_(container.labels), rules_(rules), left_out_(left_out) {}
 
     coord::Parsed<std::vector<ServiceDefinition>> read() {
-        const auto ignore = fold_case(find_label(labels_, "roster.ignore"));
-        if (ignore == "true") return {std::move(services_), {}};
-        if (!ignore.empty() && ignore != "false")
-            fail(name_wrong_label("roster.ignore", "true or false", ignore));
+        const auto ignore = find_label(labels_, "roster.ignore");
+        if (sources::parse_switch(ignore) == true) return {std::move(services_), {}};
+        if (!ignore.empty() && !sources::parse_switch(ignore).has_value())
+            fail(name_wrong_label("roster.ignore", "true or false"));
         ServiceDefinition service;
         fail(sources::read_labels(
             labels_,
             {"roster.port", "roster.check", "roster.id", "roster.network", "roster.ignore"},
             ',',
-            service));
+            service,
+            left_out_));
+        if (!fault_.empty()) return {{}, fault_};
         const auto has = [&](auto is_wanted) {
             return std::ranges::any_of(labels_, [&](auto& one) { return is_wanted(one.first); });
         };
@@ -109,8 +140,11 @@ public:
         else if (is_of_compose)
             add_of_compose(std::move(service));
         else if (ignore.empty() && has(sources::is_roster_label))
-            fail("its label roster.name is missing or empty");
-        if (!fault_.empty()) return {{}, fault_};
+            fail("its label roster.name is missing or empty" +
+                 (left_out_.empty() ? "" : "; " + left_out_.text()));
+        fail(refusal_);
+        if (!fault_.empty() && services_.empty()) return {{}, fault_};
+        if (!fault_.empty()) left_out_.add(fault_);
         return {std::move(services_), {}};
     }
 
@@ -124,6 +158,14 @@ private:
     [[nodiscard]] bool is_on_host_network() const { return container_.network_mode == "host"; }
     [[nodiscard]] bool needs_publishing() const {
         return !rules_.config.uses_own_address && !is_on_host_network();
+    }
+
+    [[nodiscard]] bool has_host_port(const ContainerPort& port) const {
+        const bool is_routed = port.host_port == 0 && container_.status == "running";
+        return needs_publishing() && !is_routed;
+    }
+    [[nodiscard]] std::uint16_t number_for_clients(const ContainerPort& port) const {
+        return has_host_port(port) ? port.host_port : port.number;
     }
 
     [[nodiscard]] std::string find_port_fault(const ContainerPort& port) const {
@@ -147,28 +189,34 @@ private:
     }
 
     // Returns the port that the label names, with its binding. Without a protocol, TCP comes first.
-    ContainerPort named_port(const std::string& key) {
+    [[nodiscard]] coord::Parsed<ContainerPort> named_port(const std::string& key) const {
         const auto text = find_label(labels_, key);
         const auto named = parse_port(text);
-        if (!named) fail(name_wrong_label(key, "a port from 1 to 65535", text));
-        if (!named) return {};
+        if (!named) return {{}, name_wrong_label(key, "a port from 1 to 65535")};
         const bool is_exact = text.find('/') != std::string::npos;
-        const auto found = std::ranges::find_if(container_.ports, [&](const auto& port) {
+        const auto& ports = container_.ports;
+        const auto found = std::ranges::find_if(ports, [&](const auto& port) {
             return port.number == named->number && (!is_exact || port.is_udp == named->is_udp);
         });
-        if (found != container_.ports.end()) return *found;
-        const auto outer =
-            std::ranges::find(container_.ports, named->number, &ContainerPort::host_port);
-        if (outer != container_.ports.end() && key == "roster.port" && needs_publishing())
-            fail(
-                name_wrong_label(key, "the port inside the container, " + name_port(*outer), text));
-        return *named;
+        const auto outer = std::ranges::find(ports, named->number, &ContainerPort::host_port);
+        if (found == ports.end() && outer != ports.end() && needs_publishing())
+            return {{},
+                    name_wrong_label(key, "the port inside the container, " + name_port(*outer))};
+        const auto port = found == ports.end() ? *named : *found;
+        if (auto fault = find_port_fault(port); !fault.empty()) return {{}, std::move(fault)};
+        return {port, {}};
     }
 
     std::optional<ContainerPort> chosen_port() {
-        if (labels_.contains("roster.port")) return named_port("roster.port");
-        for (const auto& [key, value] : labels_)
-            if (is_traefik_port(key)) return named_port(key);
+        if (!find_label(labels_, "roster.port").empty()) {
+            const auto port = named_port("roster.port");
+            fail(port.error);
+            return port.value;
+        }
+        for (const auto& [key, value] : labels_) {
+            if (!is_traefik_port(key)) continue;
+            if (auto port = named_port(key); port.value) return port.value;
+        }
         return std::nullopt;
     }
 
@@ -179,15 +227,24 @@ private:
         if (found == addresses.end() && network.empty()) found = addresses.begin();
         if (found != addresses.end()) return found->second;
         if (container_.status == "running")
-            fail("it has no address" + (network.empty() ? "" : " in the network " + network));
+            fail(network.empty() ? "it has no address"
+                                 : "it has no address in the network of roster.network");
         return {};
     }
 
     void place(ServiceDefinition& service, const ContainerPort& port) {
-        fail(find_port_fault(port));
-        service.port = needs_publishing() ? port.host_port : port.number;
-        if (!is_on_host_network())
-            service.address = needs_publishing() ? port.host_address : own_address();
+        service.port = number_for_clients(port);
+        if (has_host_port(port)) {
+            service.address = port.host_address;
+            // In a container, the host's loopback address would lead to that container itself.
+            if (service.address.empty() && net::is_loopback_host(rules_.node_address))
+                service.address = container_.gateway;
+        } else if (!is_on_host_network()) {
+            service.address = own_address();
+            if (needs_publishing() && port.host_address == "::" &&
+                service.address.find(':') == std::string::npos)
+                fail("its port " + name_port(port) + " is routed only for IPv6");
+        }
         if (port.is_udp) service.tags.emplace_back("udp");
     }
 
@@ -220,8 +277,7 @@ private:
         service.name = find_label(labels_, compose_service_label);
         const auto port = chosen_port();
         const auto usable = usable_ports();
-        const bool is_asked = labels_.contains("roster.port");
-        if (port && (is_asked || find_port_fault(*port).empty()))
+        if (port)
             add_at(std::move(service), *port);
         else if (!usable.empty())
             add_at(std::move(service), usable.front());
@@ -229,16 +285,23 @@ private:
 
     void add_at(ServiceDefinition service, const ContainerPort& port) {
         service.id = find_label(labels_, "roster.id");
-        if (service.id.empty()) service.id = container_.name;
+        if (!is_usable_id(service.id, "roster.id")) service.id = container_.name;
         place(service, port);
         add_checks(service);
         add_traefik_tags(service);
         add(std::move(service));
     }
 
+    bool is_usable_id(const std::string& id, std::string_view label) {
+        constexpr std::size_t id_bytes_max = 1000;  // The ids of its checks are longer.
+        if (id.size() <= id_bytes_max) return !id.empty();
+        left_out_.add(name_wrong_label(label, fmt::format("at most {} bytes long", id_bytes_max)));
+        return false;
+    }
+
     void add_checks(ServiceDefinition& service) {
         for (const auto& word : sources::split_list(find_label(labels_, "roster.check"), ',')) {
-            auto& check = service.checks.emplace_back();
+            CheckDefinition check;
             check.interval = label_check_interval;
             check.kind = word == "tcp" ? CheckKind::tcp : CheckKind::http;
             if (word == "tcp")
@@ -247,22 +310,45 @@ private:
                 check.http = word.starts_with('/') ? "http://" + target_of(service) + word : word;
             const bool is_url = check.http.find("://") != std::string::npos;
             if ((word != "tcp" && !is_url) || !find_fault(check).empty())
-                fail(
-                    name_wrong_label("roster.check", "a path such as /health, tcp or a URL", word));
+                left_out_.add(
+                    name_wrong_label("roster.check", "a path such as /health, tcp or a URL"));
+            else if (service.checks.size() + 1 >=
+                     checks_per_service_max)  // One is the container's.
+                left_out_.add("label roster.check has too many checks");
+            else
+                service.checks.push_back(std::move(check));
         }
     }
 
-    // Traefik connects to the port in such a tag, at the service's address.
+    // Traefik connects to the port in such a tag, at the service's address. If only a wrong tag were
+    // left out, Traefik would send its requests to another port.
     void add_traefik_tags(ServiceDefinition& service) {
-        for (auto [key, value] : labels_) {
-            if (!key.starts_with("traefik.")) continue;
-            if (is_traefik_port(key) && needs_publishing()) {
-                const auto port = named_port(key);
-                fail(find_port_fault(port));
-                value = std::to_string(port.host_port);
+        auto tags = labels_;
+        std::erase_if(tags, [](const auto& one) { return !one.first.starts_with("traefik."); });
+        const auto leave_out = [&](const std::string& prefix) {
+            std::erase_if(tags, [&](const auto& one) {
+                const bool disables =
+                    one.first == "traefik.enable" && sources::parse_switch(one.second) == false;
+                return one.first.starts_with(prefix) && !disables;
+            });
+        };
+        bool has_wrong_port = false;
+        bool has_good_port = false;
+        for (const auto& [key, value] : labels_) {
+            if (!is_traefik_port(key) || !needs_publishing()) continue;
+            const auto port = named_port(key);
+            (port.value ? has_good_port : has_wrong_port) = true;
+            if (port.value) {
+                tags[key] = std::to_string(number_for_clients(*port.value));
+                continue;
             }
-            service.tags.push_back(fmt::format("{}={}", key, value));
+            leave_out(
+                key.substr(0, key.size() - std::string_view("loadbalancer.server.port").size()));
+            left_out_.add("labels for Traefik are left out: " + port.error);
         }
+        if (has_wrong_port && !has_good_port) leave_out("traefik.");
+        for (const auto& [key, value] : tags)
+            service.tags.push_back(fmt::format("{}={}", key, value));
     }
 
     // ---- registrator's labels
@@ -280,13 +366,7 @@ private:
                 service.name = file.substr(0, file.find(':'));
             }
             if (ports.size() > 1 && !has_own_name) service.name += fmt::format("-{}", port.number);
-            service.id = find_label(settings, "id");
-            if (service.id.empty())
-                service.id = fmt::format("{}:{}:{}{}",
-                                         rules_.node,
-                                         container_.name,
-                                         port.number,
-                                         port.is_udp ? ":udp" : "");
+            service.id = choose_id(find_label(settings, "id"), port);
             for (auto& tag : sources::split_list(find_label(settings, "tags"), ','))
                 service.tags.push_back(std::move(tag));
             place(service, port);
@@ -294,10 +374,50 @@ private:
             add_checks(service);
             // Traefik refuses a router that several services define.
             if (services_.empty()) add_traefik_tags(service);
-            for (const auto* key : {"name", "id", "tags"}) settings.erase(key);
-            service.meta.merge(settings);
+            add_registrator_meta(service, settings);
             add(std::move(service));
         }
+        for (const auto& key : container_.withheld)
+            left_out_.add(fmt::format("{:.80} may be a secret, and is left out", key),
+                          Severity::notice);
+    }
+
+    std::string choose_id(const std::string& given, const ContainerPort& port) {
+        const auto suffix = fmt::format(":{}{}", port.number, port.is_udp ? ":udp" : "");
+        if (!is_usable_id(given, "SERVICE_ID")) return rules_.node + ":" + container_.name + suffix;
+        if (!ids_.contains(given)) return given;
+        left_out_.add(
+            fmt::format("another port has its SERVICE_ID, so the id of port {} ends with {}",
+                        name_port(port),
+                        suffix),
+            Severity::notice);
+        return given + suffix;
+    }
+
+    // The settings of a check are no metadata: a command or a path may have a password.
+    void add_registrator_meta(ServiceDefinition& service, const Labels& settings) {
+        constexpr std::string_view check = "check_";
+        for (const auto& [key, value] : settings) {
+            if (key == "name" || key == "id" || key == "tags" || key == "ignore") continue;
+            if (!key.starts_with(check))
+                sources::add_meta(name_setting(key), {key, value}, service, left_out_);
+            else if (!is_check_setting(key.substr(check.size())))
+                left_out_.add(fmt::format("unknown label {:.80}", name_setting(key)),
+                              Severity::notice);
+        }
+    }
+
+    // Returns the value of a check's setting, or nothing if it is missing or wrong.
+    template <class Parse>
+    auto read_setting(const Labels& settings,
+                      const std::string& key,
+                      Parse parse,
+                      std::string_view expected) {
+        const auto text = find_label(settings, "check_" + key);
+        const auto value = parse(text);
+        if (!text.empty() && !value.has_value())
+            left_out_.add(name_wrong_label(name_setting("check_" + key), expected));
+        return value;
     }
 
     void add_registrator_check(ServiceDefinition& service, const Labels& settings) {
@@ -305,70 +425,93 @@ private:
             return find_label(settings, "check_" + key);
         };
         const auto duration = [&](const std::string& key, std::chrono::milliseconds otherwise) {
-            const auto value = get(key).empty() ? otherwise : net::parse_duration(get(key));
-            if (!value) fail(name_wrong_label("SERVICE_CHECK_" + key, "like 10s", get(key)));
+            const auto value = read_setting(settings, key, net::parse_duration, "like 10s");
             return value.value_or(otherwise);
         };
+        const auto is_on = [&](const std::string& key) {
+            return read_setting(settings, key, sources::parse_switch, "true or false") == true;
+        };
+        constexpr std::array kinds{"http", "https", "cmd", "script", "ttl", "tcp", "grpc"};
+        const auto* given =
+            std::ranges::find_if(kinds, [&](auto one) { return !get(one).empty(); });
+        if (given == kinds.end()) return;
+        const std::string kind = *given;
         CheckDefinition check;
-        if (const std::string scheme = get("http").empty() ? "https" : "http";
-            !get(scheme).empty()) {
+        if (kind.starts_with("http")) {
             check.kind = CheckKind::http;
-            check.http = scheme + "://" + target_of(service) + get(scheme);
-            if (!get(scheme + "_method").empty()) check.method = get(scheme + "_method");
-        } else if (!get("cmd").empty()) {
+            check.http = kind + "://" + target_of(service) + get(kind);
+            if (!get(kind + "_method").empty()) check.method = get(kind + "_method");
+        } else if (kind == "cmd") {
             check.kind = CheckKind::docker;
             check.docker_container_id = container_.name;
             check.args = {"/bin/sh", "-c", get("cmd")};
-        } else if (!get("script").empty()) {
+        } else if (kind == "script") {
             check.kind = CheckKind::script;
             const auto script = with_value(get("script"), "$SERVICE_IP", host_of(service));
             check.args = {
                 "/bin/sh", "-c", with_value(script, "$SERVICE_PORT", std::to_string(service.port))};
-        } else if (!get("ttl").empty()) {
+        } else if (kind == "ttl") {
             check.ttl = duration("ttl", {});
-        } else if (!get("tcp").empty()) {
+        } else if (kind == "tcp") {
             check.kind = CheckKind::tcp;
             check.tcp = target_of(service);
-        } else if (!get("grpc").empty()) {
+        } else {
             check.kind = CheckKind::grpc;
             check.grpc = target_of(service);
-            check.grpc_use_tls = fold_case(get("grpc_use_tls")) == "true";
-        } else {
-            return;
+            check.grpc_use_tls = is_on("grpc_use_tls");
         }
         if (is_polled(check.kind)) check.interval = duration("interval", label_check_interval);
-        check.tls_skip_verify = fold_case(get("tls_skip_verify")) == "true";
+        check.tls_skip_verify = is_on("tls_skip_verify");
         check.timeout = duration("timeout", {});
-        const auto initial = get("initial_status");
-        check.initial_status = parse_health(initial);
-        if (!initial.empty() && !check.initial_status)
-            fail(name_wrong_label(
-                "SERVICE_CHECK_INITIAL_STATUS", "passing, warning or critical", initial));
-        service.checks.push_back(std::move(check));
+        check.initial_status =
+            read_setting(settings, "initial_status", parse_health, "passing, warning or critical");
+        if (find_fault(check).empty())
+            service.checks.push_back(std::move(check));
+        else
+            left_out_.add("label " + name_setting("check_" + kind) + " gives no valid check");
+    }
+
+    // A service that is too large loses all its tags: a part of Traefik's could be a route without
+    // its password.
+    void fit_tags(ServiceDefinition& service) {
+        if (validate(service).empty()) return;
+        auto without = service;
+        without.tags = {};
+        if (std::ranges::find(service.tags, "udp") != service.tags.end()) without.tags = {"udp"};
+        if (!validate(without).empty()) return;
+        service = std::move(without);
+        left_out_.add("its tags are left out: with them, the service is larger than 64 KiB");
     }
 
     void add(ServiceDefinition service) {
         complete(service);
+        fit_tags(service);
         fail(validate(service));
         if (fold_case(service.name) == servers_service)
             fail("the name " + service.name + " is that of Roster's servers");
-        if (!ids_.insert(service.id).second) fail("several of its ports have the id " + service.id);
-        services_.push_back(std::move(service));
+        if (!ids_.insert(service.id).second) fail("several of its ports have the same id");
+        if (fault_.empty())
+            services_.push_back(std::move(service));
+        else
+            refusal_ = std::exchange(fault_, {});
     }
 
     const Container& container_;
     const Labels& labels_;
     const DeclarationRules& rules_;
+    sources::LeftOut& left_out_;
     std::vector<ServiceDefinition> services_;
     std::set<std::string> ids_;  // of these
     std::string fault_;
+    std::string refusal_;  // the fault of an earlier service
 };
 
 }  // namespace
 
 coord::Parsed<std::vector<ServiceDefinition>> read_declaration(const Container& container,
-                                                               const DeclarationRules& rules) {
-    return DeclarationReader(container, rules).read();
+                                                               const DeclarationRules& rules,
+                                                               sources::LeftOut& left_out) {
+    return DeclarationReader(container, rules, left_out).read();
 }
 
 }  // namespace agent::containers

@@ -5,12 +5,14 @@
 // Fed by:  FollowedContainers.
 // Thread:  any; a pure function.
 // Holds:   the services are valid. One of a container that does not run may lack its address or port.
-// Fails:   a container with an error declares nothing; the message names the label.
+// Fails:   a container without a valid name, address and port declares nothing; the message names the
+//          label. Any other wrong label is left out.
 // Source:  registrator's "Service Object" and "Registry Backends"; Traefik's Consul Catalog provider.
 
 #include "agent/base/config/settings/sources.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/containers/container.hpp"
+#include "agent/discovery/sources/labels.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <string>
@@ -25,6 +27,7 @@ struct DeclarationRules {
 };
 
 coord::Parsed<std::vector<ServiceDefinition>> read_declaration(const Container& container,
-                                                               const DeclarationRules& rules);
+                                                               const DeclarationRules& rules,
+                                                               sources::LeftOut& left_out);
 
 }  // namespace agent::containers

@@ -1,6 +1,7 @@
 // Tested by: tests/system/container_engine_test.py
 #include "agent/discovery/containers/engine_watch.hpp"
 
+#include "agent/base/model/field_reader.hpp"
 #include "agent/base/net/http_client.hpp"
 #include "agent/discovery/containers/container.hpp"
 #include "agent/discovery/sources/api_calls.hpp"
@@ -17,10 +18,13 @@
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <functional>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 namespace agent::containers {
@@ -31,7 +35,9 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::seconds engine_patience{10};
 constexpr std::chrono::seconds wanted_for{30};  // after a request for news
 constexpr std::chrono::seconds list_every{5};
-constexpr std::chrono::milliseconds podman_list_every{250};
+constexpr std::chrono::milliseconds podman_rest_min{250};
+constexpr std::chrono::milliseconds podman_rest_per_container{10};
+constexpr std::chrono::milliseconds podman_look_every{100};
 constexpr std::chrono::minutes read_all_every{1};  // an engine drops events for a slow reader
 constexpr std::size_t engine_readers_max = 8;
 constexpr std::size_t list_bytes_max = std::size_t{64} << 20U;
@@ -41,6 +47,19 @@ constexpr std::string_view shared_network = "container:";
 bool is_api_version(std::string_view text) {
     return !text.empty() && text.size() < 8 &&
            text.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
+// Returns a number that changes when Podman writes its database, or each second if this process
+// cannot see that.
+std::int64_t database_stamp(const std::string& root) {
+    std::int64_t stamp = 0;
+    for (const auto* name : {"/db.sql", "/libpod/db.sql", "/libpod/bolt_state.db"}) {
+        std::error_code unseen;
+        if (root.empty()) break;
+        const auto written = std::filesystem::last_write_time(root + name, unseen);
+        if (!unseen) stamp ^= written.time_since_epoch().count();
+    }
+    return stamp != 0 ? stamp : Clock::now().time_since_epoch() / std::chrono::seconds(1);
 }
 
 }  // namespace
@@ -115,6 +134,7 @@ coord::Task<void> EngineWatch::run(std::shared_ptr<EngineWatch> /*self*/) {
             backoff.reset();
         else
             set_fault(fault);
+        events->is_given_up = true;
         if (events->cancel) events->cancel();
         co_await sources::pause_for(io_, backoff.next());
     }
@@ -131,6 +151,8 @@ coord::Task<std::string> EngineWatch::follow(std::shared_ptr<Events> events) {
     version_ = fmt::format("/v{}", version);
     is_podman_ = !ping.http.find("Libpod-Api-Version").empty();
     coord::spawn(io_, "container events", read_events(shared_from_this(), events));
+    if (is_podman_)
+        coord::spawn(io_, "container database", watch_database(shared_from_this(), events));
 
     auto all_due = Clock::time_point::min();
     for (bool is_first = true; is_wanted() && !events->has_lasted; is_first = false) {
@@ -139,10 +161,11 @@ coord::Task<std::string> EngineWatch::follow(std::shared_ptr<Events> events) {
         // An engine without events can still be asked. They are tried again now and then.
         if (reads_all && !is_first && events->end) break;
         if (reads_all) all_due = began + read_all_every;
+        if (is_podman_) listed_stamp_ = database_stamp(podman_root_);
         if (auto fault = co_await list(reads_all); !fault.empty()) co_return fault;
-        // Podman announces no stop. Asking for it takes 2 % of its time at most.
-        const auto pause = std::clamp<Clock::duration>(
-            50 * (Clock::now() - began), is_podman_ ? podman_list_every : list_every, list_every);
+        // The time that a list has taken says little: it may have waited for a container's lock.
+        rests_until_ = Clock::now() +
+                       std::max(podman_rest_min, podman_rest_per_container * std::ssize(known_));
         if (is_first) {
             awaited_ = waiting_;
             awaited_.insert(reading_.begin(), reading_.end());
@@ -150,7 +173,7 @@ coord::Task<std::string> EngineWatch::follow(std::shared_ptr<Events> events) {
         if (events->has_lasted) break;
         if (events->end) all_due = std::min(all_due, began + list_every);
         if (awaited_.empty()) finish_round(*events);
-        pause_.expires_after(pause);
+        pause_.expires_after(list_every);
         co_await pause_.async_wait(coord::use_tuple);
     }
     co_return events->end.value_or("");
@@ -176,6 +199,22 @@ coord::Task<void> EngineWatch::read_events(std::shared_ptr<EngineWatch> /*self*/
     events->end = "its events: " + (reply.fault.empty() ? "there are none" : reply.fault);
     events->has_lasted = Clock::now() - began > std::chrono::seconds(2);
     pause_.cancel();
+}
+
+// Podman has no event for the beginning of a stop, and logs each request. But it saves the new state
+// before it sends the signal, so a change of its database is the reason to ask.
+coord::Task<void> EngineWatch::watch_database(std::shared_ptr<EngineWatch> /*self*/,
+                                              std::shared_ptr<Events> events) {
+    if (podman_root_.empty()) {
+        const auto info = co_await sources::call_api(io_, request_for(version_ + "/info"));
+        const auto read = [](const JsonReader& in) { return in.text("DockerRootDir"); };
+        podman_root_ = decode_json<std::string>(info.http.body, read).value.value_or("");
+    }
+    while (!events->is_given_up) {
+        if (Clock::now() >= rests_until_ && database_stamp(podman_root_) != listed_stamp_)
+            pause_.cancel();
+        co_await sources::pause_for(io_, podman_look_every);
+    }
 }
 
 std::string EngineWatch::take_event(std::string_view line) {
@@ -286,6 +325,7 @@ coord::Task<sources::ApiReply> EngineWatch::read(std::string id) {
         auto network = parse_container(of_owner.http.body).value.value_or(Container());
         container.value->network_mode = std::move(network.network_mode);
         container.value->addresses = std::move(network.addresses);
+        container.value->gateway = std::move(network.gateway);
         container.value->ports = std::move(network.ports);
     }
     auto& known = known_[id];

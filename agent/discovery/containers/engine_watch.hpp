@@ -1,7 +1,8 @@
 #pragma once
 // Keeps what Docker or Podman says about the containers that declare services.
 //
-// Fed by:  the engine's socket, to which it sends only GET requests.
+// Fed by:  the engine's socket, to which it sends only GET requests; the time of the last change of
+//          Podman's database, which it does not read.
 // Read by: ContainerServices, directly or through the root helper.
 // Thread:  the one that runs `io`.
 // Holds:   an event or a list is a reason to read a container again. Only two facts come from events,
@@ -58,12 +59,15 @@ private:
         std::function<void()> cancel;
         std::optional<std::string> end;  // why it has ended
         bool has_lasted = false;
+        bool is_given_up = false;
     };
 
     coord::Task<void> run(std::shared_ptr<EngineWatch> self);
     coord::Task<std::string> follow(std::shared_ptr<Events> events);
     coord::Task<void> read_events(std::shared_ptr<EngineWatch> self,
                                   std::shared_ptr<Events> events);
+    coord::Task<void> watch_database(std::shared_ptr<EngineWatch> self,
+                                     std::shared_ptr<Events> events);
     std::string take_event(std::string_view line);
     coord::Task<std::string> list(bool reads_all);
     void finish_round(const Events& events);
@@ -84,6 +88,9 @@ private:
     bool is_podman_ = false;
     bool is_running_ = false;
     std::chrono::steady_clock::time_point asked_at_;
+    std::string podman_root_;
+    std::int64_t listed_stamp_ = 0;  // of Podman's database, before the last list
+    std::chrono::steady_clock::time_point rests_until_;  // after that list
 
     std::map<std::string, Known> known_;  // by id, as all below
     std::set<std::string> waiting_;       // to be read

@@ -139,7 +139,8 @@ std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
     if (lasts(container.told_to_stop_ms, stops_within_ms)) return out_because("stopping");
     if (loops && lasts(container.started_ms, stable_after_ms)) return restarts;
     if (container.health == "unhealthy") return out_because("unhealthy", container.health_output);
-    if (container.health == "starting")
+    // Podman also has "reset" after a pause.
+    if (!container.health.empty() && container.health != "healthy")
         return out_because("starting", "its health check has not passed yet");
     return CheckStatus{Health::passing, {}};
 }
@@ -147,7 +148,8 @@ std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
 void FollowedContainers::review(Followed& followed, std::int64_t now_ms) {
     const auto& container = followed.container;
     const auto status = judge(followed, now_ms);
-    auto declared = read_declaration(container, rules_);
+    sources::LeftOut left_out;
+    auto declared = read_declaration(container, rules_, left_out);
     if (!status || !declared.value) declared.value.emplace();
     auto former = std::exchange(followed.ids, {});
     for (auto& service : *declared.value) {
@@ -164,6 +166,7 @@ void FollowedContainers::review(Followed& followed, std::int64_t now_ms) {
         const bool is_changed = !keeps && offer.service != service;
         if (is_changed || offer.started_ms != container.started_ms) {
             offer.port = PortState::untried;
+            offer.has_listened = false;
             offer.probe = 0;
         }
         if (is_changed) offer.service = std::move(service);
@@ -172,18 +175,45 @@ void FollowedContainers::review(Followed& followed, std::int64_t now_ms) {
         offer.owner = container.id;
         offer.started_ms = container.started_ms;
         offer.of_container = *status;
+        aim(offer, container);
         refresh(offer);
     }
     const auto crash = status ? "" : find_crash(container);
     for (const auto& id : former)
         withdraw(id, crash.empty() ? "" : "its container ended: " + crash);
     faults_.erase(container.id);
-    if (!status || declared.error.empty()) return;
-    faults_[container.id] = {
-        .name = "container_refused",
-        .text = "container " + container.name + " is not registered: " + declared.error,
-        .about = container.name,
-        .next_here = engine_command() + " inspect " + shell_word(container.name)};
+    if (status && (!declared.error.empty() || !followed.ids.empty()))
+        note_faults(container, declared.error, left_out);
+}
+
+void FollowedContainers::note_faults(const Container& container,
+                                     const std::string& refusal,
+                                     const sources::LeftOut& left_out) {
+    if (refusal.empty() && left_out.empty()) return;
+    auto& problem = faults_[container.id];
+    problem = {.name = "container_refused",
+               .text = "container " + container.name + " is not registered: " + refusal,
+               .about = container.name,
+               .next_here = engine_command() + " inspect " + shell_word(container.name)};
+    if (!refusal.empty()) return;
+    problem.name = "container_left_out";
+    problem.text = "container " + container.name +
+                   " is registered, but not with all labels: " + left_out.text();
+    problem.severity = left_out.severity();
+}
+
+// The addresses of a rootless engine's containers may be those of others on the host.
+void FollowedContainers::aim(Offer& offer, const Container& container) const {
+    const auto port = std::ranges::find_if(container.ports, [&](const auto& one) {
+        return !one.is_udp && one.host_port == offer.service.port;
+    });
+    offer.may_be_proxied = !rules_.config.uses_own_address && port != container.ports.end();
+    std::vector<net::HostPort> inside;
+    if (offer.may_be_proxied && !rules_.config.socket.starts_with("/run/user/")) {
+        for (const auto& [network, address] : container.addresses)
+            inside.push_back({address, port->number});
+    }
+    if (std::exchange(offer.inside, inside) != inside) offer.probe = 0;
 }
 
 // A container that runs takes the id from one that does not.
@@ -208,18 +238,20 @@ void FollowedContainers::refresh(Offer& offer) {
     auto status = offer.of_container;
     const bool is_away = !engine_fault_.empty();
     const bool depends_on_port = status.health == Health::passing && can_be_probed(service);
-    const bool is_decided =
-        offer.port == PortState::unclear || (offer.port == PortState::open && !is_away);
-    if (!depends_on_port || is_decided) {
+    if (!depends_on_port) {
         offer.probe = 0;
     } else if (offer.probe == 0) {
         offer.probe = ++probes_;
-        orders_.probes.push_back(
-            {service.id, offer.probe, checks::published_at(service, rules_.node_address)});
+        orders_.probes.push_back({service.id,
+                                  offer.probe,
+                                  checks::published_at(service, rules_.node_address),
+                                  offer.may_be_proxied,
+                                  offer.inside});
     }
     if (depends_on_port && offer.port == PortState::untried) return;
+    const auto* const stage = offer.has_listened ? "it has stopped listening" : "starting";
     if (depends_on_port && offer.port == PortState::closed)
-        status = out_because(is_away ? "its engine is away" : "starting",
+        status = out_because(is_away ? "its engine is away" : stage,
                              fmt::format("port {} accepts no connection", service.port));
     if (offer.is_registered && offer.ordered == status) return;
     offer.ordered = status;
@@ -230,9 +262,15 @@ void FollowedContainers::refresh(Offer& offer) {
 bool FollowedContainers::take(const PortProbe& probe, PortState found) {
     const auto offer = offers_.find(probe.id);
     if (offer == offers_.end() || offer->second.probe != probe.number) return false;
-    // The address of a container that has ended gives no reply either.
-    const bool may_have_ended = !engine_fault_.empty() && found == PortState::unclear;
-    offer->second.port = may_have_ended ? PortState::closed : found;
+    auto& port = offer->second.port;
+    // Silence changes nothing that a reply has shown. But while the engine is away, it may be all
+    // that tells of the container's end.
+    const bool is_away = !engine_fault_.empty();
+    if (found != PortState::unclear || (port == PortState::untried && !is_away))
+        port = found;
+    else if (is_away && port != PortState::unclear)
+        port = PortState::closed;
+    if (found == PortState::open) offer->second.has_listened = true;
     refresh(offer->second);
     return offer->second.probe == probe.number;
 }

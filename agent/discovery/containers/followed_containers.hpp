@@ -6,7 +6,7 @@
 // Thread:  any; it uses no socket and no clock.
 // Holds:   an order is given only for a change. A service passes only after a probe of its port;
 //          until the first result it stays as it was, so a restart of the agent changes nothing.
-//          While the engine is away, probes go on and decide. An id belongs to one container.
+//          Probes go on for as long as the container is well. An id belongs to one container.
 
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/problem.hpp"
@@ -14,6 +14,7 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/containers/container.hpp"
 #include "agent/discovery/containers/declaration.hpp"
+#include "agent/discovery/sources/labels.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -36,7 +37,9 @@ enum class PortState {
 struct PortProbe {
     std::string id;  // of the service
     std::uint64_t number = 0;
-    net::HostPort at;
+    net::HostPort at;  // where clients connect
+    bool may_be_proxied = true;
+    std::vector<net::HostPort> inside = {};  // behind the proxy, if this host may reach that
 };
 
 struct ServiceOrder {
@@ -86,6 +89,9 @@ private:
         ServiceDefinition service;
         CheckStatus of_container;
         PortState port = PortState::untried;
+        bool has_listened = false;  // in this run
+        bool may_be_proxied = true;
+        std::vector<net::HostPort> inside;
         std::uint64_t probe = 0;  // the number of the one in progress; 0: none
         bool is_registered = false;
         std::optional<CheckStatus> ordered;
@@ -95,6 +101,10 @@ private:
     void remove(const std::string& id);
     void remove_all_but(const std::vector<Container>& containers);
     void review(Followed& followed, std::int64_t now_ms);
+    void aim(Offer& offer, const Container& container) const;
+    void note_faults(const Container& container,
+                     const std::string& refusal,
+                     const sources::LeftOut& left_out);
     std::optional<CheckStatus> judge(const Followed& followed, std::int64_t now_ms);
     bool claim(const Container& container, const std::string& id);
     void withdraw(const std::string& id, std::string failure);

@@ -6,13 +6,15 @@
 // Thread:  any; pure.
 // Holds:   a change costs time for its Service, not for all. A pod is one instance, in however many
 //          slices it is. With node ports, a node is one instance, and drains when all its pods do.
-// Fails:   problems(): a Service with an error has no instances.
+// Fails:   problems(): a Service without a valid name and port has no instances. Any other wrong
+//          label is left out.
 
 #include "agent/base/config/settings/sources.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/kubernetes/objects.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/labels.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <cstddef>
@@ -44,11 +46,19 @@ private:
     struct Service {
         std::set<std::string> slices;  // keys
         Instances instances;
+        std::string name;  // of these, in lower case
+    };
+    struct Findings {
+        std::string fault;
+        std::string awaited;  // the name of a service with a pod that is not ready
+        sources::LeftOut left_out;
     };
 
     void touch(Resource resource, const Object& object, bool exists);
     [[nodiscard]] const Object* find(Resource resource, const std::string& key) const;
-    Instances list_instances(const std::string& key, const Service& service);
+    Instances list_instances(const Service& service, Findings& found) const;
+    void note_problem(const std::string& key, const Service& service, Findings found);
+    void note_name(const std::string& key, Service& service);
     [[nodiscard]] coord::Parsed<std::uint16_t> choose_port(const Object& slice) const;
     void add_instances(const Object& slice, const ServiceDefinition& service, Instances& to) const;
 
@@ -57,7 +67,9 @@ private:
     std::map<std::string, Service> services_;                    // by key, as the next two
     std::set<std::string> changed_;
     std::map<std::string, Problem> problems_;
-    bool are_all_changed_ = false;  // a node has changed
+    std::map<std::string, std::set<std::string>> keys_by_name_;
+    std::set<std::string> merged_names_;  // of Services in several namespaces
+    bool are_all_changed_ = false;        // a node has changed
 };
 
 }  // namespace agent::kubernetes

@@ -5,6 +5,7 @@
 #include "agent/base/net/http_client.hpp"
 #include "agent/base/net/url.hpp"
 #include "agent/discovery/sources/api_credentials.hpp"
+#include "agent/discovery/sources/labels.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/parsed.hpp"
 
@@ -17,6 +18,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <vector>
 #include <yaml.h>
@@ -27,6 +29,8 @@ namespace {
 constexpr std::size_t kubeconfig_bytes_max = std::size_t{4} << 20U;
 // libyaml needs quadratic time for nested brackets.
 constexpr std::ptrdiff_t kubeconfig_brackets_max = 10'000;
+// Aliases can repeat a mapping any number of times, or merge it into itself.
+constexpr std::size_t kubeconfig_steps_max = 1'000'000;
 
 // NOLINTBEGIN(*-union-access,*-reinterpret-cast): libyaml's nodes are unions of unsigned text.
 
@@ -62,8 +66,8 @@ public:
         const auto* user = find_named(root, "user", find(context, "user"));
         Kubeconfig out{.server = server_of(cluster),
                        .tls_server_name = text_of(find(cluster, "tls-server-name")),
-                       .skips_verify =
-                           fold_case(text_of(find(cluster, "insecure-skip-tls-verify"))) == "true",
+                       .skips_verify = sources::parse_switch(text_of(
+                                           find(cluster, "insecure-skip-tls-verify"))) == true,
                        .authority = pem_of(cluster, "certificate-authority"),
                        .certificate = pem_of(user, "client-certificate"),
                        .key = pem_of(user, "client-key"),
@@ -96,13 +100,35 @@ private:
         return is_plain && (text == "null" || text == "~") ? "" : text;
     }
 
+    // A mapping's own keys come first, and then those of the mappings that it merges with "<<".
     Node find(Node map, std::string_view key) {
-        if (map == nullptr || map->type != YAML_MAPPING_NODE) return nullptr;
-        const auto& pairs = map->data.mapping.pairs;
-        for (const auto& pair : std::span(pairs.start, pairs.top))
-            if (text_of(::yaml_document_get_node(&document_, pair.key)) == key)
-                return ::yaml_document_get_node(&document_, pair.value);
+        std::vector<Node> left{map};
+        while (!left.empty() && steps_ <= kubeconfig_steps_max) {
+            const auto* node = left.back();
+            left.pop_back();
+            if (node != nullptr && node->type == YAML_SEQUENCE_NODE && node != map) {
+                const auto& items = node->data.sequence.items;
+                steps_ += static_cast<std::size_t>(items.top - items.start);
+                for (const auto* item = items.top; item != items.start;)
+                    left.push_back(node_at(*--item));
+            }
+            if (node == nullptr || node->type != YAML_MAPPING_NODE) continue;
+            const auto& pairs = node->data.mapping.pairs;
+            for (const auto& pair : std::span(pairs.start, pairs.top)) {
+                ++steps_;
+                if (is_word(node_at(pair.key), key)) return node_at(pair.value);
+                if (is_word(node_at(pair.key), "<<")) left.push_back(node_at(pair.value));
+            }
+        }
+        if (steps_ > kubeconfig_steps_max) fail(map, "it has too many aliases, or a cycle of them");
         return nullptr;
+    }
+
+    Node node_at(int index) { return ::yaml_document_get_node(&document_, index); }
+
+    static bool is_word(Node node, std::string_view word) {
+        return node != nullptr && node->type == YAML_SCALAR_NODE &&
+               node->data.scalar.length == word.size() && text_of(node) == word;
     }
 
     // "clusters" is a list of {name, cluster}, and so on.
@@ -114,10 +140,10 @@ private:
         const auto items =
             is_list ? list->data.sequence.items : decltype(list->data.sequence.items){};
         for (const auto item : std::span(items.start, items.top)) {
-            const auto* entry = ::yaml_document_get_node(&document_, item);
-            if (text_of(find(entry, "name")) == wanted) return find(entry, kind);
+            const auto* entry = node_at(item);
+            if (is_word(find(entry, "name"), wanted)) return find(entry, kind);
         }
-        fail(name, fmt::format("there is no {} \"{}\"", kind, wanted));
+        fail(name, "there is no " + kind + " with this name");
         return nullptr;
     }
 
@@ -150,12 +176,20 @@ private:
     std::filesystem::path file_;
     yaml_document_t document_{};
     std::string fault_;
+    std::size_t steps_ = 0;
 };
 
 // NOLINTEND(*-union-access,*-reinterpret-cast)
 
 coord::Parsed<Kubeconfig> find_kubeconfig(const config::KubernetesConfig& config) {
     if (!config.uses_service_account) {
+        // Somebody may have given the content instead, with its keys.
+        constexpr std::size_t path_bytes_max = 255;
+        std::error_code missing;
+        const auto& path = config.kubeconfig;
+        if ((path.size() > path_bytes_max || path.find_first_of("\n{") != std::string::npos) &&
+            !std::filesystem::exists(path, missing))
+            return {{}, "kubernetes.kubeconfig must be the path of a file"};
         const auto text = sources::read_whole(config.kubeconfig);
         if (!text.value) return {{}, text.error};
         return parse_kubeconfig(*text.value, config.kubeconfig);
@@ -190,6 +224,17 @@ coord::Parsed<net::HttpRequest> read_api_access(const config::KubernetesConfig& 
     auto found = find_kubeconfig(config);
     if (!found.value) return {{}, found.error};
     const auto& access = *found.value;
+    // A secret may stand in the place of its path, so a message must not repeat the path.
+    for (const auto& [key, file] : {std::pair("tokenFile", access.token.file),
+                                    std::pair("client-key", access.key.file),
+                                    std::pair("client-certificate", access.certificate.file)}) {
+        if (file.empty() || config.uses_service_account) continue;
+        std::error_code error;
+        if (!std::filesystem::exists(std::filesystem::status(file, error)))
+            return {
+                {},
+                fmt::format("{}: the file of \"{}\": {}", config.kubeconfig, key, error.message())};
+    }
     const auto read = sources::read_credentials(
         {access.authority, access.certificate, access.key, access.token},
         config.uses_service_account ? "the pod's account" : config.kubeconfig);

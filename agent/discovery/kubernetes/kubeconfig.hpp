@@ -3,7 +3,7 @@
 //
 // Fed by:  PodServices, before each request: tokens and certificates are replaced while they run.
 // Thread:  any. read_api_access() reads files.
-// Fails:   an error message with the file, and the line if it has one.
+// Fails:   an error message with the file, and the line if it has one. It quotes no value.
 // Source:  Kubernetes' "kubeconfig (v1)" and "Accessing the Kubernetes API from a Pod".
 
 #include "agent/base/config/settings/sources.hpp"

@@ -21,7 +21,8 @@ void add_endpoint(const JsonReader& in, std::vector<Endpoint>& endpoints) {
                          .node = in.text("nodeName"),
                          .zone = in.text("zone"),
                          .is_ready = conditions.flag("ready", true),
-                         .is_terminating = conditions.flag("terminating")});
+                         .is_terminating = conditions.flag("terminating"),
+                         .is_serving = conditions.flag("serving", true)});
 }
 
 std::string read_node_address(const JsonReader& status) {
@@ -42,6 +43,11 @@ Object read_api_object(const JsonReader& in) {
                .labels = metadata.get<sources::Labels>("labels"),
                .address = read_node_address(in.inner("status"))};
     if (out.name.empty()) in.wrong("metadata.name", "a name");
+    out.is_external_name = in.inner("spec").text("type") == "ExternalName";
+    // Only a headless Service can do without ports.
+    out.needs_port = !out.labels.contains("service.kubernetes.io/headless") &&
+                     sources::find_label(out.labels, "endpointslice.kubernetes.io/managed-by") ==
+                         "endpointslice-controller.k8s.io";
     std::erase_if(out.labels, [](const auto& label) {
         return !sources::is_roster_label(label.first) && label.first != service_name_label;
     });

@@ -35,6 +35,7 @@ struct Endpoint {
     std::string zone = {};
     bool is_ready = true;
     bool is_terminating = false;
+    bool is_serving = true;  // With publishNotReadyAddresses, all are called ready.
 
     bool operator==(const Endpoint&) const = default;
 };
@@ -46,7 +47,9 @@ struct Object {
     sources::Labels labels = {};  // only ours, and the name of a slice's Service
     std::vector<NamedNumber> ports = {};
     std::vector<Endpoint> endpoints = {};
-    std::string address = {};  // of a node
+    std::string address = {};       // of a node
+    bool is_external_name = false;  // of a Service
+    bool needs_port = false;        // of a slice: Kubernetes has made it for a Service with ports
 
     [[nodiscard]] std::string key() const { return space + "/" + name; }
     bool operator==(const Object&) const = default;

@@ -72,8 +72,14 @@ PodServices::PodServices(coord::Client& client,
             registrar,
             catalog,
             {config_.name, "kubernetes", name_scope(config_), ": set kubernetes.name"}) {
-    progress_[Resource::slices] = {};
-    if (config_.uses_node_ports) progress_[Resource::services] = progress_[Resource::nodes] = {};
+    progress_[Resource::slices] = progress_[Resource::services] = {};
+    if (config_.uses_node_ports) progress_[Resource::nodes] = {};
+}
+
+// With the pods' addresses, Services only explain why one has no slice. The account need not have
+// the right to read them.
+bool PodServices::is_needed(Resource resource) const {
+    return resource != Resource::services || config_.uses_node_ports;
 }
 
 void PodServices::start() {
@@ -89,7 +95,8 @@ void PodServices::stop() {
 // After a failure it lists again: a server that was restored from a backup has other versions.
 coord::Task<void> PodServices::follow(Resource resource) {
     auto& progress = progress_.at(resource);
-    coord::Backoff backoff(std::chrono::milliseconds(100), std::chrono::seconds(5));
+    coord::Backoff backoff(std::chrono::milliseconds(100),
+                           std::chrono::seconds(is_needed(resource) ? 5 : 60));
     while (!is_stopped_) {
         const auto began = std::chrono::steady_clock::now();
         std::string fault;
@@ -104,6 +111,7 @@ coord::Task<void> PodServices::follow(Resource resource) {
         progress.is_current = progress.is_current && fault.empty();
         // A connection may break once, and the token of a page may expire.
         if (progress.failures != 1 || took >= watch_patience) progress.fault = std::move(fault);
+        if (progress.failures > 1 && !is_needed(resource)) followed_.replace(resource, {});
         pass_on();
         if (took < watch_lasts / 2 || !progress.is_current)
             co_await sources::pause_for(io_, backoff.next());
@@ -202,9 +210,14 @@ std::string PodServices::take_event(Resource resource, std::string_view line) {
 }
 
 void PodServices::pass_on() {
-    if (!std::ranges::all_of(progress_, [](const auto& one) { return one.second.is_current; }))
-        return node_.set_outdated(std::ranges::any_of(
-            progress_, [](const auto& one) { return one.second.failures > 0; }));
+    bool is_current = true;
+    bool has_failed = false;
+    for (const auto& [resource, progress] : progress_) {
+        if (!is_needed(resource)) continue;
+        is_current = is_current && progress.is_current;
+        has_failed = has_failed || progress.failures > 0;
+    }
+    if (!is_current) return node_.set_outdated(has_failed);
     node_.take(followed_.take_changes());
     node_.set_current(server_);
 }
@@ -212,7 +225,7 @@ void PodServices::pass_on() {
 Problems PodServices::problems() const {
     auto all = node_.problems();
     for (const auto& [resource, progress] : progress_) {
-        if (progress.fault.empty()) continue;
+        if (progress.fault.empty() || !is_needed(resource)) continue;
         all.push_back({.name = "kubernetes_away",
                        .text = fmt::format("it cannot follow {}, whose last instances stay: {}",
                                            config_.name,

@@ -60,6 +60,7 @@ private:
     coord::Task<std::string> watch(Resource resource);
     std::string take_event(Resource resource, std::string_view line);
     coord::Task<coord::Parsed<net::HttpRequest>> request_for(Resource resource, std::string query);
+    [[nodiscard]] bool is_needed(Resource resource) const;
     void list_again();
     void pass_on();
 

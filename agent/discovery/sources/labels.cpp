@@ -1,8 +1,10 @@
 #include "agent/discovery/sources/labels.hpp"
 
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
+#include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/endpoint.hpp"
 
@@ -11,6 +13,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -23,6 +26,18 @@ namespace {
 constexpr std::size_t shown_label_bytes_max = 80;
 
 }  // namespace
+
+std::string LeftOut::text() const {
+    constexpr std::size_t named_max = 4;
+    std::string text;
+    std::size_t named = 0;
+    for (const auto& [severity, why] : reasons_) {
+        if (named == named_max)
+            return fmt::format("{}; and {} more", text, reasons_.size() - named);
+        text += (named++ == 0 ? "" : "; ") + why;
+    }
+    return text;
+}
 
 std::string find_label(const Labels& labels, const std::string& key) {
     const auto found = labels.find(key);
@@ -45,48 +60,78 @@ std::vector<std::string> split_list(std::string_view text, char separator) {
         else
             words.emplace_back();
     }
-    for (auto& word : words) {
-        word.erase(0, word.find_first_not_of(" \t\r\n"));
-        word.erase(word.find_last_not_of(" \t\r\n") + 1);
-    }
+    for (auto& word : words) word = std::string(unquoted(word));
     std::erase(words, "");
     return words;
 }
 
-std::string
-name_wrong_label(std::string_view key, std::string_view expected, std::string_view found) {
-    return fmt::format(
-        "label {} must be {}, found \"{}\"", key, expected, found.substr(0, shown_label_bytes_max));
+std::optional<bool> parse_switch(std::string_view text) {
+    const auto word = fold_case(text);
+    for (const auto* yes : {"true", "t", "1", "yes", "y", "on"})
+        if (word == yes) return true;
+    for (const auto* no : {"false", "f", "0", "no", "n", "off"})
+        if (word == no) return false;
+    return std::nullopt;
+}
+
+std::string name_wrong_label(std::string_view key, std::string_view expected) {
+    return fmt::format("label {} must be {}", key.substr(0, shown_label_bytes_max), expected);
+}
+
+void add_meta(std::string_view label,
+              std::pair<std::string, std::string> entry,
+              ServiceDefinition& service,
+              LeftOut& left_out) {
+    constexpr std::size_t keys_max = 64;
+    if (entry.first == "check-listener" && parse_switch(entry.second) == false)
+        entry.second = "false";
+    const auto is_valid = [&](const std::string& value) {
+        ServiceDefinition trial;
+        trial.name = "trial";
+        trial.meta[entry.first] = value;
+        return validate(trial).empty();
+    };
+    const auto leave_out = [&](std::string_view why) {
+        left_out.add(fmt::format("label {} {}", label.substr(0, shown_label_bytes_max), why),
+                     Severity::notice);
+    };
+    if (service.meta.size() >= keys_max)
+        leave_out("is beyond the 64 keys of metadata");
+    else if (!is_valid({}))
+        leave_out("is no key for metadata: use letters, digits, - and _");
+    else if (!is_valid(entry.second))
+        leave_out("is longer than 512 bytes");
+    else
+        service.meta.insert(std::move(entry));
 }
 
 std::string read_labels(const Labels& labels,
                         std::vector<std::string_view> others,
                         char tag_separator,
-                        ServiceDefinition& service) {
+                        ServiceDefinition& service,
+                        LeftOut& left_out) {
     constexpr std::string_view meta = "roster.meta.";
     auto known = std::move(others);
     known.insert(known.end(), {"roster.name", "roster.tags", "roster.expect", "roster.meta.KEY"});
     for (const auto& [key, value] : labels) {
         if (key.starts_with(meta)) {
-            if (key.find('.', meta.size()) != std::string::npos)
-                return "label " + key.substr(0, shown_label_bytes_max) +
-                       " has a dot in its key: use - or _";
-            service.meta[key.substr(meta.size())] = value;
+            add_meta(key, {key.substr(meta.size()), value}, service, left_out);
         } else if (is_roster_label(key) && std::ranges::find(known, key) == known.end()) {
             const auto shown = key.substr(0, shown_label_bytes_max);
-            return "unknown label " + shown + config::suggestion(shown, known);
+            left_out.add("unknown label " + shown + config::suggestion(shown, known));
         }
-    }
-    if (const auto name = find_label(labels, "roster.name"); !name.empty()) {
-        if (!net::is_domain(name)) return name_wrong_label("roster.name", "a name for DNS", name);
-        service.name = name;
     }
     service.tags = split_list(find_label(labels, "roster.tags"), tag_separator);
     if (const auto expect = find_label(labels, "roster.expect"); !expect.empty()) {
         const auto number = net::parse_decimal(expect);
         if (!number || *number < 0 || *number > UINT16_MAX)
-            return name_wrong_label("roster.expect", "a number from 0 to 65535", expect);
-        service.expect = static_cast<std::uint16_t>(*number);
+            left_out.add(name_wrong_label("roster.expect", "a number from 0 to 65535"));
+        else
+            service.expect = static_cast<std::uint16_t>(*number);
+    }
+    if (const auto name = find_label(labels, "roster.name"); !name.empty()) {
+        if (!net::is_domain(name)) return name_wrong_label("roster.name", "a name for DNS");
+        service.name = name;
     }
     return {};
 }

@@ -75,6 +75,27 @@ TEST(Container, keeps_only_what_can_declare_a_service) {
     EXPECT_EQ(labels_of("", R"("roster.name":"b","com.docker.compose.oneoff":"True")"), Labels());
 }
 
+TEST(Container, values_lose_the_quotes_and_the_cr_of_an_env_file) {
+    const auto container =
+        inspected(R"("Config":{"Env":["SERVICE_NAME=\"a\"\r"],"Labels":{"roster.tags":"'b,c'"}})");
+
+    EXPECT_EQ(container.labels, (Labels{{"SERVICE_NAME", "a"}, {"roster.tags", "b,c"}}));
+}
+
+TEST(Container, has_a_health_only_if_it_has_a_health_check) {
+    const auto health_of = [](const std::string& status, const std::string& test) {
+        return parse_container(R"({"Name":"a","State":{"Status":"running","Health":{"Status":")" +
+                               status + R"("}},"Config":{"Healthcheck":{"Test":[")" + test +
+                               R"("]}}})")
+            .value.value()
+            .health;
+    };
+
+    EXPECT_EQ(health_of("reset", "CMD"), "reset");
+    EXPECT_EQ(health_of("reset", "NONE"), "");
+    EXPECT_EQ(health_of("", "CMD-SHELL"), "starting");
+}
+
 TEST(Container, a_port_that_was_asked_for_but_not_bound_is_not_published) {
     const auto container =
         inspected(R"("HostConfig":{"PortBindings":{"80/tcp":[{"HostPort":"80"}]}})");

@@ -21,7 +21,8 @@ using testing::HasSubstr;
 struct ContainerDeclaration : testing::Test {
     std::vector<agent::ServiceDefinition> services(Labels labels) {
         container.labels = std::move(labels);
-        auto read = read_declaration(container, rules);
+        left_out = {};
+        auto read = read_declaration(container, rules, left_out);
         fault = read.error;
         return std::move(read.value).value_or(std::vector<agent::ServiceDefinition>());
     }
@@ -44,6 +45,7 @@ struct ContainerDeclaration : testing::Test {
         .ports = {{80, false, true, "", 32000}, {443}}};
     agent::containers::DeclarationRules rules{{}, "host1", "10.0.0.1"};
     std::string fault;
+    agent::sources::LeftOut left_out;
 };
 
 TEST_F(ContainerDeclaration, has_the_address_and_port_at_which_clients_reach_it) {
@@ -62,22 +64,92 @@ TEST_F(ContainerDeclaration, names_what_is_wrong) {
     container.ports.push_back({9000, false, true, "127.0.0.1", 9000});
     const std::vector<std::pair<Labels, std::string>> cases{
         {{{"roster.name", "web"}}, "80, 443"},
-        {{{"roster.name", "web"}, {"roster.port", "70000"}}, "70000"},
+        {{{"roster.name", "web"}, {"roster.port", "70000"}}, "roster.port"},
         {{{"roster.name", "web"}, {"roster.port", "81"}}, "not published"},
         {{{"roster.name", "web"}, {"roster.port", "32000"}}, "inside the container, 80"},
         {{{"roster.name", "web"}, {"roster.port", "9000"}}, "127.0.0.1"},
-        {{{"roster.name", "web"}, {"roster.port", "80"}, {"roster.check", "health"}}, "health"},
-        {{{"roster.name", "web"}, {"roster.port", "80"}, {"roster.check", "unix:/s://"}}, "unix"},
         {{{"roster.name", "consul"}, {"roster.port", "80"}}, "consul"},
-        {{{"roster.port", "80"}}, "roster.name"},
-        {{{"SERVICE_ID", "same"}}, "same"},
-        {{{"SERVICE_CHECK_TTL", "soon"}}, "soon"},
-        {{{"SERVICE_CHECK_TCP", "true"}, {"SERVICE_CHECK_INITIAL_STATUS", "up"}},
-         "INITIAL_STATUS"}};
+        {{{"roster.nmae", "web"}}, "roster.nmae"},
+        {{{"roster.port", "80"}}, "roster.name"}};
     for (const auto& [labels, words] : cases) {
         EXPECT_TRUE(services(labels).empty());
         EXPECT_THAT(fault, HasSubstr(words));
     }
+}
+
+TEST_F(ContainerDeclaration, an_odd_label_is_left_out_and_named_without_its_value) {
+    const std::string large = "HUSH" + std::string(70'000, 'x');
+    const std::vector<std::pair<Labels, std::string>> cases{
+        {{{"roster.name", "web"}, {"roster.check", "HUSH"}}, "roster.check"},
+        {{{"roster.name", "web"}, {"roster.check", "unix:/HUSH://"}}, "roster.check"},
+        {{{"roster.name", "web"}, {"roster.id", large}}, "roster.id"},
+        {{{"roster.name", "web"}, {"roster.tags", large}}, "tags"},
+        {{{"roster.name", "web"}, {"traefik.tcp.services.a.loadbalancer.server.port", "HUSH"}},
+         "server.port"},
+        {{{"SERVICE_NAME", "web"}, {"SERVICE_NOTES", large}}, "SERVICE_NOTES"},
+        {{{"SERVICE_NAME", "web"}, {"SERVICE_A.B", "HUSH"}}, "SERVICE_A.B"},
+        {{{"SERVICE_CHECK_TTL", "HUSH"}}, "SERVICE_CHECK_TTL"},
+        {{{"SERVICE_CHECK_HTTP", "HUSH"}}, "SERVICE_CHECK_HTTP"},
+        {{{"SERVICE_CHECK_HTTP_HEADER", "HUSH"}}, "SERVICE_CHECK_HTTP_HEADER"},
+        {{{"SERVICE_CHECK_GRPC", "1"}, {"SERVICE_CHECK_GRPC_USE_TLS", "HUSH"}}, "USE_TLS"},
+        {{{"SERVICE_CHECK_TCP", "1"}, {"SERVICE_CHECK_INITIAL_STATUS", "HUSH"}}, "INITIAL_STATUS"}};
+    for (const auto& [labels, words] : cases) {
+        const auto registered = services(labels);
+        ASSERT_EQ(registered.size(), 1U) << words;
+        EXPECT_TRUE(registered[0].meta.empty() && registered[0].tags.empty()) << words;
+        EXPECT_THAT(left_out.text(), HasSubstr(words));
+        EXPECT_THAT(left_out.text(), testing::Not(HasSubstr("HUSH")));
+    }
+}
+
+TEST_F(ContainerDeclaration, traefik_gets_no_route_to_another_port_than_was_meant) {
+    Labels labels{{"roster.name", "web"},
+                  {"traefik.enable", "true"},
+                  {"traefik.http.services.a.loadbalancer.server.port", "443"},
+                  {"traefik.http.services.a.loadbalancer.server.scheme", "https"}};
+    EXPECT_THAT(services(labels).at(0).tags, ElementsAre());
+    labels["traefik.http.services.b.loadbalancer.server.port"] = "80";
+    EXPECT_THAT(services(labels).at(0).tags,
+                ElementsAre("traefik.enable=true",
+                            "traefik.http.services.b.loadbalancer.server.port=32000"));
+}
+
+TEST_F(ContainerDeclaration, one_port_does_not_keep_the_others_out) {
+    container.ports[1] = {80, true, true, "", 32001};
+    EXPECT_THAT(lines({{"SERVICE_80_NAME", "web"}, {"SERVICE_ID", "a"}}),
+                ElementsAre("a web :32000", "a:80:udp web :32001"));
+    publish_443();
+    EXPECT_THAT(lines({{"SERVICE_80_NAME", "consul"}, {"SERVICE_443_NAME", "web"}}),
+                ElementsAre("host1:web1:443 web :32001"));
+    EXPECT_THAT(left_out.text(), HasSubstr("consul"));
+}
+
+TEST_F(ContainerDeclaration, a_switch_has_the_usual_spellings) {
+    for (const auto* yes : {"1", "True", "yes", "on"}) {
+        const auto check = services({{"SERVICE_CHECK_GRPC", yes},
+                                     {"SERVICE_CHECK_GRPC_USE_TLS", yes},
+                                     {"SERVICE_CHECK_TLS_SKIP_VERIFY", yes}})
+                               .at(0)
+                               .checks.at(0);
+        EXPECT_TRUE(check.grpc_use_tls && check.tls_skip_verify) << yes;
+        EXPECT_THAT(lines({{"roster.name", "web"}, {"roster.ignore", yes}}), ElementsAre());
+        EXPECT_EQ(fault, "");
+    }
+    EXPECT_FALSE(services({{"SERVICE_CHECK_GRPC", "1"}, {"SERVICE_CHECK_GRPC_USE_TLS", "0"}})
+                     .at(0)
+                     .checks.at(0)
+                     .grpc_use_tls);
+    EXPECT_EQ(services({{"roster.name", "web"}, {"roster.meta.check-listener", "0"}})
+                  .at(0)
+                  .meta.at("check-listener"),
+              "false");
+}
+
+TEST_F(ContainerDeclaration, a_port_of_a_routed_network_is_on_the_containers_address) {
+    container.ports[0].host_port = 0;
+    EXPECT_THAT(lines({{"roster.name", "web"}}), ElementsAre("web1 web 10.2.0.2:80"));
+    container.ports[0].host_address = "::";
+    EXPECT_THAT(lines({{"roster.name", "web"}}), ElementsAre());
 }
 
 TEST_F(ContainerDeclaration, checks_and_traefik_use_the_published_port) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace {
@@ -95,11 +96,25 @@ TEST_F(ContainersFollowed, a_container_passes_when_it_is_healthy_and_listens) {
     port = PortState::open;
     probe();
     EXPECT_EQ(outputs, only(""));
-    EXPECT_TRUE(probes.empty());
+    web.health = "reset";
+    put();
+    EXPECT_NE(outputs, only(""));
     web.health = "unhealthy";
     web.health_output = "no disk";
     put();
     EXPECT_EQ(outputs, only("unhealthy: no disk"));
+}
+
+TEST_F(ContainersFollowed, one_whose_listener_has_died_is_out_until_its_port_replies_again) {
+    put();
+    for (const auto& [found, passes] : {std::pair(PortState::unclear, true),
+                                        {PortState::closed, false},
+                                        {PortState::unclear, false},
+                                        {PortState::open, true}}) {
+        port = found;
+        probe();
+        EXPECT_EQ(outputs == only(""), passes);
+    }
 }
 
 TEST_F(ContainersFollowed, a_port_that_this_host_cannot_try_keeps_nobody_out) {
@@ -187,7 +202,6 @@ TEST_F(ContainersFollowed, while_the_engine_is_away_the_port_decides) {
     port = PortState::open;
     take({.is_whole = true, .changed = {web}});
     EXPECT_EQ(outputs, only(""));
-    EXPECT_TRUE(probes.empty());
     EXPECT_TRUE(followed.problems().empty());
 }
 

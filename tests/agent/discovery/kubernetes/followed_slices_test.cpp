@@ -83,6 +83,21 @@ TEST(FollowedSlices, with_node_ports_each_node_with_a_pod_is_an_instance) {
     EXPECT_TRUE(followed.problems().empty());
 }
 
+TEST(FollowedSlices, only_a_service_without_ports_has_instances_without_one) {
+    FollowedSlices followed({});
+    auto slice = slice_of_web();
+    slice.endpoints.resize(1);
+    slice.ports = {{"http", 0}};
+    followed.put(Resource::slices, slice);
+    EXPECT_THAT(changes_of(followed), ElementsAre());
+    slice.ports.clear();
+    followed.put(Resource::slices, slice);
+    EXPECT_THAT(changes_of(followed), ElementsAre("shop.web.a 10.0.0.2:0"));
+    slice.needs_port = true;
+    followed.put(Resource::slices, slice);
+    EXPECT_THAT(changes_of(followed), ElementsAre("shop.web.a"));
+}
+
 TEST(FollowedSlices, an_unclear_port_or_no_ready_pod_is_a_problem_until_it_is_mended) {
     FollowedSlices followed({});
     auto slice = slice_of_web();
@@ -97,6 +112,9 @@ TEST(FollowedSlices, an_unclear_port_or_no_ready_pod_is_a_problem_until_it_is_me
     EXPECT_EQ(problem(), "kubernetes_refused");
     slice.labels["roster.port"] = "9090";
     EXPECT_EQ(problem(), "");
+    slice.labels["roster.expect"] = "many";
+    EXPECT_EQ(problem(), "kubernetes_left_out");
+    slice.labels.erase("roster.expect");
     slice.endpoints.front().is_ready = false;
     EXPECT_EQ(problem(), "kubernetes_not_ready");
     slice.endpoints.clear();

@@ -41,6 +41,20 @@ TEST(Kubeconfig, has_the_current_context_with_paths_beside_the_file) {
     EXPECT_FALSE(config.skips_verify);
 }
 
+TEST(Kubeconfig, a_mapping_has_the_keys_that_it_merges_unless_it_has_its_own) {
+    const auto config =
+        parse_kubeconfig("a: &a {token: first, client-key: /a}\n"
+                         "b: &b {token: second, client-certificate: /b}\n"
+                         "c: &c {<<: *b}\n" +
+                             two_clusters + "    <<: [*a, *c]\n    client-key: /own",
+                         "k")
+            .value.value();
+
+    EXPECT_EQ(config.token.text, "first");
+    EXPECT_EQ(config.certificate.file, "/b");
+    EXPECT_EQ(config.key.file, "/own");
+}
+
 TEST(Kubeconfig, an_error_has_the_file_and_the_line) {
     const std::vector<std::pair<std::string, std::string>> cases{
         {"", "k: "},
@@ -49,6 +63,9 @@ TEST(Kubeconfig, an_error_has_the_file_and_the_line) {
         {"\ncurrent-context: gone", "k:2: "},
         {two_clusters + "    exec: {command: aws}", "k:15: "},
         {two_clusters + "    client-key-data: '***'", "k:15: "},
+        {two_clusters + "    <<: {exec: {command: aws}}", "k:15: "},
+        {"&a {<<: *a}", "k:1: "},
+        {"<<: &a [*a]", "k:1: "},
         {std::string(20'000, '['), "k: "}};
     for (const auto& [text, place] : cases)
         EXPECT_THAT(parse_kubeconfig(text, "k").error, testing::StartsWith(place)) << text;

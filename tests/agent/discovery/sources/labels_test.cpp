@@ -16,17 +16,20 @@ using agent::sources::read_labels;
 
 TEST(Labels, set_the_fields_of_a_service_and_leave_those_of_others_alone) {
     agent::ServiceDefinition service;
+    agent::sources::LeftOut left_out;
     const auto fault = read_labels({{"roster.name", "web"},
-                                    {"roster.tags", " a, b\\,c ,,"},
+                                    {"roster.tags", " \"a\", b\\,c\r ,,"},
                                     {"roster.meta.team", "shop"},
                                     {"roster.expect", "3"},
                                     {"roster.port", "anything"},
                                     {"router.rule", "x"}},
                                    {"roster.port"},
                                    ',',
-                                   service);
+                                   service,
+                                   left_out);
 
     EXPECT_EQ(fault, "");
+    EXPECT_TRUE(left_out.empty());
     EXPECT_EQ(service.name, "web");
     EXPECT_THAT(service.tags, testing::ElementsAre("a", "b,c"));
     EXPECT_EQ(service.meta.at("team"), "shop");
@@ -45,18 +48,34 @@ TEST(Labels, of_many_problems_the_gravest_are_named_and_the_others_counted) {
     EXPECT_THAT(shown.back().text, testing::HasSubstr("12"));
 }
 
-TEST(Labels, a_wrong_one_is_named) {
-    const std::vector<std::pair<std::string, std::string>> wrong{{"roster.tag", "a"},
-                                                                 {"rooster.name", "web"},
-                                                                 {"roster_name", "web"},
-                                                                 {"Roster.Name", "web"},
-                                                                 {"roster.name", "my web"},
-                                                                 {"roster.expect", "-1"},
-                                                                 {"roster.expect", "three"}};
+TEST(Labels, a_wrong_one_is_left_out_and_named_without_its_value) {
+    const std::vector<std::pair<std::string, std::string>> wrong{
+        {"roster.tag", "HUSH"},
+        {"rooster.name", "web"},
+        {"roster_name", "web"},
+        {"Roster.Name", "web"},
+        {"roster.meta.a.b", "HUSH"},
+        {"roster.meta.consul-a", "HUSH"},
+        {"roster.meta.long", "HUSH" + std::string(509, 'x')},
+        {"roster.expect", "-1"},
+        {"roster.expect", "HUSH"}};
     for (const auto& [key, value] : wrong) {
         agent::ServiceDefinition service;
-        EXPECT_THAT(read_labels({{key, value}}, {}, ',', service), testing::HasSubstr(key));
+        agent::sources::LeftOut left_out;
+        EXPECT_EQ(read_labels({{key, value}}, {}, ',', service, left_out), "");
+        EXPECT_THAT(left_out.text(), testing::HasSubstr(key));
+        EXPECT_THAT(left_out.text(), testing::Not(testing::HasSubstr("HUSH")));
+        EXPECT_EQ(service, agent::ServiceDefinition());
     }
+}
+
+TEST(Labels, a_wrong_name_is_an_error) {
+    agent::ServiceDefinition service;
+    agent::sources::LeftOut left_out;
+    const auto fault = read_labels({{"roster.name", "my HUSH"}}, {}, ',', service, left_out);
+
+    EXPECT_THAT(fault, testing::HasSubstr("roster.name"));
+    EXPECT_THAT(fault, testing::Not(testing::HasSubstr("HUSH")));
 }
 
 }  // namespace
