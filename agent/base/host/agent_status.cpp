@@ -11,10 +11,15 @@ using std::chrono_literals::operator""s;
 AgentStatus::AgentStatus(boost::asio::io_context& io, AgentStatusOptions options)
     : options_(std::move(options)), unready_(io), watchdog_(io) {}
 
-void AgentStatus::start() {
+void AgentStatus::start(bool lacks_names) {
+    is_starting_ = true;
     watch_until_ready(0s);
-    manager_.ready();
+    if (!lacks_names || is_ready_) end_start();
     arm_watchdog();
+}
+
+void AgentStatus::end_start() {
+    if (std::exchange(is_starting_, false)) manager_.ready();
 }
 
 void AgentStatus::stop() {
@@ -31,6 +36,7 @@ bool AgentStatus::became_ready() {
     if (is_ready_.exchange(true)) return false;
     unready_.cancel();
     say();
+    end_start();
     return true;
 }
 
@@ -61,6 +67,7 @@ void AgentStatus::stopping(Ending ending) {
 // once a minute.
 void AgentStatus::watch_until_ready(std::chrono::seconds waited) {
     say();
+    if (waited == 3s) end_start();  // A core that is away must not hold up the boot.
     if (waited == 3s || (waited > 0s && waited % 60s == 0s))
         coord::logger("agent").warn("not ready: {} coord={}", what_is_missing(), options_.core);
     unready_.expires_after(1s);

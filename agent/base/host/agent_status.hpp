@@ -36,8 +36,9 @@ class AgentStatus {
 public:
     AgentStatus(boost::asio::io_context& io, AgentStatusOptions options);
 
-    // The sockets answer, if only that nothing is known yet.
-    void start();
+    // The sockets answer, if only that nothing is known yet. Programs that need names start when
+    // systemd hears that we are ready. With `lacks_names`, that waits for the catalog, briefly.
+    void start(bool lacks_names = false);
     void stop();
 
     void on_session_state(coord::SessionState state);
@@ -59,6 +60,7 @@ private:
     void watch_until_ready(std::chrono::seconds waited);
     [[nodiscard]] std::string what_is_missing() const;
     void say();
+    void end_start();
     void arm_watchdog();
 
     const AgentStatusOptions options_;
@@ -67,6 +69,7 @@ private:
     boost::asio::steady_timer watchdog_;
     std::string refused_;
     std::string awaiting_restart_;
+    bool is_starting_ = false;  // systemd still waits for us
     std::atomic<bool> is_connected_ = false;
     std::atomic<bool> is_ready_ = false;
 };
