@@ -1,5 +1,6 @@
 #include "dns/forward/forward_rules.hpp"
 
+#include "agent/base/config/host_dns.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "dns/wire/query.hpp"
 
@@ -165,7 +166,8 @@ ForwardRules::ForwardRules(const agent::config::DnsForwardConfig& config,
                 "dns.forward: no upstream server in /etc/resolv.conf; set dns.forward.servers");
         }
     }
-    if (!servers.empty()) add_route(Labels(1, '\0'), servers, false);
+    const bool has_all = std::ranges::count(config.rebind_allow, agent::config::all_domains) > 0;
+    if (!servers.empty()) add_route(Labels(1, '\0'), servers, has_all);
     for (const auto& domain : config.domains) {
         add_route(name_of(domain.name, "dns.forward.domain"), parse(domain.servers), true);
     }

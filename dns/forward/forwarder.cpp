@@ -1,5 +1,6 @@
 #include "dns/forward/forwarder.hpp"
 
+#include "agent/base/config/host_dns.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 #include "dns/answering/counters.hpp"
@@ -324,12 +325,13 @@ private:
                     },
                 .random = [this] { return secrets_.next(); },
                 .hidden =
-                    [](const auto& name) {
-                        coord::logger("dns.forward")
-                            .warn("private address removed from an answer; if the name belongs to "
-                                  "your network, add its domain to dns.forward.rebind_allow "
-                                  "name={}",
-                                  format_name(name.whole()));
+                    [this](const auto& name) {
+                        hidden_.raise(
+                            fmt::format("private address removed from an answer; if the name "
+                                        "belongs to your network, run 'roster resolver setup', or "
+                                        "add its domain to dns.forward.rebind_allow name={}",
+                                        format_name(name.whole())),
+                            std::chrono::minutes(10));
                     }};
     }
 
@@ -440,6 +442,12 @@ private:
     ForwardCache cache_;
     std::unordered_map<PendingQueries::AttemptId, Call> calls_;
     coord::Fault loop_{"dns.forward", "dns_forward_loop", coord::Severity::notice};
+    // If the agent has replaced the host's name servers, its programs have lost that name.
+    coord::Fault hidden_{"dns.forward",
+                         "dns_answer_filtered",
+                         ::access(agent::config::earlier_resolv_conf, F_OK) == 0
+                             ? coord::Severity::problem
+                             : coord::Severity::notice};
     PendingQueries table_;
     // Queries whose CNAMEs lead through our zones to another outside name. table_ takes them at the
     // end of the turn.

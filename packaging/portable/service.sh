@@ -26,7 +26,8 @@ after_upgrade() {
 }
 
 before_removal() {
-  "$1" resolver remove >/dev/null || true  # Otherwise this host would still send its DNS queries to the agent.
+  # Otherwise this host would still send its DNS queries to the agent.
+  "$1" resolver remove | grep -E '^(now run|note):' || true
   systemctl --quiet disable roster.service roster-host.socket
   if has_systemd; then systemctl stop roster-host.socket roster-host.service roster.service; fi
 }

@@ -53,6 +53,7 @@ void try_resolver_files(const std::string& text) {
     const auto conf = cli::parse_resolv_conf(text);
     const auto ours = cli::parse_resolv_conf(format_with_server(conf, "127.0.0.1"));
     expect(ours.nameservers.size() == 1 && ours.search == conf.search);
+    cli::search_domains(conf);
     expect(option_of(ours, "ndots", 1) == option_of(conf, "ndots", 1));
 
     const auto names = cli::parse_name_switch(text);

@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -153,6 +154,8 @@ RESOLV_CONF, COPY = pathlib.Path("/etc/resolv.conf"), pathlib.Path("/etc/resolv.
 NSSWITCH = pathlib.Path("/etc/nsswitch.conf")
 FORWARD = f'[dns.forward]\nservers = ["{Upstream.address}"]'
 BEFORE = f"nameserver {Upstream.address}\nsearch corp.example\noptions ndots:2\n"
+SETTINGS = pathlib.Path("/etc/roster/roster.d/resolver_dns.toml")
+HTTP = "127.0.0.1:8500"  # `setup` restarts the agent through it.
 
 
 class ResolvConfAlone(unittest.TestCase):
@@ -166,7 +169,7 @@ class ResolvConfAlone(unittest.TestCase):
         write_file(RESOLV_CONF, BEFORE)
 
     def start_agent(self, listen=("127.0.0.1:8600", "127.0.0.2:53"), more=FORWARD):
-        agent = private_host.agent(self.directory, listen, more)
+        agent = private_host.agent(self.directory, listen, more, HTTP)
         agent.start()
         self.addCleanup(agent.stop)
         agent.wait_for_node()
@@ -176,7 +179,7 @@ class ResolvConfAlone(unittest.TestCase):
         done = roster("resolver", "setup", *arguments)
         self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
         self.assertEqual(RESOLV_CONF.read_text(), BEFORE)
-        self.assertFalse(COPY.exists())
+        self.assertFalse(COPY.exists() or SETTINGS.exists())
         return done.stderr
 
     def works(self, *arguments):
@@ -203,20 +206,19 @@ class ResolvConfAlone(unittest.TestCase):
         self.assertEqual(RESOLV_CONF.read_text(), BEFORE)
         self.assertFalse(COPY.exists())
 
-    def test_the_suggested_lines_are_sufficient(self):
+    def test_an_agent_whose_port_is_taken_is_not_restarted(self):
         agent = self.start_agent(["127.0.0.1:8600"], "")
-        said = self.setup_fails()
-        lines = [line.strip() for line in said.splitlines() if line.startswith("  dns.")]
-        write_file("/etc/roster/roster.d/resolver.toml", "\n".join(lines))
-        self.addCleanup(os.unlink, "/etc/roster/roster.d/resolver.toml")
-        self.assertIn("127.0.0.2:53", self.setup_fails(), "the agent runs with the old configuration")
+        self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.2", 53))
 
-        agent.kill()
-        agent.start().wait_for_node()
+        self.assertIn("127.0.0.2:53", self.setup_fails())
+        self.assertEqual(agent.log().count("ready node="), 1)
 
-        self.works("setup")
-        self.expect_agent_is_asked()
-        self.works("remove")
+    def test_a_later_file_that_overrides_the_settings_is_reported(self):
+        self.start_agent(["127.0.0.1:8600"], "")
+        write_file(SETTINGS.with_name("z.toml"), 'dns.listen = ["127.0.0.1:8600"]')
+        self.addCleanup(SETTINGS.with_name("z.toml").unlink)
+
+        self.assertIn("dns.listen", self.setup_fails())
 
     def test_an_agent_that_cannot_resolve_other_names_does_not_become_the_resolver(self):
         self.start_agent(more='[dns.forward]\nservers = ["127.0.0.8"]\ntimeout = "100ms"')
@@ -269,6 +271,106 @@ class ResolvConfAlone(unittest.TestCase):
         self.assertIn("chattr -i /etc/resolv.conf", self.setup_fails())
 
 
+class NamesOfTheSite(unittest.TestCase):
+    """The site's name server is a dnsmasq with a public address, which only this host's own network has."""
+
+    SERVER = "192.0.2.53"
+    NAMES = {"db.corp.example": "10.9.9.5", "db": "10.9.9.5", "git.other.example": "192.168.7.7", "dc.ad.local": "10.9.9.6",
+             "vm.cloud.internal": "10.9.9.7", "2.0.0.127.blocklist.example": "127.0.0.2", "test-host.corp.example": "10.9.9.8"}
+    BEFORE = f"nameserver {SERVER}\nsearch corp.example\n"
+
+    @classmethod
+    def setUpClass(cls):
+        for address in (cls.SERVER, "10.9.9.1", "10.9.9.2"):
+            subprocess.run(["ip", "address", "add", f"{address}/32", "dev", "lo"], check=True)
+            cls.addClassCleanup(subprocess.run, ["ip", "address", "del", f"{address}/32", "dev", "lo"], check=True)
+        records = [f"--host-record={name},{address}" for name, address in cls.NAMES.items() if "." in name]
+        site = cls.enterClassContext(Daemon(
+            "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts", "--local=/#/", "--bind-interfaces",
+            f"--listen-address={cls.SERVER},10.9.9.2", "--host-record=ns.corp.example,10.9.9.2", "--log-facility=-", *records))
+        site.wait_for(lambda: is_listening(cls.SERVER))
+
+    def setUp(self):
+        write_file(RESOLV_CONF, self.BEFORE)
+        self.addCleanup(roster, "resolver", "remove")
+
+    def start_agent(self, listen=("127.0.0.1:8600",), more=""):
+        agent = private_host.agent(tempfile.mkdtemp(dir="/run"), listen, more, HTTP)
+        self.addCleanup(agent.stop)
+        agent.start().wait_for_node()
+
+    def command(self, *arguments, code=0):
+        done = roster(*arguments)
+        self.assertEqual(done.returncode, code, f"{arguments}: {done.stdout}{done.stderr}")
+        return done.stdout + done.stderr
+
+    def expect_all_names(self):
+        self.assertEqual({name: getent(name) for name in self.NAMES}, {name: [address] for name, address in self.NAMES.items()})
+
+    def test_setup_configures_the_agent_and_every_name_stays(self):
+        self.start_agent(["127.0.0.1:8600", "10.9.9.1:8600"])
+        self.expect_all_names()
+        self.assertIn(str(SETTINGS), self.command("resolver", "setup", "--print"))
+        self.assertFalse(SETTINGS.exists())
+
+        self.command("resolver", "setup")
+
+        self.expect_all_names()
+        self.assertEqual(getent("host1.node.roster.internal"), ["10.1.2.3"])
+        self.command("resolver", "status")
+        self.assertEqual(OneHost.dig("10.9.9.1", "-p", "8600", "-b", "10.9.9.2", "host1.node.roster.internal"), ["10.1.2.3"])
+        self.assertEqual(OneHost.dig("10.9.9.1", "-p", "8600", "-b", "10.9.9.2", "db.corp.example"), [], "it forwards for another host")
+        self.assertNotIn("written", self.command("resolver", "setup"))
+
+        self.command("resolver", "remove")
+
+        self.assertEqual(RESOLV_CONF.read_text(), self.BEFORE)
+        self.assertFalse(SETTINGS.exists() or is_listening("127.0.0.2"))
+
+    def test_both_commands_report_the_setup_of_an_earlier_release_until_it_is_repeated(self):
+        write_file(COPY, self.BEFORE)
+        write_file(RESOLV_CONF, "# Written by 'roster resolver setup'; 'roster resolver remove' takes it away.\n"
+                   "nameserver 127.0.0.2\nsearch corp.example\n")
+        self.start_agent(["127.0.0.1:8600", "127.0.0.2:53"], f'forward.servers = ["{self.SERVER}"]')
+
+        def is_reported():
+            return "dns_answer_filtered" in [line.get("Problem") for line in json.loads(roster("status", "--json").stdout)["Wrong"]]
+
+        self.assertEqual(getent("db.corp.example"), [])
+        self.command("resolver", "status", code=1)
+        wait_until("status has the problem", is_reported, every=0.2)
+
+        self.command("resolver", "setup")
+
+        self.expect_all_names()
+        self.command("resolver", "status")
+        wait_until("the problem is gone", lambda: not is_reported(), every=0.2)
+
+    def test_an_agent_that_asks_other_servers_does_not_replace_those_of_the_site(self):
+        self.enterContext(Upstream())
+        write_file(RESOLV_CONF, f"nameserver {self.SERVER}\nsearch other.example dc.ad.local\n")
+        self.start_agent(more=f'forward.servers = ["{Upstream.address}"]')
+
+        self.assertIn("dc.ad.local", self.command("resolver", "setup", code=1))
+
+        self.assertFalse(COPY.exists() or SETTINGS.exists() or is_listening("127.0.0.2"))
+
+    def test_a_reverse_zone_that_hides_names_of_the_site_is_reported(self):
+        write_file(RESOLV_CONF, "nameserver 10.9.9.2\n")
+        self.start_agent()
+
+        self.assertIn("dns.reverse", self.command("resolver", "setup", code=1))
+
+    def test_a_kubelet_must_not_get_the_agent_as_the_name_server_of_its_pods(self):
+        self.start_agent()
+        kubelet = shutil.copy("/bin/sh", "/run/kubelet")
+        write_file("/run/kubelet.yaml", "kind: KubeletConfiguration\n")
+        with subprocess.Popen([kubelet, "-c", "read line", "--config=/run/kubelet.yaml"], stdin=subprocess.PIPE):
+            self.assertIn("resolvConf", self.command("resolver", "setup", code=1))
+            write_file("/run/kubelet.yaml", "resolvConf: /etc/kubernetes/resolv.conf\n")
+            self.command("resolver", "setup")
+
+
 class Containers(unittest.TestCase):
     """A network namespace behind a bridge docker0 plays a container of Docker."""
 
@@ -300,7 +402,7 @@ class Containers(unittest.TestCase):
         write_file(daemon, before)
         self.addCleanup(shutil.rmtree, daemon.parent)
         # The agent starts before Docker creates its bridge, as it does at boot.
-        agent = private_host.agent(self.directory, ["127.0.0.1:8600", "172.17.0.1:53"], FORWARD)
+        agent = private_host.agent(self.directory, ["127.0.0.1:8600", "172.17.0.1:53"], FORWARD, HTTP)
         self.addCleanup(agent.stop)
         agent.start().wait_for_node()
         self.make_bridge()

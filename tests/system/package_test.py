@@ -63,6 +63,9 @@ class MaintainerScripts(unittest.TestCase):
         second = self.agent()
         self.assertNotIn(second, ("0", first))
 
+        self.host.write("/etc/resolv.conf", "")
+        self.host.run("/host/usr/local/bin/roster", "resolver", "setup", "--virtual")
+        second = self.agent()
         self.host.write("/etc/roster/roster.d/mine.toml", "\nnonsense = 1\n")
         refused = self.script("postinst", "configure", "0.1").stderr
         self.assertIn("/etc/roster/roster.d/mine.toml:2: ", refused)
@@ -71,6 +74,7 @@ class MaintainerScripts(unittest.TestCase):
         self.script("prerm", "remove")
         self.script("postrm", "remove")
         self.assertEqual(self.agent(), "0")
+        self.assertEqual(self.host.run("sh", "-c", "cat /etc/resolv.conf; find /etc /sys/fs/bpf -name 'resolver[-_]*' -o -name connect4").stdout, "")
         self.assertTrue(self.exists("/var/lib/roster"))
         self.script("postrm", "purge")
         self.assertFalse(self.exists("/var/lib/roster") or self.exists("/etc/roster"))

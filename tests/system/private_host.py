@@ -64,9 +64,10 @@ def write_file(path, text):
     path.write_text(text)
 
 
-def agent(directory, listen, more=""):
+def agent(directory, listen, more="", http=""):
     """Returns the agent of this host, and writes its configuration to the default path."""
     addresses = ", ".join(f'"{address}"' for address in listen)
+    more_http = f', "{http}"' if http else ""
     write_file(ROSTER_TOML, f"""node = "host1"
 address = "10.1.2.3"
 data_dir = "{directory}"
@@ -75,7 +76,7 @@ listen = [{addresses}]
 reverse = ["10.0.0.0/8"]
 {more}
 [http]
-listen = ["127.0.0.1:0"]
+listen = ["127.0.0.1:0"{more_http}]
 [coord]
 listen = ["127.0.0.1:0"]
 """)

@@ -111,6 +111,9 @@ class Installing(unittest.TestCase):
         self.assertNotIn(prefix + "share/roster/only-in-1", self.written())
         wait_until("the service is still there", lambda: "web" in self.host.run("curl", "-s", "localhost:8500/v1/catalog/services").stdout)
 
+        self.host.write("/etc/resolv.conf", "")
+        self.host.run(f"/usr/{prefix}bin/roster", "resolver", "setup", "--virtual")
+        second = self.agent()
         self.host.write("/etc/roster/roster.d/mine.toml", "nonsense = 1\n")
         self.assertRegex(upgrade().stderr, "(?s)mine.toml:1: .*NOT RESTARTED")
         self.assertEqual(self.agent(), second)
@@ -120,6 +123,7 @@ class Installing(unittest.TestCase):
         self.assertEqual(self.host.run("find", "/etc/systemd/system", "-name", "roster*").stdout, "")
         self.assertEqual(self.host.run("sh", "-c", "cat /etc/roster/roster.toml*").stdout, 'zone = "mine"\n')
         self.assertTrue(self.host.run("ls", "/var/lib/roster").stdout)
+        self.assertEqual(self.host.run("sh", "-c", "cat /etc/resolv.conf; find /etc /sys/fs/bpf -name 'resolver[-_]*' -o -name connect4").stdout, "")
 
     def test_the_rpm_is_installed_upgraded_and_removed(self):
         self.live_through(lambda: self.rpm("--install", self.package("roster", 1)),

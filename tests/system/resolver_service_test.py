@@ -1,10 +1,16 @@
 #!/usr/bin/python3
-"""`roster resolver setup` on a host with a real systemd: it restarts the host's resolver, or restores everything."""
+"""`roster resolver setup` on a host with a real systemd: it restarts the host's resolver or restores everything, and containers keep their names."""
+
+import re
+import unittest
 
 import cases
+import engines
+import needs
 import private_host
+from container_hosts import ADDRESS, ContainerHost
 from roster import wait_until
-from systemd_host import SYSTEMD, InstalledAgent
+from systemd_host import InstalledAgent
 
 ROSTER = "/host/usr/local/bin/roster"
 WRITTEN = "/etc/unbound/unbound.conf.d/roster.conf"
@@ -53,6 +59,59 @@ class UnboundOfTheHost(InstalledAgent):
         self.assertEqual(self.host.run("systemctl", "is-active", "unbound").stdout, "active\n")
 
 
+@needs.root
+class ContainersOfTheHost(unittest.TestCase):
+    """The site's name server is a dnsmasq in the host's own network. No container asks any other than that one and the agent."""
+
+    def connect(self, engine):
+        self.host = self.enterContext(ContainerHost(engine))
+        self.host.run("systemd-run", "--service-type=forking", "dnsmasq", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts",
+                      "--local=/#/", "--bind-interfaces", f"--listen-address={ADDRESS}", "--host-record=db.corp.example,10.9.9.5")
+        engine.host.write("/etc/resolv.conf", f"nameserver {ADDRESS}\nsearch corp.example\n")
+        self.host.configure()
+        self.host.run(ROSTER, "resolver", "setup")
+
+    def in_container(self, *command):
+        return self.host.engine.run("run", "--rm", "app", "busybox", *command).stdout
+
+    def expect_containers_to_ask(self, server):
+        conf = self.in_container("cat", "/etc/resolv.conf")
+        self.assertEqual(re.findall(r"(?m)^search (.*)$", conf), ["corp.example"])
+        self.assertEqual(re.findall(r"(?m)^nameserver (.*)$", conf), [server])
+        self.assertIn("10.9.9.5", self.in_container("nslookup", "-type=a", "db.corp.example", server))
+
+    def test_docker_keeps_the_server_of_the_site_and_gets_the_agent_without_being_restarted(self):
+        self.connect(engines.Docker())
+        docker = self.host.run("systemctl", "show", "-P", "MainPID", "docker").stdout
+        self.expect_containers_to_ask(ADDRESS)
+        # In a network of the user's, Docker's own server passes queries on to those of the host.
+        self.host.engine.run("network", "create", "own")
+        self.assertIn("10.9.9.5", self.host.engine.run("run", "--rm", "--network=own", "app", "busybox", "nslookup", "-type=a", "db.corp.example").stdout)
+
+        self.host.run(ROSTER, "resolver", "setup", "--for", "docker")
+
+        self.assertEqual(self.host.run("systemctl", "show", "-P", "MainPID", "docker").stdout, docker)
+        self.assertIn('"dns": ["172.17.0.1"]', self.host.run("cat", "/etc/docker/daemon.json").stdout)
+        for name, address in (("db.corp.example", "10.9.9.5"), ("host1.node.roster.internal", ADDRESS)):
+            self.assertIn(address, self.in_container("nslookup", "-type=a", name, "172.17.0.1"))
+        self.assertEqual(self.host.run("dig", "+short", "-b", ADDRESS, "@172.17.0.1", "db.corp.example").stdout, "")
+        self.host.run(ROSTER, "resolver", "status")
+
+        self.host.run(ROSTER, "resolver", "remove")
+
+        self.expect_containers_to_ask(ADDRESS)
+        self.assertEqual(self.host.run("find", "/etc/roster/roster.d", "/etc/docker", "-name", "*.toml", "-o", "-name", "daemon*").stdout, "")
+
+    def test_podman_keeps_the_server_of_the_site_and_status_reports_its_loss(self):
+        self.connect(engines.Podman())
+        self.expect_containers_to_ask(ADDRESS)
+        self.host.run(ROSTER, "resolver", "status")
+
+        self.host.run("sed", "-i", f"/{ADDRESS}/d", "/etc/resolv.conf")
+
+        self.assertEqual(self.host.run(ROSTER, "resolver", "status", check=False).returncode, 1)
+
+
 if __name__ == "__main__":
-    private_host.enter(*SYSTEMD, "unbound")
+    private_host.enter(*engines.PACKAGES, "unbound", "dnsmasq-base")
     cases.main()

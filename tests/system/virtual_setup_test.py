@@ -38,6 +38,12 @@ while True:
     kept.append(server.accept()[0])
     kept[-1].send(b"hello\\n")
 """
+NGINX = f"""pid /run/nginx.pid;
+events {{}}
+http {{ server {{ listen 127.0.0.1:80; location / {{ proxy_pass http://{WEB}; proxy_set_header Host localhost; }} }} }}
+"""
+# The agent's own HTTP API plays the service.
+LOCAL_WEB = '[[service]]\nname = "web"\naddress = "127.0.0.1"\nport = 8500\n'
 
 
 def privileges_in(mask):
@@ -183,12 +189,61 @@ class VirtualSetup(InstalledAgent):
         self.assertIn(done.returncode, (-signal.SIGINT, 128 + signal.SIGINT), done.stderr)
         self.assertEqual(self.traces(), list(TRACES), done.stderr)
 
-        self.host.run("systemctl", "reboot", check=False)
-        self.host.unshare.wait(60)
-        self.host.boot()
+        self.reboot()
         self.await_agent()
 
         self.start_web()
+
+    def reboot(self):
+        self.host.run("systemctl", "reboot", check=False)
+        self.host.unshare.wait(60)
+        self.host.boot()
+
+    def test_nginx_starts_at_boot_with_a_virtual_name_also_without_a_saved_catalog(self):
+        self.configure(CONFIG + LOCAL_WEB)
+        self.start()
+        self.set_up()
+        wait_until("web has its address", lambda: self.succeeds("getent", "hosts", WEB))
+        self.host.write("/etc/nginx/nginx.conf", NGINX)
+        self.host.run("mkdir", "-p", "/var/log/nginx", "/var/lib/nginx")
+        self.host.run("systemctl", "add-wants", "test.target", "roster-host.socket", "roster.service", "nginx.service")
+
+        for before in ("true", "systemctl stop roster; rm /var/lib/roster/catalog /var/lib/roster/virtual-addresses"):
+            self.host.run("sh", "-ec", before)
+            self.reboot()
+
+            self.assertEqual(self.host.run("systemctl", "is-active", "nginx", check=False).stdout, "active\n")
+            wait_until("nginx reaches web", lambda: self.succeeds("curl", "-sf", "localhost/v1/status/leader"))
+            self.assertNotIn("ordering cycle", self.host.run("journalctl", "--boot").stdout)
+
+    def test_a_host_boots_while_its_core_is_away(self):
+        self.configure(CONFIG + '[coord]\nconnect = "127.0.0.1:1"\n')
+        self.host.run("systemctl", "add-wants", "test.target", "roster.service")
+
+        self.reboot()
+
+        self.assertEqual(self.host.run("systemctl", "is-active", "roster", "nss-lookup.target").stdout.split(), ["active"] * 2)
+
+    def test_beside_cilium_the_root_control_group_gets_no_hook(self):
+        self.start()
+        self.host.run("ip", "link", "add", "cilium_host", "type", "veth", "peer", "name", "cilium_net")
+
+        self.assertIn("Cilium", self.set_up(check=False).stderr)
+        self.assertEqual(self.traces(), [])
+
+        self.configure(CONFIG + '[connections]\ncgroup = "/system.slice"\n')
+        self.assertNotIn("Cilium", self.set_up().stdout)
+
+    def test_remove_needs_no_valid_configuration(self):
+        self.configure('data_dir = "/var/lib/roster/mine"\n' + CONFIG)
+        self.start()
+        self.set_up()
+        self.configure("[broken\n")
+
+        self.host.run(ROSTER, "resolver", "remove", check=False)
+
+        self.assertEqual(self.traces(), [])
+        self.assertEqual(self.host.run("cat", "/etc/resolv.conf").stdout, "")
 
     def test_a_root_agent_needs_neither_helper_nor_unit_and_may_serve_one_control_group(self):
         self.configure('data_dir = "/var/lib/by-hand"\n' + CONFIG + '[connections]\ncgroup = "/system.slice"\n')
@@ -207,5 +262,5 @@ class VirtualSetup(InstalledAgent):
 
 
 if __name__ == "__main__":
-    private_host.enter(*SYSTEMD)
+    private_host.enter(*SYSTEMD, "nginx-light")
     cases.main()

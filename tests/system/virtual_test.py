@@ -237,6 +237,19 @@ class BadInput(Case):
             (GROUPS / "late").rmdir()
         wait_until("the name is gone", lambda: not self.has_name(agent))
 
+    def test_a_hook_that_is_taken_away_comes_back_and_a_later_cilium_is_reported(self):
+        agent = self.start(more=service(1000))
+        leads_to({1000})
+
+        (pin,) = PINS.glob("*/connect4")
+        pin.unlink()
+        subprocess.run("ip link add cilium_host type veth peer name cilium_net".split(), check=True)
+        self.addCleanup(subprocess.run, "ip link delete cilium_host".split(), check=True)
+
+        wait_until("the hook is attached again", pin.exists)
+        leads_to({1000})
+        self.reports(agent, "Cilium")
+
     def test_a_host_that_cannot_do_it_says_so_and_keeps_plain_dns(self):
         def hide(folder):
             return ["unshare", "--mount", "sh", "-ec", f'mount -t tmpfs tmpfs {folder}; exec "$@"', "sh"]

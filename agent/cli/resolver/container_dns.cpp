@@ -2,9 +2,9 @@
 
 #include "agent/base/config/table_reader.hpp"
 #include "agent/base/net/endpoint.hpp"
+#include "agent/base/net/interfaces.hpp"
 #include "agent/cli/resolver/host_resolver.hpp"
 #include "agent/cli/resolver/json_text.hpp"
-#include "agent/cli/resolver/resolver_plan.hpp"
 
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/network_v4.hpp>
@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <charconv>
 #include <ifaddrs.h>
 #include <memory>
@@ -26,15 +27,24 @@ namespace fs = std::filesystem;
 
 constexpr const char* dns_key = "dns";
 
-// The bridge of containers without a network of their own, and its default address.
-struct Bridge {
-    std::vector<std::string> links;
-    std::string address;
+struct Bridges {
+    std::vector<std::string> prefixes;  // of their names
+    // From which the engine numbers its networks by default. The first is its usual network.
+    std::vector<std::string> pools;
 };
-const Bridge& bridge_of(ContainerEngine engine) {
-    static const Bridge docker{{"docker0"}, "172.17.0.1"};
-    static const Bridge podman{{"podman0", "cni-podman0"}, "10.88.0.1"};
+const Bridges& bridges_of(ContainerEngine engine) {
+    static const Bridges docker{
+        {"docker", "br-"},
+        {"172.17.0.0/16", "172.18.0.0/15", "172.20.0.0/14", "172.24.0.0/13", "192.168.0.0/16"}};
+    static const Bridges podman{{"podman", "cni-podman"}, {"10.88.0.0/16", "10.89.0.0/16"}};
     return engine == ContainerEngine::docker ? docker : podman;
+}
+
+// Docker's are "br-" and twelve digits. Others, such as br-lan, lead to other hosts.
+bool is_bridge_of(ContainerEngine engine, const HostAddress& address) {
+    return std::ranges::any_of(bridges_of(engine).prefixes, [&](const std::string& prefix) {
+        return address.link.starts_with(prefix) && (prefix != "br-" || address.link.size() == 15);
+    });
 }
 
 const HostAddress* find_link(const std::vector<HostAddress>& host,
@@ -46,11 +56,8 @@ const HostAddress* find_link(const std::vector<HostAddress>& host,
 }
 
 bool is_bridge(const HostAddress& address) {
-    for (const auto engine : {ContainerEngine::docker, ContainerEngine::podman}) {
-        const auto& links = bridge_of(engine).links;
-        if (std::find(links.begin(), links.end(), address.link) != links.end()) return true;
-    }
-    return false;
+    return is_bridge_of(ContainerEngine::docker, address) ||
+           is_bridge_of(ContainerEngine::podman, address);
 }
 
 // docker0 exists as long as Docker runs. Podman removes its bridge with the last container.
@@ -83,6 +90,69 @@ std::vector<std::string> find_candidates(ContainerEngine engine,
         }
     }
     return found;
+}
+
+// Whether the agent listens on an address that other hosts use.
+bool listens_outside(const config::Config& config, const std::vector<HostAddress>& host) {
+    auto all = config.dns.listen;
+    all.insert(all.end(), config.dns.one_listen.begin(), config.dns.one_listen.end());
+    all.insert(all.end(), config.dns.tls_listen.begin(), config.dns.tls_listen.end());
+    return std::ranges::any_of(all, [&](const std::string& listener) {
+        const auto address = net::parse_host_port(listener).value().host;
+        return !net::is_loopback_host(address) && address != link_address &&
+               std::ranges::none_of(host, [&](const HostAddress& own) {
+                   return own.address == address && is_bridge(own);
+               });
+    });
+}
+
+// The networks from which this engine's containers ask. Those that it may create later are among
+// them, unless other hosts could have such addresses and reach the agent.
+std::vector<std::string> find_clients(ContainerEngine engine,
+                                      const config::Config& config,
+                                      const std::vector<HostAddress>& host,
+                                      const std::string& server) {
+    std::vector<std::string> networks;
+    for (const auto& pool : bridges_of(engine).pools) {
+        const bool has_other_hosts = std::ranges::any_of(host, [&](const HostAddress& own) {
+            return !is_bridge(own) && is_in({pool}, own.address);
+        });
+        if (!has_other_hosts) networks.push_back(pool);
+        if (listens_outside(config, host)) break;
+    }
+    for (const auto& own : host) {
+        if (!is_bridge_of(engine, own) || is_in(networks, own.address)) continue;
+        networks.push_back(
+            asio::ip::make_network_v4(asio::ip::make_address_v4(own.address), own.prefix_bits)
+                .canonical()
+                .to_string());
+    }
+    // Rootless containers, and Podman's own name server, ask from this host.
+    if (!is_in(networks, server))
+        networks.push_back(server + (server.find(':') == std::string::npos ? "/32" : "/128"));
+    return networks;
+}
+
+// Sets `key` to `allowed` and all `networks`, if one of them is missing.
+void allow_networks(const char* key,
+                    std::vector<std::string> allowed,
+                    const std::vector<std::string>& networks,
+                    AgentSettings& settings) {
+    const auto before = allowed.size();
+    for (const auto& network : networks) {
+        if (std::ranges::count(allowed, network) == 0 &&
+            !is_in(allowed, network.substr(0, network.find('/'))))
+            allowed.push_back(network);
+    }
+    if (allowed.size() > before) settings[key] = std::move(allowed);
+}
+
+asio::ip::address_v4 address_in(const ::sockaddr* given) {
+    ::sockaddr_in address{};
+    std::copy_n(reinterpret_cast<const char*>(given),  // NOLINT(*-reinterpret-cast): C
+                sizeof address,
+                reinterpret_cast<char*>(&address));  // NOLINT(*-reinterpret-cast): C
+    return asio::ip::address_v4(ntohl(address.sin_addr.s_addr));
 }
 
 // Debian 12 has dockerd in /usr/sbin, Docker's own packages have it in /usr/bin.
@@ -177,43 +247,36 @@ std::vector<HostAddress> host_addresses() {
     const std::unique_ptr<::ifaddrs, decltype(&::freeifaddrs)> all(list, &::freeifaddrs);
     for (const auto* one = all.get(); one != nullptr; one = one->ifa_next) {
         if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != AF_INET) continue;
-        ::sockaddr_in address{};
-        std::copy_n(reinterpret_cast<const char*>(one->ifa_addr),  // NOLINT(*-reinterpret-cast): C
-                    sizeof address,
-                    reinterpret_cast<char*>(&address));  // NOLINT(*-reinterpret-cast): C
-        const asio::ip::address_v4 parsed(ntohl(address.sin_addr.s_addr));
-        if (!parsed.is_loopback()) found.push_back({one->ifa_name, parsed.to_string()});
+        const auto address = address_in(one->ifa_addr);
+        const auto bits = std::popcount(address_in(one->ifa_netmask).to_uint());
+        if (!address.is_loopback())
+            found.push_back(
+                {one->ifa_name, address.to_string(), static_cast<unsigned short>(bits)});
     }
     return found;
 }
 
-Parsed<std::string> find_container_server(ContainerEngine engine,
-                                          const config::Config& config,
-                                          const std::vector<HostAddress>& host) {
-    std::vector<std::string> lines;
+ContainerServer find_container_server(ContainerEngine engine,
+                                      const config::Config& config,
+                                      const std::vector<HostAddress>& host) {
     const auto candidates = find_candidates(engine, config, host);
+    ContainerServer server{candidates.empty() ? address_to_add(engine, host) : candidates.front(),
+                           {}};
+    auto& settings = server.settings;
     if (candidates.empty()) {
-        auto listen = config.dns.listen;
-        listen.push_back(address_to_add(engine, host) + ":53");
-        lines.push_back("dns.listen = " + toml_list(listen));
+        settings["dns.listen"] = config.dns.listen;
+        settings["dns.listen"].push_back(server.address + ":53");
     }
-    if (!config.dns.forward.enabled) lines.emplace_back("dns.forward.enabled = true");
-    const auto* bridge = find_link(host, bridge_of(engine).links);
-    const auto& client = bridge != nullptr ? bridge->address : bridge_of(engine).address;
-    for (const auto& [key, allowed] : {std::pair("dns.allow", &config.dns.allow),
-                                       std::pair("dns.forward.allow", &config.dns.forward.allow)}) {
-        if (is_in(*allowed, client)) continue;
-        auto more = *allowed;
-        more.push_back(asio::ip::make_network_v4(asio::ip::make_address_v4(client), 16)
-                           .canonical()
-                           .to_string());
-        lines.push_back(std::string(key) + " = " + toml_list(more));
-    }
-    if (lines.empty()) return {candidates.front(), {}};
-    return {std::nullopt,
-            "containers send all queries to an address of this host that is not loopback, so the "
-            "agent must listen there. " +
-                ask_to_configure(lines)};
+    const auto& forward = config.dns.forward;
+    if (!forward.enabled) settings["dns.forward.enabled"] = {};
+    const auto clients = find_clients(engine, config, host, server.address);
+    allow_networks("dns.allow", config.dns.allow, clients, settings);
+    // An agent that has not forwarded before does so only for this host and its containers.
+    allow_networks("dns.forward.allow",
+                   forward.enabled ? forward.allow : std::vector<std::string>{"127.0.0.0/8"},
+                   clients,
+                   settings);
+    return server;
 }
 
 EngineDns look_at(ContainerEngine engine, const fs::path& root) {

@@ -4,12 +4,13 @@
 // Fed by:  resolver_setup and resolver_findings, with files of the host.
 // Thread:  any; only host_addresses() looks at the host itself.
 // Holds:   the containers' server is never a loopback address, which is the container itself.
-// Fails:   returns a sentence, with the lines that the agent's configuration needs.
+// Fails:   returns a sentence.
 // Source:  dockerd(8), which reads `dns` only when it starts, and not if it has the flag --dns too;
 //          containers.conf(5), whose folder containers.conf.d Podman has read since 4.0.
 
 #include "agent/base/config/config.hpp"
 #include "agent/base/model/service.hpp"
+#include "agent/cli/resolver/resolver_plan.hpp"
 
 #include <filesystem>
 #include <string>
@@ -23,10 +24,12 @@ enum class ContainerEngine { docker, podman };
 std::string_view name_of(ContainerEngine engine);  // "docker", as --for takes it
 
 inline const std::filesystem::path docker_file = "/etc/docker/daemon.json";
+inline const std::filesystem::path docker_copy = docker_file.string() + ".before-roster";
 
 struct HostAddress {
     std::string link;  // "docker0"
     std::string address;
+    unsigned short prefix_bits = 16;
 
     bool operator==(const HostAddress&) const = default;
 };
@@ -37,10 +40,13 @@ std::vector<HostAddress> host_addresses();
 // Whether an IPv4 address is in one of these networks.
 bool is_in(const std::vector<std::string>& prefixes, const std::string& address);
 
-// Where containers reach the agent, always on port 53.
-Parsed<std::string> find_container_server(ContainerEngine engine,
-                                          const config::Config& config,
-                                          const std::vector<HostAddress>& host);
+struct ContainerServer {
+    std::string address;     // where containers reach the agent, always on port 53
+    AgentSettings settings;  // that the agent lacks for this
+};
+ContainerServer find_container_server(ContainerEngine engine,
+                                      const config::Config& config,
+                                      const std::vector<HostAddress>& host);
 
 // The servers in the engine's configuration. Fails if its file cannot be read.
 struct EngineDns {

@@ -1,32 +1,20 @@
 #include "agent/cli/resolver/container_setup.hpp"
 
+#include "agent/cli/resolver/agent_settings.hpp"
 #include "agent/cli/resolver/json_text.hpp"
+#include "agent/cli/resolver/kept_names.hpp"
+#include "agent/cli/resolver/resolv_conf.hpp"
 
 #include <algorithm>
-#include <sstream>
 
 namespace agent::cli {
 namespace {
 
 namespace fs = std::filesystem;
 
-// The arguments of the running Docker daemon.
-std::vector<std::string> docker_arguments() {
-    std::error_code error;
-    for (fs::directory_iterator entry("/proc", error), end; !error && entry != end;
-         entry.increment(error)) {
-        if (read_file(entry->path() / "comm") != "dockerd\n") continue;
-        std::vector<std::string> arguments;
-        std::istringstream words(read_file(entry->path() / "cmdline"));
-        for (std::string word; std::getline(words, word, '\0');) arguments.push_back(word);
-        return arguments;
-    }
-    return {};
-}
-
 // Docker does not start if a setting is both in its file and among its arguments.
 std::string find_docker_fault(const std::string& server) {
-    for (const auto& argument : docker_arguments()) {
+    for (const auto& argument : arguments_of("dockerd")) {
         const auto flag = argument.substr(0, argument.find('='));
         if (flag == "--dns")
             return "Docker runs with the argument --dns, so it would not start with \"dns\" in " +
@@ -36,6 +24,48 @@ std::string find_docker_fault(const std::string& server) {
                    "\"] in that file, and restart it";
     }
     return {};
+}
+
+// Before 4.4, the setting takes the place of the name server of a network.
+std::string find_podman_fault() {
+    if (keeps_container_names(run_to_end({"podman", "--version"}).output)) return {};
+    const auto networks = run_to_end({"podman", "network", "ls", "--format", "{{.DNSEnabled}}"});
+    if (networks.output.find("true") == std::string::npos) return {};
+    return "before Podman 4.4, containers in your own networks would no longer find each other by "
+           "name. They find services there if this host does: run 'roster resolver setup'";
+}
+
+// A private server in the engine's configuration may know names that the agent's servers do not.
+std::string find_own_server_fault(const ResolverSetup& setup,
+                                  ContainerEngine engine,
+                                  const std::string& server) {
+    auto asked = setup.config.dns.forward.servers;
+    if (asked.empty()) asked = parse_resolv_conf(setup.host.resolv_conf).nameservers;
+    for (const auto& domain : setup.config.dns.forward.domains)
+        asked.insert(asked.end(), domain.servers.begin(), domain.servers.end());
+    if (is_connected(engine, setup.options)) return {};
+    for (const auto& own : look_at(engine, setup.options.root).servers) {
+        const bool is_asked =
+            own == server ||
+            std::ranges::count(asked, own) + std::ranges::count(asked, own + ":53") > 0;
+        if (!is_asked && !is_loopback_server(own) && is_in(config::private_networks, own))
+            return "containers ask " + own +
+                   ", and the agent does not, so they would lose that "
+                   "server's names: add it to dns.forward.servers, or to a [[dns.forward.domain]]";
+    }
+    return {};
+}
+
+// Containers send all queries to the agent, so they need the private addresses in its answers, too.
+ContainerServer plan_server(ContainerEngine engine,
+                            const config::Config& config,
+                            const std::vector<HostAddress>& addresses) {
+    auto server = find_container_server(engine, config, addresses);
+    auto allowed = config.dns.forward.rebind_allow;
+    if (std::ranges::count(allowed, config::all_domains) > 0) return server;
+    allowed.emplace_back(config::all_domains);
+    server.settings[rebind_key] = std::move(allowed);
+    return server;
 }
 
 Parsed<ResolverPlan>
@@ -99,37 +129,43 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
     const auto& console = setup.console;
     const auto fail = [&](const std::string& why) { return fail_resolver(console, "setup", why); };
     const auto addresses = is_live(setup.options) ? host_addresses() : std::vector<HostAddress>();
-    const auto server = find_container_server(engine, setup.config, addresses);
-    if (!server.value) return fail(server.error);
-    const auto plan = plan_containers(setup, engine, *server.value);
+    const auto server = plan_server(engine, setup.config, addresses);
+    const auto plan = plan_containers(setup, engine, server.address);
     if (!plan.value) return fail(plan.error);
     const bool needs_link =
-        *server.value == link_address &&
+        server.address == link_address &&
         std::none_of(addresses.begin(), addresses.end(), [](const HostAddress& one) {
             return one.address == link_address;
         });
     const auto link = needs_link ? plan_container_link(setup.host) : ResolverPlan();
     if (setup.options.print_only) {
+        print_settings(setup, server.settings);
         if (needs_link) print_plan(console, link);
         print_plan(console, *plan.value);
         return exit_ok;
     }
+    auto harm = find_own_server_fault(setup, engine, server.address);
+    if (harm.empty() && is_live(setup.options))
+        harm = engine == ContainerEngine::docker ? find_docker_fault(server.address)
+                                                 : find_podman_fault();
+    if (!harm.empty()) return fail(harm + ". Nothing was changed");
     return with_files(console, "setup", [&]() -> int {
         const HeldSignals held;
         try {
+            const auto configured = configure_agent(setup, [&](const config::Config& config) {
+                return plan_server(engine, config, addresses).settings;
+            });
+            if (configured.failed()) return put_back(setup, {}, false, configured.why());
             if (is_live(setup.options)) {
-                auto fault = engine == ContainerEngine::docker ? find_docker_fault(*server.value)
-                                                               : std::string();
-                if (!fault.empty()) return fail(fault);
-                if (needs_link) fault = create_link(setup, link);
-                if (fault.empty()) fault = find_agent_fault(proof_of(setup, {*server.value, 53}));
+                auto fault = needs_link ? create_link(setup, link) : "";
+                if (fault.empty()) fault = prove_server(setup, server.address);
                 if (!fault.empty()) return put_back(setup, link, has_systemd(), fault);
             } else if (needs_link) {
                 write_files(setup, link);
             }
             write_container_files(setup, *plan.value);
         } catch (...) {
-            setup.change.undo();
+            undo_setup(setup);
             throw;
         }
         if (!is_live(setup.options)) tell_commands(console, link.commands);

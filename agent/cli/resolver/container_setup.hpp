@@ -2,7 +2,6 @@
 // Makes the containers of this host ask the agent.
 //
 // Fed by:  resolver_setup.
-// Read by: resolver_removal, for the name of the copy.
 // Thread:  main's.
 // Holds:   changes files only after the agent has answered at the containers' address. Changes one key of
 //          Docker's file, and keeps a copy. Does not restart Docker.
@@ -12,8 +11,6 @@
 #include "agent/cli/resolver/setup_steps.hpp"
 
 namespace agent::cli {
-
-inline const std::filesystem::path docker_copy = docker_file.string() + ".before-roster";
 
 int set_up_containers(ResolverSetup& setup, ContainerEngine engine);
 

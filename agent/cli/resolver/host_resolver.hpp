@@ -6,6 +6,8 @@
 // Thread:  main's. detect() is pure.
 // Fails:   a file that cannot be read counts as missing.
 
+#include "agent/base/config/host_dns.hpp"
+
 #include <filesystem>
 #include <optional>
 #include <set>
@@ -20,7 +22,7 @@ inline constexpr std::string_view file_mark =
     "# Written by 'roster resolver setup'; 'roster resolver remove' takes it away.\n";
 
 // The copy of /etc/resolv.conf from before `roster resolver setup`.
-inline const std::filesystem::path resolv_conf_copy = "/etc/resolv.conf.before-roster";
+inline const std::filesystem::path resolv_conf_copy = config::earlier_resolv_conf;
 
 enum class HostResolver { systemd_resolved, network_manager, dnsmasq, unbound, resolv_conf };
 
@@ -42,6 +44,12 @@ std::string read_file(const std::filesystem::path& path);
 
 // Looks at running processes; in an image, at the units that its systemd would start.
 HostFacts look_at_host(const std::filesystem::path& root);
+
+// The arguments of a running program; none if it does not run.
+std::vector<std::string> arguments_of(const std::string& process);
+
+// The name servers that the host had before any setup.
+std::vector<std::string> earlier_servers(const HostFacts& host);
 
 HostResolver detect(const HostFacts& host);
 

@@ -90,13 +90,45 @@ int option_of(const ResolvConf& conf, std::string_view name, int otherwise) {
     return otherwise;
 }
 
-std::string format_with_server(const ResolvConf& conf, const std::string& server) {
-    std::string text = "nameserver " + server + "\n";
+std::vector<std::string> search_domains(const ResolvConf& conf) {
+    std::istringstream words(conf.search);
+    std::vector<std::string> domains;
+    std::string word;
+    words >> word;  // "search"
+    while (words >> word && word.front() != '#' && word.front() != ';') {
+        if (word.ends_with('.')) word.pop_back();
+        if (!word.empty()) domains.push_back(word);
+    }
+    return domains;
+}
+
+bool is_loopback_server(const std::string& server) {
+    return server.starts_with("127.") || server == "::1";
+}
+
+std::string format_with_server(const ResolvConf& conf,
+                               const std::string& server,
+                               const std::vector<std::string>& earlier) {
+    std::string for_containers;
+    for (const auto& one : earlier) {
+        if (is_loopback_server(server) && !is_loopback_server(one))
+            for_containers += "nameserver " + one + "\n";
+    }
+    const auto own = "nameserver " + server + "\n";
+    auto text = own;
+    if (!for_containers.empty()) {
+        for (std::size_t i = 1; i < nameservers_asked_max; ++i) text += own;
+        text +=
+            "# Programs ask only the first three servers. Containers get the following ones.\n" +
+            for_containers;
+    }
     if (!conf.search.empty()) text += conf.search + "\n";
     for (const auto& line : conf.sortlists) text += line + "\n";
     auto options = conf.options;
-    for (const auto* ours : {"edns0", "timeout:1", "attempts:2"}) {
-        if (!has_option(conf, option_name(ours))) options.emplace_back(ours);
+    if (!has_option(conf, "edns0")) options.emplace_back("edns0");
+    // Without other servers the agent refuses other names, and musl then waits for the timeout.
+    for (const auto* ours : {"timeout:1", "attempts:2"}) {
+        if (earlier.empty() && !has_option(conf, option_name(ours))) options.emplace_back(ours);
     }
     return text + "options " + joined(options) + "\n";
 }

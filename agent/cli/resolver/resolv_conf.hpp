@@ -14,6 +14,8 @@
 
 namespace agent::cli {
 
+inline constexpr std::size_t nameservers_asked_max = 3;  // by glibc, musl and Go
+
 struct ResolvConf {
     struct Ignored {
         std::size_t line;
@@ -32,8 +34,14 @@ ResolvConf parse_resolv_conf(std::string_view text);
 // The value of "ndots:2"; the last one counts. Returns `otherwise` if there is none.
 int option_of(const ResolvConf& conf, std::string_view name, int otherwise);
 
-// Keeps the search list, the sort list and the options. Options that are not set get values for a
-// server on this host.
-std::string format_with_server(const ResolvConf& conf, const std::string& server);
+std::vector<std::string> search_domains(const ResolvConf& conf);
+bool is_loopback_server(const std::string& server);
+
+// Keeps the search list, the sort list and the options. Container engines copy the file without its
+// servers on loopback, and take public ones if none is left. So the `earlier` servers stay in the
+// file, behind the places that programs read.
+std::string format_with_server(const ResolvConf& conf,
+                               const std::string& server,
+                               const std::vector<std::string>& earlier = {});
 
 }  // namespace agent::cli

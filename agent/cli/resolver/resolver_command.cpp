@@ -1,4 +1,5 @@
 #include "agent/cli/commands.hpp"
+#include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/name_switch.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
 #include "agent/cli/resolver/resolver_removal.hpp"
@@ -43,6 +44,7 @@ int tell_status(const Console& console, const ResolverOptions& options) {
     }
     question.after.push_back(
         judge_virtual(config->connections, connections::find_hook(config->data_dir)));
+    question.loss = find_loss({console, options, *config, host}, *agent.value);
     const auto status = find_status(question, ask_agent, ask_host);
     print_status(console, status, options.json);
     return status.code;

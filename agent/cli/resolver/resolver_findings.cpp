@@ -7,6 +7,7 @@
 #include <boost/asio/ip/address.hpp>
 
 #include <algorithm>
+#include <span>
 #include <sstream>
 
 namespace agent::cli {
@@ -50,14 +51,17 @@ std::string advise_on_servers(const ResolvConf& conf, const AgentDns& agent) {
     }
     if (servers.empty()) {
         add_sentence(advice, "there is no nameserver, so programs ask 127.0.0.1: add one");
-    } else if (servers.size() > 3) {
+    }
+    const auto asked = std::min(servers.size(), nameservers_asked_max);
+    const auto ours = static_cast<std::size_t>(
+        std::ranges::count_if(std::span(servers).first(asked),
+                              [&](const auto& server) { return is_agent(agent, server); }));
+    // Behind the agent, further servers are for containers.
+    if (servers.size() > asked && ours < asked) {
         add_sentence(advice,
                      "glibc and musl ask only the first three nameservers: remove the rest");
     }
-    const auto ours = std::count_if(servers.begin(), servers.end(), [&](const auto& server) {
-        return is_agent(agent, server);
-    });
-    if (ours > 0 && static_cast<std::size_t>(ours) < servers.size()) {
+    if (ours > 0 && ours < asked) {
         add_sentence(advice,
                      "if one nameserver says that a name does not exist, programs do not ask the "
                      "others: leave only the agent");
@@ -170,7 +174,9 @@ Finding judge_name_links(std::optional<std::size_t> links) {
 Finding judge_resolv_conf(std::string_view text, const AgentDns& agent) {
     const auto conf = parse_resolv_conf(text);
     Finding finding{"resolv.conf", {}, advise_on_servers(conf, agent)};
-    for (const auto& server : conf.nameservers) add_sentence(finding.found, "nameserver " + server);
+    auto servers = conf.nameservers;
+    servers.erase(std::unique(servers.begin(), servers.end()), servers.end());
+    for (const auto& server : servers) add_sentence(finding.found, "nameserver " + server);
     if (!conf.search.empty()) add_sentence(finding.found, conf.search);
     if (!conf.options.empty()) {
         std::string options = "options";

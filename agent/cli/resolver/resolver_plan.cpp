@@ -26,7 +26,6 @@ const fs::path unit_file = "/etc/systemd/system/roster-resolver.service";
 const fs::path unmanaged_file = "/etc/NetworkManager/conf.d/90-roster-link.conf";
 const fs::path dnsmasq_file = "/etc/dnsmasq.d/roster.conf";
 const fs::path unbound_file = "/etc/unbound/unbound.conf.d/roster.conf";
-const fs::path manager_file = "/etc/NetworkManager/conf.d/90-roster-dnsmasq.conf";
 const fs::path manager_dnsmasq_file = "/etc/NetworkManager/dnsmasq.d/roster.conf";
 const fs::path link_unit_file = "/etc/systemd/system/roster-link.service";
 constexpr const char* resolver_unit = "roster-resolver.service";
@@ -176,14 +175,36 @@ Parsed<ResolverPlan> plan_network_manager(const AgentDns& agent) {
     return {std::move(plan), {}};
 }
 
-// The host's present servers. The agent must forward other names to them.
-std::vector<std::string> other_servers(const HostFacts& host, const std::string& own) {
-    for (const auto* text : {&host.resolv_conf, &host.resolv_conf_before}) {
-        auto servers = parse_resolv_conf(*text).nameservers;
-        std::erase(servers, own);
-        if (!servers.empty()) return servers;
+// The host's own servers. The agent must forward other names to them.
+std::vector<std::string>
+other_servers(const AgentDns& agent, const HostFacts& host, const std::string& own) {
+    auto servers = earlier_servers(host);
+    std::erase_if(servers, [&](const std::string& server) {
+        return server == own ||
+               std::ranges::count(agent.listen, net::format(net::HostPort{server, 53})) > 0;
+    });
+    return servers;
+}
+
+// The host has taken every answer of its servers, so the agent must pass on every answer. If it has
+// not forwarded before, it now does so only for this host.
+void plan_forwarding(const AgentDns& agent,
+                     const ResolvConf& conf,
+                     const std::vector<std::string>& others,
+                     AgentSettings& settings) {
+    const auto& forward = agent.forward;
+    if (!agent.forwards && forward.servers.empty()) settings["dns.forward.servers"] = others;
+    if (!agent.forwards && !forward.enabled) {
+        settings["dns.forward.enabled"] = {};
+        settings["dns.forward.allow"] = {"127.0.0.0/8"};
     }
-    return {};
+    if (std::ranges::count(forward.rebind_allow, config::all_domains) > 0) return;
+    auto& allowed = settings[rebind_key] = forward.rebind_allow;
+    allowed.emplace_back(config::all_domains);
+    // Earlier releases know only domains.
+    for (const auto& domain : search_domains(conf)) {
+        if (net::is_domain(domain)) allowed.push_back(domain);
+    }
 }
 
 // Returns the advice if another program writes the file; empty if the administrator does.
@@ -218,32 +239,26 @@ std::string find_writer(const AgentDns& agent, const HostFacts& host) {
 Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& host) {
     if (auto writer = find_writer(agent, host); !writer.empty())
         return {std::nullopt, std::move(writer)};
-    const bool listens = agent.server.port == 53 || !agent.on_port_53.empty();
-    const auto server = agent.server.port == 53 ? agent.server.host
-                        : listens               ? agent.on_port_53
-                                                : "127.0.0.2";
-    std::vector<std::string> lines;
+    // Another address than loopback may be that of a bridge, which comes and goes.
+    const bool is_chosen = agent.server.port == 53 && (agent.forwards || is_loopback(agent.server));
+    const bool listens = is_chosen || is_loopback_server(agent.on_port_53);
+    const auto server = is_chosen ? agent.server.host : listens ? agent.on_port_53 : "127.0.0.2";
+    ResolverPlan plan;
+    plan.nameserver = server;
     if (!listens) {
         auto listen = agent.listen.empty() ? std::vector{net::format(agent.server)} : agent.listen;
         listen.push_back(server + ":53");
-        lines.push_back("dns.listen = " + toml_list(listen));
+        plan.settings["dns.listen"] = std::move(listen);
     }
     // After REFUSED, glibc stops searching and musl waits for another answer.
-    const auto others = other_servers(host, server);
-    if (!agent.forwards && !others.empty())
-        lines.push_back("dns.forward.servers = " + toml_list(others));
-    if (!lines.empty()) {
-        return {std::nullopt,
-                "resolv.conf cannot name a port, and its server gets all queries. So the "
-                "agent must listen on port 53, and forward other names. " +
-                    ask_to_configure(lines)};
-    }
-    ResolverPlan plan;
+    const auto conf = parse_resolv_conf(host.resolv_conf);
+    const auto others = other_servers(agent, host, server);
+    if (!others.empty()) plan_forwarding(agent, conf, others, plan.settings);
     plan.needs = resolv_conf_file.parent_path();
-    plan.files = {
-        file(resolv_conf_file, format_with_server(parse_resolv_conf(host.resolv_conf), server))};
-    plan.notes = {"the agent must be the only nameserver"};
-    if (!agent.forwards)
+    plan.files = {file(resolv_conf_file, format_with_server(conf, server, others))};
+    plan.notes = {
+        "the agent is the only nameserver: while it is stopped, this host finds no names"};
+    if (!agent.forwards && others.empty())
         plan.notes.emplace_back(
             "this host has no other nameserver: if it gets one, add it to dns.forward.servers");
     if (host.programs.count("dhclient") > 0) {
@@ -313,10 +328,15 @@ Parsed<AgentDns> agent_dns(const config::Config& config) {
     // Once resolv.conf names only the agent, forwarding to its servers would be a loop.
     AgentDns agent{servers.front(), {config.domain}, forward.enabled && !forward.servers.empty()};
     agent.listen = config.dns.listen;
-    const auto on_53 = std::find_if(servers.begin(),
-                                    servers.end(),
-                                    [](const net::HostPort& server) { return server.port == 53; });
-    if (on_53 != servers.end()) agent.on_port_53 = on_53->host;
+    agent.forward = forward;
+    for (const auto& listener : config.dns.one_listen) {
+        servers.push_back(reachable(net::parse_host_port(listener).value()));
+    }
+    for (const auto& server : servers) {
+        const bool is_better = agent.on_port_53.empty() ||
+                               (is_loopback(server) && !is_loopback_server(agent.on_port_53));
+        if (server.port == 53 && is_better) agent.on_port_53 = server.host;
+    }
     for (const auto& prefix : config.dns.reverse) {
         for (auto& zone : reverse_zones(prefix)) agent.zones.push_back(std::move(zone));
     }
@@ -405,19 +425,6 @@ ResolverPlan plan_virtual(const fs::path& settings, bool has_helper) {
              "ReadWritePaths=-/sys/fs/bpf\n"));
     plan.commands = make_removal({helper_drop_in}).after;
     return plan;
-}
-
-std::string toml_list(const std::vector<std::string>& texts) {
-    std::string list;
-    for (const auto& text : texts) list += (list.empty() ? "[\"" : ", \"") + text + "\"";
-    return list + "]";
-}
-
-std::string ask_to_configure(const std::vector<std::string>& lines) {
-    std::string text = "Set this in the agent's configuration, for example in "
-                       "/etc/roster/roster.d/resolver.toml, restart the agent, and run this again:";
-    for (const auto& line : lines) text += "\n  " + line;
-    return text;
 }
 
 std::vector<fs::path> planned_files() {

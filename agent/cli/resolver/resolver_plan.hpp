@@ -16,6 +16,7 @@
 #include "agent/cli/resolver/host_resolver.hpp"
 
 #include <filesystem>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,8 @@ inline constexpr const char* link_address = "169.254.53.53";
 
 inline const std::filesystem::path resolv_conf_file = "/etc/resolv.conf";
 inline const std::filesystem::path podman_file = "/etc/containers/containers.conf.d/90-roster.conf";
+inline const std::filesystem::path manager_file =
+    "/etc/NetworkManager/conf.d/90-roster-dnsmasq.conf";
 inline const std::filesystem::path helper_drop_in =
     "/etc/systemd/system/roster-host.service.d/virtual.conf";
 
@@ -38,7 +41,12 @@ struct AgentDns {
     bool forwards = false;                 // it forwards other names, to configured servers
     std::string on_port_53 = {};           // its best address with that port; empty: none
     std::vector<std::string> listen = {};  // as configured
+    config::DnsForwardConfig forward = {};
 };
+
+// Keys of the agent's configuration with their lists. An empty list stands for `true`.
+using AgentSettings = std::map<std::string, std::vector<std::string>>;
+inline constexpr const char* rebind_key = "dns.forward.rebind_allow";
 
 struct HostFile {
     std::filesystem::path path;  // absolute, on the host
@@ -50,6 +58,8 @@ struct ResolverPlan {
     std::vector<HostFile> files;
     std::vector<Command> commands;  // to run after writing the files
     std::vector<std::string> notes;
+    AgentSettings settings;  // that the agent lacks, and needs first
+    std::string nameserver;  // the agent's address, if it replaces the host's name servers
 };
 
 // The address for resolvers on this host: the agent's loopback address, if it has one.
@@ -65,11 +75,6 @@ ResolverPlan plan_container_link(const HostFacts& host);
 
 // Switches [connections] on in the file `settings`, and gives the root helper its privileges.
 ResolverPlan plan_virtual(const std::filesystem::path& settings, bool has_helper);
-
-// "Set this in …": `lines` of TOML for the agent's configuration.
-std::string ask_to_configure(const std::vector<std::string>& lines);
-// ["a", "b"]
-std::string toml_list(const std::vector<std::string>& texts);
 
 // The commands to run before and after removing `files`.
 struct RemovalPlan {

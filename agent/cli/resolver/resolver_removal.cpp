@@ -1,8 +1,8 @@
 #include "agent/cli/resolver/resolver_removal.hpp"
 
-#include "agent/cli/resolver/container_setup.hpp"
+#include "agent/cli/resolver/container_dns.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
-#include "agent/cli/resolver/virtual_setup.hpp"
+#include "agent/discovery/connections/host_state.hpp"
 
 #include <stdexcept>
 
@@ -97,25 +97,46 @@ void print_removal(const Console& console,
     }
 }
 
+// The data directories whose hooks are ours. If the configuration is not valid, the kernel tells them.
+std::vector<fs::path> find_hook_owners(const std::optional<config::Config>& config) {
+    if (!config) return connections::list_hook_owners();
+    const auto hook = connections::find_hook(config->data_dir).value;
+    return hook && hook->is_pinned ? std::vector{config->data_dir} : std::vector<fs::path>();
+}
+
 // The hook goes last: an agent that has not restarted, or a privileged helper, would attach it again.
-bool switch_virtual_off(const Console& console, const ResolverOptions& options) {
-    const auto restarted = restart_agent(options, false);
-    if (restarted.failed()) fail_resolver(console, "remove", restarted.why());
-    const auto config = read_config(console, options).value_or(config::Config());
-    if (config.connections.is_virtual || config.connections.close_dead)
+bool switch_virtual_off(const Console& console, const std::optional<config::Config>& config) {
+    if (config && (config->connections.is_virtual || config->connections.close_dead))
         console.out << "note: your own configuration still switches [connections] on\n";
-    const auto removed = connections::remove_hook(config.data_dir);
-    if (removed.failed()) fail_resolver(console, "remove", removed.why());
-    return !restarted.failed() && !removed.failed();
+    bool all = true;
+    for (const auto& data_dir : config ? std::vector{config->data_dir} : find_hook_owners(config)) {
+        const auto removed = connections::remove_hook(data_dir);
+        if (removed.failed()) fail_resolver(console, "remove", removed.why());
+        all = all && !removed.failed();
+    }
+    return all;
+}
+
+// The agent takes its own settings again. Containers that were given its address still need it
+// there, so beside an engine this is left to the user, unless the hook must go.
+bool release_agent(const Console& console, const ResolverOptions& options, bool is_virtual) {
+    const bool has_engine = look_at(ContainerEngine::docker, options.root).is_there ||
+                            look_at(ContainerEngine::podman, options.root).is_there;
+    if (has_engine)
+        console.out << "note: restart the containers that have started since the setup"
+                    << (is_virtual ? "" : ", and then the agent") << "\n";
+    if (has_engine && !is_virtual) return true;
+    const auto config = read_config(console, options);
+    const auto restarted = config ? restart_agent(options, false)
+                                  : coord::failure("the agent keeps the settings of the setup: "
+                                                   "correct its configuration, and restart it");
+    if (restarted.failed()) fail_resolver(console, "remove", restarted.why());
+    return (!is_virtual || switch_virtual_off(console, config)) && !restarted.failed();
 }
 
 bool has_virtual(const Console& console, const ResolverOptions& options) {
-    if (!is_live(options)) return false;
-    if (is_ours(virtual_settings_file(options))) return true;
-    const auto config = read_config(console, options).value_or(config::Config());
-    return connections::find_hook(config.data_dir)
-        .value.value_or(connections::HookState())
-        .is_pinned;
+    return is_live(options) && (is_ours(virtual_settings_file(options)) ||
+                                !find_hook_owners(read_config(console, options)).empty());
 }
 
 }  // namespace
@@ -127,6 +148,7 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
     auto plan = make_removal(files);
     if (restored.docker) plan.told.push_back({"systemctl", "restart", "docker"});
     const bool is_virtual = has_virtual(console, options);
+    const bool has_settings = is_live(options) && is_ours(dns_settings_file(options));
     if (files.empty() && !restored.any() && !is_virtual) {
         console.out << "nothing to remove\n";
         return exit_ok;
@@ -147,8 +169,8 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
         remove_empty_drop_ins(options);
         restore(console, options, restored);
         if (runs) all = run_all(console, "remove", plan.after) && all;
-        if (is_virtual) all = switch_virtual_off(console, options) && all;
         tell_commands(console, plan.told);
+        if (is_virtual || has_settings) all = release_agent(console, options, is_virtual) && all;
         return static_cast<int>(all ? exit_ok : exit_failed);
     });
 }

@@ -1,6 +1,9 @@
 #include "agent/cli/resolver/resolver_setup.hpp"
 
+#include "agent/cli/resolver/agent_settings.hpp"
 #include "agent/cli/resolver/container_setup.hpp"
+#include "agent/cli/resolver/kept_names.hpp"
+#include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/resolver/virtual_setup.hpp"
 
 #include <algorithm>
@@ -18,7 +21,7 @@ void tell_of_other_setups(const ResolverSetup& setup, const ResolverPlan& plan) 
                 return file.path == path;
             });
         // Files for containers and virtual addresses do not conflict with any resolver.
-        if (path == helper_drop_in || path == virtual_settings_file(setup.options)) continue;
+        if (path == helper_drop_in || path.extension() == ".toml") continue;
         if (is_planned || path == podman_file || path.filename() == "roster-link.service") continue;
         setup.console.out << "warning: " << path.string()
                           << " is left from another setup: run 'roster resolver remove' first\n";
@@ -29,6 +32,17 @@ void tell_of_other_setups(const ResolverSetup& setup, const ResolverPlan& plan) 
 bool may_restart(const ResolverSetup& setup, HostResolver resolver) {
     return is_live(setup.options) && (resolver == HostResolver::systemd_resolved ||
                                       (has_systemd() && resolver == detect(setup.host)));
+}
+
+// The agent gets its settings, and must then be able to replace the host's name servers.
+std::string prepare_agent(ResolverSetup& setup, const ResolverPlan& plan) {
+    if (plan.nameserver.empty()) return {};
+    const auto configured = configure_agent(setup, [&](const config::Config& config) {
+        const auto agent = agent_dns(config).value.value();
+        return make_plan(HostResolver::resolv_conf, agent, setup.host).value.value().settings;
+    });
+    if (configured.failed()) return configured.why();
+    return is_live(setup.options) ? prove_server(setup, plan.nameserver) : "";
 }
 
 int apply(ResolverSetup& setup,
@@ -44,19 +58,18 @@ int apply(ResolverSetup& setup,
     if (!is_live(setup.options) && is_resolv_conf && setup.host.resolv_conf_link.starts_with('/'))
         return fail(below(setup.options, resolv_conf_file).string() + " is a link to " +
                     setup.host.resolv_conf_link + ", outside of " + setup.options.root.string());
+    if (const auto harm = find_harm_to_containers(setup, resolver); !harm.empty())
+        return fail(harm + ". Nothing was changed");
     const bool runs = may_restart(setup, resolver);
-    const net::HostPort server =
-        is_resolv_conf ? net::HostPort{agent.on_port_53, 53} : agent.server;
-    if (is_live(setup.options) && is_resolv_conf) {
-        if (auto fault = find_agent_fault(proof_of(setup, server)); !fault.empty())
-            return fail(fault + ". Nothing was changed");
-    }
+    const auto known = runs && !is_resolv_conf ? find_known_names(setup) : std::vector<KnownName>();
     const HeldSignals held;
     try {
+        if (const auto fault = prepare_agent(setup, plan); !fault.empty())
+            return put_back(setup, {}, false, fault);
         write_files(setup, plan);
         write_domain_link(setup);
     } catch (...) {
-        setup.change.undo();
+        undo_setup(setup);
         throw;
     }
     for (const auto& note : plan.notes) console.out << "note: " << note << "\n";
@@ -65,12 +78,17 @@ int apply(ResolverSetup& setup,
     if (!runs && !(is_live(setup.options) && is_resolv_conf)) return exit_ok;
     if (runs && !run_all(console, "setup", plan.commands))
         return put_back(setup, plan, runs, "not all commands succeeded");
-    if (!is_resolv_conf && ask_agent(server, node_name(setup.config)).addresses.empty()) {
-        console.out << "the agent does not answer on " << net::format(server)
+    const auto node = node_name(setup.config);
+    const bool has_agent = is_resolv_conf || !ask_agent(agent.server, node).addresses.empty();
+    const auto fault = has_agent ? find_host_fault(node, is_resolv_conf ? 2s : 5s) : "";
+    const auto servers = parse_resolv_conf(read_file(resolv_conf_file)).nameservers;
+    if (const auto lost = find_lost_name(known, servers); !lost.empty())
+        return put_back(setup, plan, runs, lost);
+    if (!has_agent) {
+        console.out << "the agent does not answer on " << net::format(agent.server)
                     << ": start it, then run 'roster resolver status'\n";
         return exit_ok;
     }
-    const auto fault = find_host_fault(node_name(setup.config), is_resolv_conf ? 2s : 5s);
     if (fault.empty()) {
         console.out << "Programs on this host find names below " << setup.config.domain << ".\n";
         return exit_ok;
@@ -106,6 +124,7 @@ int set_up_lookups(const Console& console, const ResolverOptions& options) {
         return with_files(
             console, "setup", [&] { return apply(setup, resolver, *agent.value, *plan.value); });
     }
+    print_settings(setup, plan.value->settings);
     print_plan(console, *plan.value);
     return exit_ok;
 }

@@ -108,6 +108,10 @@ Status find_status(const StatusQuestion& question, const AskAgent& agent, const 
                      exit_unreachable);
     if (direct.addresses.empty())
         return judge(Colour::red, "The agent does not answer for " + zone + ".", exit_failed);
+    if (!question.loss.empty())
+        return judge(Colour::red,
+                     "Names that worked before the setup are lost: " + question.loss + ".",
+                     exit_failed);
     if (share_one(direct.addresses, through.addresses))
         return judge(
             Colour::green, "Programs on this host find names below " + zone + ".", exit_ok);

@@ -32,6 +32,7 @@ struct StatusQuestion {
     bool asks_dns = true;              // by nsswitch.conf
     std::vector<Finding> before = {};  // about the files that a name passes first
     std::vector<Finding> after = {};   // about the resolver's own, and containers
+    std::string loss = {};  // what the setup keeps the host or its containers from finding
 };
 
 using AskAgent = std::function<Lookup(const net::HostPort& server, const std::string& name)>;

@@ -1,13 +1,14 @@
 #include "agent/cli/resolver/setup_steps.hpp"
 
 #include "agent/base/config/agent_arguments.hpp"
+#include "agent/cli/api_client.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
 
 #include <fcntl.h>
-#include <sstream>
 #include <stdexcept>
 #include <sys/file.h>
+#include <utility>
 
 namespace agent::cli {
 namespace {
@@ -15,7 +16,13 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t search_domains_max = 3;
-constexpr std::size_t nameservers_asked_max = 3;  // as glibc
+
+// The folder roster.d as the host sees it, also if --config names a file in the image.
+fs::path settings_folder(const ResolverOptions& options) {
+    const auto folder = config_file(options).lexically_normal().parent_path() / "roster.d";
+    const auto inside = folder.lexically_relative(fs::absolute(options.root).lexically_normal());
+    return inside.empty() || *inside.begin() == ".." ? folder : "/" / inside;
+}
 
 // Keeps the original resolv.conf beside the new one.
 void keep_resolv_conf(ResolverSetup& setup) {
@@ -47,7 +54,11 @@ fs::path config_file(const ResolverOptions& options) {
 }
 
 fs::path virtual_settings_file(const ResolverOptions& options) {
-    return config_file(options).parent_path() / "roster.d/resolver-virtual.toml";
+    return settings_folder(options) / "resolver-virtual.toml";
+}
+
+fs::path dns_settings_file(const ResolverOptions& options) {
+    return settings_folder(options) / "resolver_dns.toml";
 }
 
 void remove_empty_drop_ins(const ResolverOptions& options) {
@@ -58,6 +69,7 @@ void remove_empty_drop_ins(const ResolverOptions& options) {
 std::vector<fs::path> our_files(const ResolverOptions& options) {
     auto found = planned_files();
     found.push_back(virtual_settings_file(options));
+    found.push_back(dns_settings_file(options));
     std::erase_if(found, [&](const fs::path& path) { return !is_ours(below(options, path)); });
     return found;
 }
@@ -135,16 +147,14 @@ std::string node_name(const config::Config& config) {
 }
 
 AgentProof proof_of(const ResolverSetup& setup, net::HostPort server) {
-    auto conf = parse_resolv_conf(setup.host.resolv_conf);
-    std::istringstream words(conf.search);
     AgentProof proof{std::move(server), node_name(setup.config), {}};
-    std::string word;
-    words >> word;  // "search"
-    while (words >> word && proof.search.size() < search_domains_max) {
-        if (word != setup.config.domain) proof.search.push_back(word);
+    for (const auto& domain : search_domains(parse_resolv_conf(setup.host.resolv_conf))) {
+        if (domain != setup.config.domain && proof.search.size() < search_domains_max)
+            proof.search.push_back(domain);
     }
-    if (conf.nameservers.empty()) conf.nameservers = {"127.0.0.1"};  // glibc's default
-    for (const auto& address : conf.nameservers) {
+    auto servers = earlier_servers(setup.host);
+    if (servers.empty()) servers = {"127.0.0.1"};  // glibc's default
+    for (const auto& address : servers) {
         if (address != proof.server.host && proof.present.size() < nameservers_asked_max)
             proof.present.push_back({address, 53});
     }
@@ -181,6 +191,31 @@ void write_files(ResolverSetup& setup, const ResolverPlan& plan) {
     }
 }
 
+coord::Fallible restart_agent(const ResolverOptions& options, bool must_run) {
+    constexpr int restarts = 202;
+    bool has_begun = false;
+    ApiResult result;
+    const bool is_over = repeat_until(std::chrono::seconds(60), [&] {
+        result = ApiClient(options.http_addr).put("/v1/agent/reload?restart", {});
+        if (const auto* failure = std::get_if<ApiFailure>(&result))
+            return !has_begun || failure->status == 500;
+        has_begun = true;
+        return std::get<net::HttpReply>(result).status != restarts;
+    });
+    const auto* failure = std::get_if<ApiFailure>(&result);
+    if (failure == nullptr)
+        return is_over ? coord::Fallible() : coord::failure("the agent does not restart");
+    if (failure->code == exit_unreachable && !has_begun && !must_run) return {};
+    return coord::failure(failure->message);
+}
+
+void undo_setup(ResolverSetup& setup) {
+    setup.change.undo();
+    if (!std::exchange(setup.has_restarted_agent, false)) return;
+    if (const auto restarted = restart_agent(setup.options, false); restarted.failed())
+        fail_resolver(setup.console, "setup", "restart the agent: " + restarted.why());
+}
+
 int put_back(ResolverSetup& setup, const ResolverPlan& plan, bool has_run, const std::string& why) {
     std::vector<fs::path> files;
     for (const auto& file : plan.files) files.push_back(file.path);
@@ -191,7 +226,7 @@ int put_back(ResolverSetup& setup, const ResolverPlan& plan, bool has_run, const
         }
     };
     run_quietly(removal.before);
-    setup.change.undo();
+    undo_setup(setup);
     run_quietly(removal.after);
     run_quietly(removal.told);
     return fail_resolver(setup.console, "setup", why + ". Everything is as it was before");

@@ -12,6 +12,7 @@
 #include "agent/cli/resolver/host_resolver.hpp"
 #include "agent/cli/resolver/resolver_plan.hpp"
 #include "agent/cli/resolver/resolver_proof.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <csignal>
 #include <filesystem>
@@ -45,6 +46,9 @@ std::optional<config::Config> read_config(const Console& console, const Resolver
 std::filesystem::path config_file(const ResolverOptions& options);
 // The file in roster.d that switches [connections] on.
 std::filesystem::path virtual_settings_file(const ResolverOptions& options);
+// The file in roster.d with the settings of [dns] that setup needs. Its name sorts after
+// resolver.toml, where users of earlier releases have put them.
+std::filesystem::path dns_settings_file(const ResolverOptions& options);
 // Removes the folder of helper_drop_in if it is empty.
 void remove_empty_drop_ins(const ResolverOptions& options);
 bool is_ours(const std::filesystem::path& path);  // setup has written it
@@ -86,6 +90,7 @@ struct ResolverSetup {
     const config::Config& config;
     const HostFacts& host;
     HostChange change = {};
+    bool has_restarted_agent = false;
 };
 
 std::string node_name(const config::Config& config);  // "host1.node.roster.internal"
@@ -94,6 +99,12 @@ AgentProof proof_of(const ResolverSetup& setup, net::HostPort server);
 void write_file(ResolverSetup& setup, const std::filesystem::path& path, const std::string& text);
 void write_files(ResolverSetup& setup, const ResolverPlan& plan);
 void write_domain_link(ResolverSetup& setup);
+// Makes a running agent start again if its configuration has changed, and waits until it is back.
+// Without `must_run`, it is no failure that no agent runs.
+coord::Fallible restart_agent(const ResolverOptions& options, bool must_run);
+
+// Puts the files back, and restarts the agent if it has taken new settings.
+void undo_setup(ResolverSetup& setup);
 // Undoes this setup and its commands, and prints why.
 int put_back(ResolverSetup& setup, const ResolverPlan& plan, bool has_run, const std::string& why);
 

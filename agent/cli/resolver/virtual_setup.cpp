@@ -1,6 +1,7 @@
 #include "agent/cli/resolver/virtual_setup.hpp"
 
 #include "agent/cli/api_client.hpp"
+#include "agent/cli/resolver/agent_settings.hpp"
 #include "agent/cli/resolver/virtual_proof.hpp"
 
 #include <sys/stat.h>
@@ -11,16 +12,11 @@ namespace {
 // Finds what would fail, before anything is changed.
 coord::Fallible
 check_host(const ResolverOptions& options, const config::Config& config, bool has_helper) {
-    if (!std::filesystem::exists(config_file(options)))
-        return coord::failure("there is no " + config_file(options).string() +
-                              ": create it, even empty, and start the agent with it");
     struct ::stat data {};
     if (!has_helper && ::stat(config.data_dir.c_str(), &data) == 0 && data.st_uid != 0)
         return coord::failure("an agent that does not run as root needs the root helper: run "
                               "'systemctl enable --now roster-host.socket'");
-    const auto self = ApiClient(options.http_addr).get("/v1/agent/self");
-    const auto* failure = std::get_if<ApiFailure>(&self);
-    return failure == nullptr ? coord::Fallible() : coord::failure(failure->message);
+    return check_agent(options);
 }
 
 coord::Fallible switch_on(ResolverSetup& setup, const ResolverPlan& plan, bool has_helper) {
@@ -68,6 +64,13 @@ int set_up_virtual(const Console& console, const ResolverOptions& options) {
         (has_systemd() &&
          run_to_end({"systemctl", "is-active", "roster-host.socket"}).error.empty());
     const auto plan = plan_virtual(virtual_settings_file(options), has_helper);
+    const auto cilium =
+        is_live(options) ? connections::find_cilium_conflict(config->connections.cgroup) : "";
+    // Whoever has switched the hook on already is only warned.
+    if (!cilium.empty() && !config->connections.is_virtual && !options.print_only)
+        return fail_resolver(
+            console, "setup", "--virtual: " + cilium + ". Virtual addresses stay off");
+    if (!cilium.empty()) console.out << "warning: " << cilium << "\n";
     if (options.print_only) {
         print_plan(console, plan);
         console.out << "# the agent restarts\n";
@@ -102,24 +105,6 @@ int set_up_virtual(const Console& console, const ResolverOptions& options) {
     });
 }
 
-coord::Fallible restart_agent(const ResolverOptions& options, bool must_run) {
-    constexpr int restarts = 202;
-    bool has_begun = false;
-    ApiResult result;
-    const bool is_over = repeat_until(std::chrono::seconds(60), [&] {
-        result = ApiClient(options.http_addr).put("/v1/agent/reload?restart", {});
-        if (const auto* failure = std::get_if<ApiFailure>(&result))
-            return !has_begun || failure->status == 500;
-        has_begun = true;
-        return std::get<net::HttpReply>(result).status != restarts;
-    });
-    const auto* failure = std::get_if<ApiFailure>(&result);
-    if (failure == nullptr)
-        return is_over ? coord::Fallible() : coord::failure("the agent does not restart");
-    if (failure->code == exit_unreachable && !has_begun && !must_run) return {};
-    return coord::failure(failure->message);
-}
-
 Finding judge_virtual(const config::ConnectionsConfig& config,
                       const Parsed<connections::HookState>& hook) {
     const std::string closing = config.close_dead ? "; dead connections are closed" : "";
@@ -128,7 +113,8 @@ Finding judge_virtual(const config::ConnectionsConfig& config,
         return {"virtual",
                 "on: " + hook.value->range + " for " + (cgroup == "/" ? "all programs" : cgroup) +
                     closing,
-                config.is_virtual ? "" : "the configuration says off: restart the agent"};
+                config.is_virtual ? connections::find_cilium_conflict(cgroup)
+                                  : "the configuration says off: restart the agent"};
     }
     if (!config.is_virtual) return {"virtual", "off" + closing, {}};
     if (!hook.value) return {"virtual", "on in the configuration; only root sees the hook", {}};

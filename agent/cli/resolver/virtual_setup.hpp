@@ -10,15 +10,10 @@
 #include "agent/cli/resolver/resolver_findings.hpp"
 #include "agent/cli/resolver/setup_steps.hpp"
 #include "agent/discovery/connections/host_state.hpp"
-#include "coord/base/fallible.hpp"
 
 namespace agent::cli {
 
 int set_up_virtual(const Console& console, const ResolverOptions& options);
-
-// Makes a running agent start again if its configuration has changed, and waits until it is back.
-// Without `must_run`, it is no failure that no agent runs.
-coord::Fallible restart_agent(const ResolverOptions& options, bool must_run);
 
 // The line of `roster resolver status`. `hook` has no value if the caller may not look.
 Finding judge_virtual(const config::ConnectionsConfig& config,

@@ -110,6 +110,7 @@ void Hook::keep_attached() {
     const auto lock = lock_pins();
     warning_ = find_route();
     if (warning_.empty()) warning_ = find_rival();
+    if (warning_.empty()) warning_ = find_cilium_conflict(config_.cgroup);
 }
 
 void Hook::attach(const bpf::Handle& cgroup) {

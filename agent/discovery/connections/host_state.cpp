@@ -3,6 +3,7 @@
 
 #include "agent/discovery/connections/pins.hpp"
 
+#include <net/if.h>
 #include <stdexcept>
 
 namespace agent::connections {
@@ -40,6 +41,27 @@ coord::Fallible remove_hook(const std::filesystem::path& data_dir) {
     } catch (const std::runtime_error& error) {
         return coord::failure(error.what());
     }
+}
+
+std::vector<std::filesystem::path> list_hook_owners() {
+    std::vector<std::filesystem::path> owners;
+    try {
+        if (!has_pins()) return owners;
+        for (const auto& hook : list_hooks())
+            if (place_hook(hook.data_dir).folder == hook.folder) owners.emplace_back(hook.data_dir);
+    } catch (const std::runtime_error&) {
+        owners.clear();
+    }
+    return owners;
+}
+
+// For each call that it does not hook itself, Cilium detaches all programs of the root group
+// (pkg/socketlb/cgroup.go). The kernel refuses that for a link, and Cilium's datapath then fails.
+std::string find_cilium_conflict(const std::string& cgroup) {
+    if (cgroup != "/" || ::if_nametoindex("cilium_host") == 0) return "";
+    return "Cilium runs on this host, and releases such as 1.18.6 fail at their next start if the "
+           "root control group has a hook; set connections.cgroup to a group below it, such as "
+           "\"/system.slice\"";
 }
 
 }  // namespace agent::connections

@@ -11,6 +11,7 @@
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
 namespace agent::connections {
 
@@ -27,5 +28,10 @@ struct HookState {
 coord::Parsed<HookState> find_hook(const std::filesystem::path& data_dir);
 // Succeeds if there is none. A running agent with `virtual = true` attaches it again within seconds.
 coord::Fallible remove_hook(const std::filesystem::path& data_dir);
+// The data directories of all hooks in this network namespace. Empty if the caller may not look.
+std::vector<std::filesystem::path> list_hook_owners();
+
+// Says what a hook on this control group would do to Cilium; empty if nothing, or there is none.
+std::string find_cilium_conflict(const std::string& cgroup);
 
 }  // namespace agent::connections

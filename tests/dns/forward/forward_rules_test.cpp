@@ -190,6 +190,19 @@ TEST(ForwardRules, hide_private_addresses_in_answers_of_any_server) {
     EXPECT_FALSE(hides(named, "www.corp.example"));
 }
 
+TEST(ForwardRules, can_trust_the_servers_with_all_names_but_localhost) {
+    auto config = at_public;
+    config.rebind_allow = {"all"};
+    const ForwardRules rules(config, {}, nobody_is_own);
+
+    for (const auto* name : {"www.example", "db", "dc.ad.local", "vm.cloud.internal"}) {
+        const auto decision = rules.decide(query_name(name), rr::a);
+        ASSERT_EQ(decision.kind, ForwardRules::Kind::ask) << name;
+        EXPECT_EQ(rules.hidden(query_name(name), *decision.route), nullptr) << name;
+    }
+    EXPECT_EQ(rules.decide(query_name("localhost"), rr::a).kind, ForwardRules::Kind::localhost);
+}
+
 TEST(ForwardRules, hide_every_form_of_private_address) {
     const ForwardRules rules(at_public, {}, nobody_is_own);
     const auto decision = rules.decide(query_name("www.example"), rr::a);

@@ -33,7 +33,7 @@ TEST(ContainerDns, containers_ask_where_the_agent_listens_on_port_53) {
     const auto server = [](ContainerEngine engine, std::vector<std::string> listen) {
         const auto found =
             find_container_server(engine, listening(std::move(listen)), host_of_containers);
-        return found.value.value_or(found.error);
+        return found.address;
     };
 
     EXPECT_EQ(server(ContainerEngine::docker, {"127.0.0.2:53", "10.0.0.5:53", "172.18.0.1:53"}),
@@ -46,22 +46,42 @@ TEST(ContainerDns, containers_ask_where_the_agent_listens_on_port_53) {
               "169.254.53.53");
 }
 
-TEST(ContainerDns, an_agent_that_they_cannot_use_needs_these_lines) {
+TEST(ContainerDns, an_agent_that_they_cannot_use_gets_these_settings) {
     auto config = listening({"127.0.0.1:8600"});
     config.dns.forward.enabled = false;
-    config.dns.allow = {"10.0.0.0/8", "fd00::/8"};
+    config.dns.allow = {"10.0.0.0/8"};
 
-    const auto docker = find_container_server(ContainerEngine::docker, config, host_of_containers);
     const auto podman = find_container_server(ContainerEngine::podman, config, host_of_containers);
 
-    EXPECT_TRUE(
-        docker.error.ends_with("\n  dns.listen = [\"127.0.0.1:8600\", \"172.18.0.1:53\"]"
-                               "\n  dns.forward.enabled = true"
-                               "\n  dns.allow = [\"10.0.0.0/8\", \"fd00::/8\", \"172.18.0.0/16\"]"))
-        << docker.error;
-    EXPECT_TRUE(podman.error.ends_with("\n  dns.listen = [\"127.0.0.1:8600\", \"169.254.53.53:53\"]"
-                                       "\n  dns.forward.enabled = true"))
-        << podman.error;
+    EXPECT_EQ(podman.settings,
+              (agent::cli::AgentSettings{
+                  {"dns.listen", {"127.0.0.1:8600", "169.254.53.53:53"}},
+                  {"dns.allow", {"10.0.0.0/8", "169.254.53.53/32"}},
+                  {"dns.forward.enabled", {}},
+                  {"dns.forward.allow",
+                   {"127.0.0.0/8", "10.88.0.0/16", "10.89.0.0/16", "169.254.53.53/32"}}}));
+}
+
+TEST(ContainerDns, the_agent_forwards_for_later_networks_but_never_for_other_hosts) {
+    const auto forwards_for = [](std::vector<std::string> listen, const std::string& client) {
+        auto config = listening(std::move(listen));
+        config.dns.forward.enabled = false;
+        const auto server = find_container_server(ContainerEngine::docker,
+                                                  config,
+                                                  {{"br-lan", "192.168.1.5", 24},
+                                                   {"docker0", "172.17.0.1"},
+                                                   {"br-0123456789ab", "10.7.0.1", 24}});
+        return agent::cli::is_in(server.settings.at("dns.forward.allow"), client);
+    };
+
+    for (const auto* listen : {"127.0.0.1:8600", "0.0.0.0:53"}) {
+        EXPECT_TRUE(forwards_for({listen}, "172.17.0.2"));
+        EXPECT_TRUE(forwards_for({listen}, "10.7.0.2"));
+        EXPECT_FALSE(forwards_for({listen}, "10.7.1.2"));
+        EXPECT_FALSE(forwards_for({listen}, "192.168.1.6"));
+    }
+    EXPECT_TRUE(forwards_for({"127.0.0.1:8600"}, "172.19.0.2"));
+    EXPECT_FALSE(forwards_for({"0.0.0.0:53"}, "172.19.0.2"));
 }
 
 TEST(ContainerDns, daemon_json_is_as_before_once_it_is_put_back) {
@@ -139,8 +159,9 @@ TEST(ContainerDns, a_private_address_is_told_from_the_worlds) {
 }
 
 TEST(ContainerDns, addresses_of_this_host_are_not_loopback) {
-    for (const auto& [link, address] : agent::cli::host_addresses()) {
+    for (const auto& [link, address, bits] : agent::cli::host_addresses()) {
         EXPECT_NE(link, "");
+        EXPECT_LE(bits, 32);
         EXPECT_FALSE(address.starts_with("127."));
     }
 }

@@ -100,16 +100,28 @@ TEST_F(ContainerSetup, the_link_is_created_where_the_agent_listens_on_it) {
     EXPECT_FALSE(fs::exists(unit));
 }
 
-TEST_F(ContainerSetup, an_agent_on_loopback_is_refused_with_the_lines_that_it_needs) {
+TEST_F(ContainerSetup, an_agent_on_loopback_gets_the_settings_that_it_needs) {
     configure("listen = [\"127.0.0.1:8600\"]\n");
 
     const auto ran = run({"setup", "--for", "docker"});
 
-    EXPECT_EQ(ran.code, agent::cli::exit_failed);
-    EXPECT_NE(ran.err.find("dns.listen = [\"127.0.0.1:8600\", \"169.254.53.53:53\"]"),
-              std::string::npos)
-        << ran.err;
-    EXPECT_FALSE(fs::exists(docker_));
+    EXPECT_EQ(ran.code, agent::cli::exit_ok) << ran.err;
+    EXPECT_NE(
+        agent::cli::read_file(root_ / "etc/roster.d/resolver_dns.toml").find("169.254.53.53:53"),
+        std::string::npos);
+    run({"remove", "--config", (root_ / "etc/roster.toml").string()});
+    EXPECT_TRUE(fs::is_empty(root_ / "etc/roster.d"));
+}
+
+TEST_F(ContainerSetup, a_private_server_of_the_containers_is_replaced_only_if_the_agent_asks_it) {
+    const std::string before = R"({"dns": ["10.0.0.2"]})";
+    save_in_image(docker_, before);
+
+    EXPECT_EQ(run({"setup", "--for", "docker"}).code, agent::cli::exit_failed);
+    EXPECT_EQ(agent::cli::read_file(docker_), before);
+
+    configure("forward.servers = [\"10.0.0.2\"]\n");
+    EXPECT_EQ(run({"setup", "--for", "docker"}).code, agent::cli::exit_ok);
 }
 
 }  // namespace

@@ -112,9 +112,9 @@ TEST_F(ResolverCommand, puts_back_the_resolv_conf_that_was_there) {
     setup({"--for", "resolv.conf", "--dns-addr", "127.0.0.3:53", "--write"});
 
     EXPECT_EQ(ran.code, agent::cli::exit_ok) << ran.err;
-    EXPECT_NE(
-        read_on_host(root_ / "etc/resolv.conf").find("nameserver 127.0.0.3\nsearch a.example\n"),
-        std::string::npos);
+    const auto written = read_on_host(root_ / "etc/resolv.conf");
+    EXPECT_NE(written.find("nameserver 127.0.0.3\n"), std::string::npos);
+    EXPECT_EQ(written.find("127.0.0.2"), std::string::npos);
     EXPECT_EQ(remove().code, agent::cli::exit_ok);
     EXPECT_EQ(read_on_host(root_ / "etc/resolv.conf"), before);
     EXPECT_FALSE(fs::exists(root_ / "etc/resolv.conf.before-roster"));

@@ -1,5 +1,7 @@
 #include "agent/cli/resolver/resolver_plan.hpp"
 
+#include "agent/cli/resolver/resolv_conf.hpp"
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -122,34 +124,44 @@ TEST(ResolverPlan, resolv_conf_names_the_agent_alone_and_keeps_all_else) {
         HostResolver::resolv_conf, {{"127.0.0.2", 53}, {"roster.internal"}, true}, host);
 
     ASSERT_TRUE(plan.value) << plan.error;
-    EXPECT_EQ(
-        text_of(*plan.value, "/etc/resolv.conf"),
-        "nameserver 127.0.0.2\nsearch a.example\noptions ndots:2 timeout:3 edns0 attempts:2\n");
+    const auto conf = agent::cli::parse_resolv_conf(text_of(*plan.value, "/etc/resolv.conf"));
+    EXPECT_EQ(conf.nameservers, (Zones{"127.0.0.2", "127.0.0.2", "127.0.0.2", "10.0.0.1"}));
+    EXPECT_EQ(conf.search, "search a.example");
+    EXPECT_EQ(conf.options, (Zones{"ndots:2", "timeout:3", "edns0"}));
 }
 
-TEST(ResolverPlan, resolv_conf_names_whichever_address_has_port_53) {
-    auto config = config_with({"127.0.0.1:8600", "10.0.0.5:53"});
-    config.dns.forward = {.enabled = true, .servers = {"10.0.0.1"}};
+TEST(ResolverPlan, resolv_conf_names_an_address_on_loopback_if_the_agent_has_one) {
+    const auto nameserver = [](Zones listen, Zones one_listen = {}) {
+        auto config = config_with(std::move(listen));
+        config.dns.one_listen = std::move(one_listen);
+        config.dns.forward = {.enabled = true, .servers = {"10.0.0.1"}};
+        return agent::cli::make_plan(
+                   HostResolver::resolv_conf, *agent::cli::agent_dns(config).value, {})
+            .value.value()
+            .nameserver;
+    };
 
-    const auto plan =
-        agent::cli::make_plan(HostResolver::resolv_conf, *agent::cli::agent_dns(config).value, {});
-
-    ASSERT_TRUE(plan.value) << plan.error;
-    EXPECT_TRUE(text_of(*plan.value, "/etc/resolv.conf").starts_with("nameserver 10.0.0.5\n"));
+    EXPECT_EQ(nameserver({"10.0.0.5:53"}), "10.0.0.5");
+    EXPECT_EQ(nameserver({"127.0.0.1:8600", "172.17.0.1:53"}), "127.0.0.2");
+    EXPECT_EQ(nameserver({"127.0.0.1:8600", "172.17.0.1:53"}, {"127.0.0.3:53"}), "127.0.0.3");
 }
 
-TEST(ResolverPlan, what_the_agent_needs_is_said_at_once_and_keeps_its_other_addresses) {
+TEST(ResolverPlan, the_agent_gets_what_it_needs_and_keeps_its_other_addresses) {
     agent::cli::HostFacts host;
-    host.resolv_conf = std::string(agent::cli::file_mark) + "nameserver 127.0.0.2\n";
+    host.resolv_conf =
+        std::string(agent::cli::file_mark) + "nameserver 127.0.0.2\nsearch a.example. . \"\n";
     host.resolv_conf_before = "nameserver 10.0.0.1\nnameserver fe80::1%eth0\n";
     const auto agent = agent::cli::agent_dns(config_with({"127.0.0.1:8600", "10.0.0.5:8600"}));
 
     const auto plan = agent::cli::make_plan(HostResolver::resolv_conf, *agent.value, host);
 
-    EXPECT_TRUE(plan.error.ends_with(
-        "\n  dns.listen = [\"127.0.0.1:8600\", \"10.0.0.5:8600\", \"127.0.0.2:53\"]"
-        "\n  dns.forward.servers = [\"10.0.0.1\", \"fe80::1%eth0\"]"))
-        << plan.error;
+    EXPECT_EQ(plan.value.value().settings,
+              (agent::cli::AgentSettings{
+                  {"dns.listen", {"127.0.0.1:8600", "10.0.0.5:8600", "127.0.0.2:53"}},
+                  {"dns.forward.enabled", {}},
+                  {"dns.forward.allow", {"127.0.0.0/8"}},
+                  {"dns.forward.servers", {"10.0.0.1", "fe80::1%eth0"}},
+                  {"dns.forward.rebind_allow", {"all", "a.example"}}}));
 }
 
 TEST(ResolverPlan, who_writes_resolv_conf_is_named_with_what_to_do_there) {
@@ -187,9 +199,8 @@ TEST(ResolverPlan, resolv_conf_needs_port_53_and_a_file_that_nobody_else_writes)
     const auto other_writer =
         agent::cli::make_plan(HostResolver::resolv_conf, {{"127.0.0.2", 53}, {"x"}}, host);
 
-    EXPECT_NE(other_port.error.find("\n  dns.listen = [\"127.0.0.1:8600\", \"127.0.0.2:53\"]"),
-              std::string::npos)
-        << other_port.error;
+    EXPECT_EQ(other_port.value.value().settings.at("dns.listen"),
+              (Zones{"127.0.0.1:8600", "127.0.0.2:53"}));
     EXPECT_NE(other_writer.error.find("/etc/resolv.conf is a link to /run/x"), std::string::npos)
         << other_writer.error;
 }
@@ -201,8 +212,7 @@ TEST(ResolverPlan, resolv_conf_needs_an_agent_that_forwards_to_servers_of_its_ow
     const auto plan =
         agent::cli::make_plan(HostResolver::resolv_conf, {{"127.0.0.2", 53}, {"x"}}, host);
 
-    EXPECT_NE(plan.error.find("\n  dns.forward.servers = [\"10.0.0.1\"]"), std::string::npos)
-        << plan.error;
+    EXPECT_EQ(plan.value.value().settings.at("dns.forward.servers"), Zones{"10.0.0.1"});
 }
 
 TEST(ResolverPlan, a_host_without_nameservers_needs_no_forwarding) {

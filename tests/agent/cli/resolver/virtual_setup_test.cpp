@@ -27,8 +27,7 @@ protected:
 
     coord::TemporaryDirectory root;
     fs::path drop_in = root.path() / agent::cli::helper_drop_in.relative_path();
-    fs::path settings =
-        root.path() / root.path().relative_path() / "roster.d/resolver-virtual.toml";
+    fs::path settings = root / "roster.d/resolver-virtual.toml";
 };
 
 TEST_F(VirtualSetup, an_image_gets_both_files_and_keeps_them_until_remove) {

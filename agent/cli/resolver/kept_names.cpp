@@ -1,0 +1,208 @@
+// Tested by: tests/system/host_resolvers_test.py
+#include "agent/cli/resolver/kept_names.hpp"
+
+#include "agent/cli/resolver/dns_lookup.hpp"
+#include "agent/cli/resolver/resolv_conf.hpp"
+
+#include <boost/asio/ip/host_name.hpp>
+
+#include <algorithm>
+#include <sstream>
+
+namespace agent::cli {
+namespace {
+
+constexpr std::size_t tried_domains_max = 6;  // as many as older resolvers search
+constexpr const char* set_up_again = "run 'roster resolver setup' again";
+
+std::vector<std::string> first_asked(std::vector<std::string> servers) {
+    if (servers.empty()) return {"127.0.0.1"};  // glibc's default
+    servers.resize(std::min(servers.size(), nameservers_asked_max));
+    servers.erase(std::unique(servers.begin(), servers.end()), servers.end());
+    return servers;
+}
+
+// The first server that says yes or no decides. Those that are silent leave `servers`.
+bool has_records(const KnownName& question, std::vector<std::string>& servers) {
+    for (auto server = servers.begin(); server != servers.end();) {
+        const auto answer = lookup(
+            {*server, 53}, question.name, parse_type(question.type), std::chrono::seconds(3));
+        if (!answer.value) {
+            server = servers.erase(server);
+        } else if (answer.value->rcode == 0 || answer.value->rcode == 3) {
+            return std::ranges::count(answer.value->answer, question.type, &DnsRecord::type) > 0;
+        } else {
+            ++server;
+        }
+    }
+    return false;
+}
+
+std::vector<KnownName> suggest_names(const ResolverSetup& setup) {
+    std::vector<KnownName> names{{"example.com", "A"}};
+    auto own = boost::asio::ip::host_name();
+    own.resize(std::min(own.find('.'), own.size()));
+    auto domains = search_domains(parse_resolv_conf(setup.host.resolv_conf));
+    domains.resize(std::min(domains.size(), tried_domains_max));
+    for (const auto& domain : domains) {
+        names.insert(
+            names.end(),
+            {{domain, "SOA"}, {domain, "A"}, {std::string(own).append(".").append(domain), "A"}});
+    }
+    for (const auto& server : first_asked(earlier_servers(setup.host))) {
+        const auto reverse = reverse_zones(server + "/32");
+        if (!is_loopback_server(server) && server.find(':') == std::string::npos &&
+            !reverse.empty())
+            names.push_back({reverse.front(), "PTR"});
+    }
+    return names;
+}
+
+bool has_server_for_containers(const std::vector<std::string>& servers) {
+    return !std::ranges::all_of(servers, is_loopback_server);
+}
+
+bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options) {
+    const auto dns = look_at(engine, options.root);
+    if (!dns.is_there || !dns.servers.empty()) return false;
+    if (engine != ContainerEngine::docker || !is_live(options)) return true;
+    return std::ranges::none_of(arguments_of("dockerd"), [](const std::string& argument) {
+        return argument == "--dns" || argument.starts_with("--dns=");
+    });
+}
+
+// Docker reads its servers only when it starts.
+bool docker_awaits_restart(const ResolverOptions& options) {
+    std::error_code no_docker;
+    std::error_code no_setup;
+    const auto started =
+        std::filesystem::last_write_time(below(options, "/run/docker.pid"), no_docker);
+    const auto changed = std::filesystem::last_write_time(below(options, docker_copy), no_setup);
+    return !no_docker && !no_setup && started < changed;
+}
+
+// The kubelet gives the first three servers of its resolv.conf to the cluster's DNS, also those on
+// loopback. It is /etc/resolv.conf, unless an argument or the kubelet's configuration names another.
+bool kubelet_reads_resolv_conf() {
+    const auto arguments = arguments_of("kubelet");
+    if (arguments.empty()) return false;
+    const auto value_of = [&](const std::string& flag) {
+        for (auto one = arguments.begin(); one != arguments.end(); ++one) {
+            if (one->starts_with(flag + "=")) return one->substr(flag.size() + 1);
+            if (*one == flag && one + 1 != arguments.end()) return *(one + 1);
+        }
+        return std::string();
+    };
+    auto file = value_of("--resolv-conf");
+    std::istringstream words(read_file(value_of("--config")));
+    for (std::string word; file.empty() && words >> word;) {
+        if (word == "resolvConf:" || word == "\"resolvConf\":") words >> file;
+    }
+    std::erase_if(file, [](char c) { return c == '"' || c == '\'' || c == ','; });
+    return file.empty() || file == resolv_conf_file.string();
+}
+
+constexpr const char* kubelet_advice =
+    "the kubelet gives /etc/resolv.conf to the cluster's DNS, which cannot reach this host's "
+    "loopback: set resolvConf in the kubelet's configuration to a file with the site's name "
+    "servers, and restart it";
+constexpr const char* docker_advice =
+    "run 'roster resolver setup --for docker', and restart Docker";
+
+// It is the user's choice if a later file has turned the filter on again.
+std::string find_filter(const ResolverSetup& setup) {
+    const auto& forward = setup.config.dns.forward;
+    const auto written = read_file(below(setup.options, dns_settings_file(setup.options)));
+    if (!forward.enabled || std::ranges::count(forward.rebind_allow, config::all_domains) > 0 ||
+        written.find(rebind_key) != std::string::npos)
+        return {};
+    return "the agent removes private addresses from the answers of the name servers: ";
+}
+
+std::string find_loss_of_containers(const ResolverSetup& setup, ContainerEngine engine) {
+    const std::string name(name_of(engine));
+    if (is_connected(engine, setup.options)) {
+        const auto advice = "run 'roster resolver setup --for " + name + "' again";
+        if (!find_container_server(engine, setup.config, host_addresses()).settings.empty())
+            return "the agent does not serve all networks of " + name + ": " + advice;
+        const auto filter = find_filter(setup);
+        return filter.empty() ? "" : filter + advice;
+    }
+    if (!copies_resolv_conf(engine, setup.options) ||
+        has_server_for_containers(parse_resolv_conf(setup.host.resolv_conf).nameservers))
+        return {};
+    const auto loss =
+        "new containers of " + name + " get public name servers instead of the site's: ";
+    if (has_server_for_containers(earlier_servers(setup.host))) return loss + set_up_again;
+    const bool is_managed = is_ours(below(setup.options, manager_file));
+    return is_managed && engine == ContainerEngine::docker ? loss + docker_advice : "";
+}
+
+}  // namespace
+
+std::vector<KnownName> find_known_names(const ResolverSetup& setup) {
+    auto servers = first_asked(earlier_servers(setup.host));
+    auto names = suggest_names(setup);
+    std::erase_if(names, [&](const KnownName& name) { return !has_records(name, servers); });
+    return names;
+}
+
+std::string find_lost_name(const std::vector<KnownName>& known,
+                           const std::vector<std::string>& servers) {
+    for (const auto& name : known) {
+        // A resolver that has just restarted may need a moment.
+        const bool is_found = repeat_until(std::chrono::seconds(2), [&] {
+            auto asked = first_asked(servers);
+            return has_records(name, asked);
+        });
+        if (!is_found)
+            return name.name + " (" + name.type +
+                   ") was found before the setup, and is not found with it: " +
+                   (name.type == "PTR"
+                        ? "take that address out of dns.reverse"
+                        : "check dns.forward, and that the name is not in the agent's domain");
+    }
+    return {};
+}
+
+std::string prove_server(const ResolverSetup& setup, const std::string& address) {
+    auto fault = find_agent_fault(proof_of(setup, {address, 53}));
+    return fault.empty() ? find_lost_name(find_known_names(setup), {address}) : fault;
+}
+
+bool is_connected(ContainerEngine engine, const ResolverOptions& options) {
+    return engine == ContainerEngine::docker ? std::filesystem::exists(below(options, docker_copy))
+                                             : is_ours(below(options, podman_file));
+}
+
+// Podman knows where NetworkManager keeps the site's servers. Docker does not.
+std::string find_harm_to_containers(const ResolverSetup& setup, HostResolver resolver) {
+    const bool is_managed = resolver == HostResolver::network_manager;
+    if (!is_managed && resolver != HostResolver::resolv_conf) return {};
+    if (setup.host.resolv_conf.starts_with(file_mark) ||
+        !has_server_for_containers(earlier_servers(setup.host)))
+        return {};
+    if (is_live(setup.options) && kubelet_reads_resolv_conf()) return kubelet_advice;
+    if (is_managed && (copies_resolv_conf(ContainerEngine::docker, setup.options) ||
+                       docker_awaits_restart(setup.options)))
+        return std::string(
+                   "with NetworkManager's dnsmasq, new containers of Docker would get public "
+                   "name servers instead of the site's: first ") +
+               docker_advice;
+    return {};
+}
+
+std::string find_loss(const ResolverSetup& setup, const AgentDns& agent) {
+    for (const auto engine : {ContainerEngine::docker, ContainerEngine::podman}) {
+        if (auto loss = find_loss_of_containers(setup, engine); !loss.empty()) return loss;
+    }
+    const auto earlier = earlier_servers(setup.host);
+    if (!setup.host.resolv_conf.starts_with(file_mark) || earlier.empty()) return {};
+    if (has_server_for_containers(earlier) && kubelet_reads_resolv_conf()) return kubelet_advice;
+    if (auto filter = find_filter(setup); agent.forwards && !filter.empty())
+        return filter + set_up_again;
+    return find_lost_name(find_known_names(setup),
+                          parse_resolv_conf(setup.host.resolv_conf).nameservers);
+}
+
+}  // namespace agent::cli

@@ -1,0 +1,41 @@
+#pragma once
+// Tests that the host and its containers still find the names that they found before the setup.
+//
+// Fed by:  resolver_setup and container_setup, around their changes; resolver_command, for `status`.
+// Thread:  main's, which waits for the answers.
+// Holds:   asks only the host's own name servers and the agent. Nobody can list all names, so it
+//          tries those that the host's files suggest, and checks the settings for the rest.
+// Fails:   returns a sentence that says what to do; empty if all is well.
+
+#include "agent/cli/resolver/container_dns.hpp"
+#include "agent/cli/resolver/setup_steps.hpp"
+
+#include <string>
+#include <vector>
+
+namespace agent::cli {
+
+struct KnownName {
+    std::string name;
+    std::string type;  // "A"
+};
+
+// The names for which the host's earlier servers have records.
+std::vector<KnownName> find_known_names(const ResolverSetup& setup);
+// Asks these servers as a program would.
+std::string find_lost_name(const std::vector<KnownName>& known,
+                           const std::vector<std::string>& servers);
+
+// Whether the agent on port 53 of this address can take the place of the host's servers.
+std::string prove_server(const ResolverSetup& setup, const std::string& address);
+
+// Whether setup has made this engine's containers ask the agent.
+bool is_connected(ContainerEngine engine, const ResolverOptions& options);
+
+// Whether containers or pods would lose their name servers by the setup of this resolver.
+std::string find_harm_to_containers(const ResolverSetup& setup, HostResolver resolver);
+
+// What a host that has been set up, or its containers, no longer find.
+std::string find_loss(const ResolverSetup& setup, const AgentDns& agent);
+
+}  // namespace agent::cli
