@@ -17,7 +17,7 @@ import kubernetes_api
 import private_host
 from kubernetes_api import NODES, PORT, Kubernetes, Link, Mock, Namespace, manual
 from private_host import Daemon
-from roster import DIG, PATIENCE, SHORT_SESSION, Agent, pause, wait_until
+from roster import DIG, PATIENCE, ROOT, SHORT_SESSION, Agent, pause, wait_until
 from tls_test import Authority
 
 WEB = {"roster.name": "web"}
@@ -293,6 +293,16 @@ class Pods(Real):
             created = self.entries()[0]["Service"]["CreateIndex"]
             self.client.put("/v1/catalog/deregister", {"Node": "kubernetes", **what})
             self.await_equal(lambda: [entry["Service"]["CreateIndex"] > created for entry in self.entries()], [True])
+
+
+class Examples(Real):
+    def test_the_api_server_accepts_the_manifests_and_their_probes_pass(self):
+        applied = self.kubernetes.kubectl("apply", "--dry-run=server", "--validate=strict", "--output=json", f"--filename={ROOT}/examples/kubernetes")
+        pods = {item["kind"]: item["spec"]["template"]["spec"] for item in json.loads(applied)["items"] if "template" in item.get("spec", {})}
+        server, sidecar = pods["StatefulSet"]["containers"][0], pods["Deployment"]["initContainers"][0]
+
+        for probe in (server["readinessProbe"], sidecar["startupProbe"], sidecar["readinessProbe"]):
+            self.await_equal(lambda probe=probe: self.client.get(probe["httpGet"]["path"]).status, 200)
 
 
 class Credentials(Real):
