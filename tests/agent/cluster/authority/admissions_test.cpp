@@ -118,7 +118,8 @@ TEST_F(AdmissionsTest, at_their_limit_only_revocations_that_keep_nobody_out_are_
                                          "",
                                          coord::CreateMode::persistent,
                                          {{coord::perm::all, coord::server_agent}}});
-        if (i % 500 == 499) coord::run_task(io, client.multi(std::exchange(ops, {})));
+        if (i % 500 != 499) continue;
+        ASSERT_TRUE(coord::run_task(io, client.multi(std::exchange(ops, {}))).has_value());
     }
     const auto newer = invite(HostRole::agent, 10);
     ASSERT_TRUE(std::holds_alternative<HostRole>(revoke("late")));
