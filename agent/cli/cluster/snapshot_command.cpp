@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 #include <exception>
+#include <ext/stdio_filebuf.h>
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
@@ -44,15 +45,19 @@ int reported(const Console& console, const char* name, Work work) {
     }
 }
 
-// A temporary file. Only its owner can read it, because a snapshot contains all keys.
+int create_unfinished(const fs::path& path) {
+    fs::remove(path);
+    const int made = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (made < 0)
+        throw std::runtime_error("cannot write " + path.string() + ": " + std::strerror(errno));
+    return made;
+}
+
+// A temporary file. Only its owner can read it, because a snapshot contains all keys. It is not opened
+// again for writing, because the folder's owner could have replaced it with a link.
 struct Unfinished {
-    explicit Unfinished(fs::path file) : path(std::move(file)) {
-        fs::remove(path);
-        const int made = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (made < 0)
-            throw std::runtime_error("cannot write " + path.string() + ": " + std::strerror(errno));
-        ::close(made);
-    }
+    explicit Unfinished(fs::path name)
+        : path(std::move(name)), file(create_unfinished(path), std::ios::out | std::ios::binary) {}
     ~Unfinished() {
         std::error_code ignored;
         fs::remove(path, ignored);
@@ -61,6 +66,7 @@ struct Unfinished {
     Unfinished& operator=(const Unfinished&) = delete;
 
     const fs::path path;
+    __gnu_cxx::stdio_filebuf<char> file;
 };
 
 // Writes the snapshot to `out`. Returns the exit code.
@@ -97,8 +103,8 @@ int save(const Console& console, const SnapshotOptions& options) {
         return download(console, options, stream);
     }
     const auto target = find_target(options.file);
-    const Unfinished unfinished(target.string() + ".unfinished");
-    std::ofstream out(unfinished.path, std::ios::binary);
+    Unfinished unfinished(target.string() + ".unfinished");
+    std::ostream out(&unfinished.file);
     const int code = download(console, options, out);
     if (code != exit_ok) return code;
     const auto saved = coord::inspect_snapshot(unfinished.path);
@@ -126,9 +132,8 @@ public:
         if (::euidaccess(name_.c_str(), R_OK) == 0 && fs::is_regular_file(name_)) return name_;
         fs::create_directories(folder);
         copy_.emplace(folder / ("roster-snapshot-" + std::to_string(::getpid())));
-        std::ofstream out(copy_->path, std::ios::binary);
-        out << begin_ << in.rdbuf();
-        out.close();
+        std::ostream out(&copy_->file);
+        out << begin_ << in.rdbuf() << std::flush;
         if (!out) throw std::runtime_error("cannot copy the snapshot to " + folder.string());
         return copy_->path;
     }

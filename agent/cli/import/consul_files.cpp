@@ -16,9 +16,11 @@
 #include "coord/base/file.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstddef>
 #include <filesystem>
 #include <string>
+#include <sys/stat.h>
 #include <system_error>
 #include <utility>
 #include <variant>
@@ -112,8 +114,8 @@ bool write_imported(const Console& console, const Conversion& conversion, const 
             coord::File file(path, coord::File::Mode::create);
             created.push_back(path);
             file.write_at(0, text);
-            fs::permissions(path,
-                            fs::perms::owner_read | fs::perms::owner_write | fs::perms::group_read);
+            if (::fchmod(file.descriptor(), S_IRUSR | S_IWUSR | S_IRGRP) != 0)
+                throw std::system_error(errno, std::generic_category(), path.string());
         }
     } catch (const std::system_error& unwritable) {
         for (std::error_code ignored; !created.empty(); created.pop_back())

@@ -16,7 +16,11 @@ constexpr ::mode_t readable_by_all = 0755;
 
 // The agent's umask makes new folders private.
 void make_folder(const std::filesystem::path& path) {
-    if (::mkdir(path.c_str(), readable_by_all) == 0) ::chmod(path.c_str(), readable_by_all);
+    if (::mkdir(path.c_str(), readable_by_all) != 0) return;
+    const int made = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (made < 0) return;
+    ::fchmod(made, readable_by_all);
+    ::close(made);
 }
 
 }  // namespace

@@ -32,9 +32,18 @@ coord::Fallible failed_to(const std::string& what, const fs::path& path) {
     return coord::failure("cannot " + what + " " + path.string() + ": " + std::strerror(errno));
 }
 
-coord::Fallible write_file(const fs::path& path, const std::string& content, ::mode_t mode) {
+// The new file gets the owner and the mode of `old`, if there is one. They are set through its
+// descriptor, so root never changes what a link points to.
+coord::Fallible
+write_file(const fs::path& path, const std::string& content, const fs::path& old = {}) {
+    struct ::stat was {};
+    const bool is_there = ::stat(old.c_str(), &was) == 0;
     try {
-        coord::replace_file(path, content, mode);
+        const auto file =
+            coord::replace_file(path, content, is_there ? was.st_mode & 0777U : mode_of_new_files);
+        const bool is_ours = was.st_uid == ::geteuid() && was.st_gid == ::getegid();
+        if (is_there && !is_ours && ::fchown(file.descriptor(), was.st_uid, was.st_gid) != 0)
+            return failed_to("keep the owner of", old);
     } catch (const std::runtime_error& unwritable) {
         return coord::failure(unwritable.what());
     }
@@ -66,16 +75,8 @@ bool PlacedFile::is_first() const {
 }
 
 coord::Fallible PlacedFile::stage(const std::string& content) {
-    struct ::stat old {};
-    const bool is_there = ::stat(path_.c_str(), &old) == 0;
-    auto written =
-        write_file(candidate_, content, is_there ? old.st_mode & 07777U : mode_of_new_files);
-    if (written.failed() || !is_there) return written;
-    const bool is_ours = old.st_uid == ::geteuid() && old.st_gid == ::getegid();
-    if (!is_ours && ::chown(candidate_.c_str(), old.st_uid, old.st_gid) != 0) {
-        written = failed_to("keep the owner of", path_);
-        drop();
-    }
+    auto written = write_file(candidate_, content, path_);
+    if (written.failed()) drop();
     return written;
 }
 
@@ -85,8 +86,7 @@ coord::Fallible PlacedFile::swap() {
     if (is_approved() && ::link(path_.c_str(), last_good_.c_str()) != 0) {
         if (errno != ENOENT) return failed_to("keep", path_);
         // A file that does not exist yet counts as empty.
-        if (auto written = write_file(last_good_, "", mode_of_new_files); written.failed())
-            return written;
+        if (auto written = write_file(last_good_, ""); written.failed()) return written;
     }
     if (::rename(candidate_.c_str(), path_.c_str()) != 0) return failed_to("replace", path_);
     return {};
