@@ -89,7 +89,8 @@ const expectations::Expectation& MissedServices::find(std::string_view service) 
     const auto found = std::ranges::max_element(first, last, {}, [](const auto& entry) {
         const auto& record = entry.second->expectation;
         const bool is_final = record.commanded && record.commanded_by.empty();
-        return std::tuple(is_final, record.number(), !record.is_notice());
+        return std::tuple(
+            is_final, record.number().value_or(0), record.is_missed(), !record.is_notice());
     });
     return found == last ? none : found->second->expectation;
 }
