@@ -5,7 +5,7 @@
 #include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
-#include "agent/cluster/sites/greeting.hpp"
+#include "agent/cluster/authority/join_token.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
@@ -85,11 +85,16 @@ int invite_site(const Console& console, const SiteLinkOptions& options) {
     return exit_ok;
 }
 
+// The name of a site, a dot, and then a token like that of a host.
+bool is_site_token(std::string_view word) {
+    return authority::parse_token(word.substr(word.find('.') + 1)).has_value();
+}
+
 int join_site(const Console& console, const SiteLinkOptions& given) {
     auto options = given;
     // --export takes all words up to the next option, and so also a token at the end.
     if (options.token.empty() && options.exports.size() > 1 &&
-        sites::parse_site_token(options.exports.back()).value) {
+        is_site_token(options.exports.back())) {
         options.token = options.exports.back();
         options.exports.pop_back();
     }

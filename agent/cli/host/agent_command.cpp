@@ -1,4 +1,5 @@
 #include "agent/base/config/coord.hpp"
+#include "agent/base/model/secret_text.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/cli/commands.hpp"
@@ -15,7 +16,8 @@ template <class Accept>
 CLI::Validator must_be(const std::string& what, Accept accept) {
     return CLI::Validator(
         [what, accept](std::string& value) {
-            return accept(value) ? std::string() : "must be " + what;
+            return accept(value) ? std::string()
+                                 : "must be " + what + ", found " + quote_unless_secret(value);
         },
         "");
 }
