@@ -182,8 +182,8 @@ class Strangers(unittest.TestCase):
         server = self.agent('access_control = "on"')
         for agent in (server, self.join(server)):
             def expect(user, *changes, agent=agent):
-                requests = [("DELETE" if count is None else "PUT", f"/v1/roster/expected/{name}-{agent.http_port}" + ("" if count is None else f"?count={count}"))
-                            for name, count in changes]
+                paths = [(f"/v1/roster/expected/{name}-{agent.http_port}", count) for name, count in changes]
+                requests = [("DELETE", path) if count is None else ("PUT", f"{path}?count={count}") for path, count in paths]
                 return [status for status, _ in self.send(agent, requests, prefix=[*agent.prefix, "setpriv", f"--reuid={user}"])]
 
             def number(name, agent=agent):
