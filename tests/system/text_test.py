@@ -36,8 +36,8 @@ class Text(unittest.TestCase):
                       ["undrain", ODD], ["deregister", ODD]):
             said = wait_until(f"{words} shows it", lambda words=words: (lambda text: SHOWN in text and text)(self.roster(*words)))
             self.assertNotRegex(said, STEERS, words)
-        for words in ([ODD], ["members"], ["members", "near"], ["kv", "get", ODD + "2"], ["lock", ODD, "--", "true"], ["lock", "a", "--", ODD], ["validate", ODD],
-                      ["journal", "--since", ODD], ["resolve", ODD], ["members", "revoke", ODD], ["snapshot", "inspect", ODD],
+        for words in ([ODD], ["members"], ["members", "near"], ["kv", "get", ODD + "2"], ["lock", ODD, "--", "true"], ["lock", "a", "--", ODD],
+                      ["validate", ODD], ["journal", "--since", ODD], ["resolve", ODD], ["members", "revoke", ODD], ["snapshot", "inspect", ODD],
                       ["agent", "--config", ODD], ["register", ODD], ["drain", ODD], ["files", "status", ODD]):
             self.assertNotRegex(self.roster(*words), STEERS, words)
         self.assertIn(SHOWN, self.agent.log())
