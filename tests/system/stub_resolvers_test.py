@@ -124,6 +124,12 @@ def at_once(test, seconds=12):
     test.assertLess(time.monotonic() - start, seconds)
 
 
+class EarlierServer(Upstream):
+    """The host's server before the setup. It stays in resolv.conf for containers, and no program may ask it."""
+
+    address = "192.0.2.1"
+
+
 class StubResolvers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -131,20 +137,32 @@ class StubResolvers(unittest.TestCase):
         cls.upstream = Upstream()
         cls.upstream.__enter__()
         cls.addClassCleanup(cls.upstream.__exit__)
-        cls.agent = private_host.agent(cls.directory, ["127.0.0.2:53"], f'[dns.forward]\nservers = ["{Upstream.address}"]')
+        # With such an address on a link, glibc would no longer ask for IPv6.
+        subprocess.run(["ip", "route", "add", "local", EarlierServer.address, "dev", "lo"], check=True)
+        cls.earlier = cls.enterClassContext(EarlierServer())
+        cls.agent = private_host.agent(cls.directory, ["127.0.0.2:53"], f'[dns.forward]\nservers = ["{Upstream.address}"]', "127.0.0.1:8501")
         cls.addClassCleanup(cls.agent.stop)
         cls.agent.start()
+        cls.set_up_host()
+        cls.agent.http_port = 8501  # The agent has restarted, and its first port has changed.
         register(cls.agent, "web", 3)
         register(cls.agent, "large", 100, address="10.7.{}.{}")
         register(cls.agent, "six", 2, address="fd00::{1}")
         register(cls.agent, "both", 1, address="10.0.9.1")
         cls.agent.put("/v1/agent/service/register", {"Name": "both", "ID": "both-6", "Port": 1, "Address": "fd00::9"})
 
-    def setUp(self):
-        write_file("/etc/resolv.conf", "nameserver 192.0.2.1\n")
+    @classmethod
+    def set_up_host(cls):
+        write_file("/etc/resolv.conf", f"nameserver {EarlierServer.address}\n")
         done = roster("resolver", "setup", "--for", "resolv.conf", "--write")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        write_file("/etc/resolv.conf", pathlib.Path("/etc/resolv.conf").read_text() + f"{SLOW_RETRY}\n")
+        assert done.returncode == 0, done.stderr
+        cls.written = pathlib.Path("/etc/resolv.conf").read_text()
+
+    def setUp(self):
+        write_file("/etc/resolv.conf", f"{self.written}{SLOW_RETRY}\n")
+
+    def tearDown(self):
+        self.assertEqual([name for name in self.earlier.asked if name.endswith(".internal")], [])
 
     def run_program(self, *command, seconds=60, **options):
         done = subprocess.run(command, capture_output=True, text=True, timeout=seconds, **options)

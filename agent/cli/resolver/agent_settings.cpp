@@ -129,7 +129,7 @@ coord::Fallible check_agent(const ResolverOptions& options) {
     if (!std::filesystem::exists(config_file(options)))
         return coord::failure("there is no " + config_file(options).string() +
                               ": create it, even empty, and start the agent with it");
-    const auto self = ApiClient(options.http_addr).get("/v1/agent/self");
+    const auto self = own_agent(options).get("/v1/agent/self");
     const auto* failure = std::get_if<ApiFailure>(&self);
     return failure == nullptr ? coord::Fallible() : coord::failure(failure->message);
 }

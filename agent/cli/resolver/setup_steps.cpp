@@ -1,10 +1,10 @@
 #include "agent/cli/resolver/setup_steps.hpp"
 
 #include "agent/base/config/agent_arguments.hpp"
-#include "agent/cli/api_client.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
 
+#include <algorithm>
 #include <fcntl.h>
 #include <stdexcept>
 #include <sys/file.h>
@@ -191,12 +191,34 @@ void write_files(ResolverSetup& setup, const ResolverPlan& plan) {
     }
 }
 
+ApiClient own_agent(const ResolverOptions& options) {
+    std::vector<std::string> addresses{options.http_addr};
+    config::AgentArguments arguments;
+    arguments.config = options.config;
+    const auto configured = config::configure(arguments);
+    const auto* config = std::get_if<config::Config>(&configured);
+    if (config != nullptr && config->http.listen != config::Config().http.listen) {
+        for (const auto& listen : config->http.listen) {
+            if (!listen.ends_with(":0"))
+                addresses.push_back(listen.starts_with("unix:") ? listen : "http://" + listen);
+        }
+    }
+    if (addresses.size() == 1) return ApiClient(options.http_addr);
+    const auto found = std::ranges::find_if(addresses, [](const std::string& address) {
+        const auto self = ApiClient(address).get("/v1/agent/self");
+        const auto* failure = std::get_if<ApiFailure>(&self);
+        return failure == nullptr || failure->code != exit_unreachable;
+    });
+    return ApiClient(found == addresses.end() ? options.http_addr : *found);
+}
+
 coord::Fallible restart_agent(const ResolverOptions& options, bool must_run) {
     constexpr int restarts = 202;
     bool has_begun = false;
     ApiResult result;
+    const auto agent = own_agent(options);
     const bool is_over = repeat_until(std::chrono::seconds(60), [&] {
-        result = ApiClient(options.http_addr).put("/v1/agent/reload?restart", {});
+        result = agent.put("/v1/agent/reload?restart", {});
         if (const auto* failure = std::get_if<ApiFailure>(&result))
             return !has_begun || failure->status == 500;
         has_begun = true;

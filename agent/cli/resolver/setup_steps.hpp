@@ -7,6 +7,7 @@
 
 #include "agent/base/bpf/kernel.hpp"
 #include "agent/base/config/config.hpp"
+#include "agent/cli/api_client.hpp"
 #include "agent/cli/console.hpp"
 #include "agent/cli/resolver/host_change.hpp"
 #include "agent/cli/resolver/host_resolver.hpp"
@@ -99,6 +100,9 @@ AgentProof proof_of(const ResolverSetup& setup, net::HostPort server);
 void write_file(ResolverSetup& setup, const std::filesystem::path& path, const std::string& text);
 void write_files(ResolverSetup& setup, const ResolverPlan& plan);
 void write_domain_link(ResolverSetup& setup);
+// The agent at --http-addr. If none is there, the one at an address of the configuration.
+ApiClient own_agent(const ResolverOptions& options);
+
 // Makes a running agent start again if its configuration has changed, and waits until it is back.
 // Without `must_run`, it is no failure that no agent runs.
 coord::Fallible restart_agent(const ResolverOptions& options, bool must_run);

@@ -28,8 +28,7 @@ coord::Fallible switch_on(ResolverSetup& setup, const ResolverPlan& plan, bool h
                               "delete that line");
     if (!run_all(setup.console, "setup", plan.commands))
         return coord::failure("not all commands succeeded");
-    const VirtualProof proof{
-        setup.console, *config, ApiClient(setup.options.http_addr), has_helper};
+    const VirtualProof proof{setup.console, *config, own_agent(setup.options), has_helper};
     if (auto attached = attach_hook(proof); attached.failed()) return attached;
     if (auto restarted = restart_agent(setup.options, true); restarted.failed()) return restarted;
     return prove_virtual(proof);
