@@ -262,6 +262,7 @@ Server::Parts::~Parts() {
     tls.reset();
     proxy.reset();
     gate.stop();
+    api.sync_test->lack.reset();  // It has a timer of `io`.
     io.reset();
 }
 
