@@ -1,6 +1,7 @@
 #include "http/roster/restarts.hpp"
 
 #include "agent/base/model/field_json.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/gate/restart_order.hpp"
@@ -44,7 +45,7 @@ const agent::gate::Permit* find_restart_permit(const Api& api, const Request& re
 
 // Otherwise a drain would only make the outage longer.
 bool has_other_serving(const Api& api, const std::string& name, const std::string& id) {
-    const auto service = api.stores.catalog.find_service(name);
+    const auto service = agent::catalog::unite(api.stores.catalog.find_spellings(name));
     return service && std::ranges::any_of(service->instances, [&](const auto& instance) {
                const bool is_itself =
                    instance.record.id() == id && instance.record.node() == api.options.node;
@@ -81,7 +82,8 @@ coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
                                 .lasts = restart_lease,
                                 .is_forced = request.has("force")};
     wanted.find_obstacle = [&api, restart](const agent::gate::AllPermits& held) -> std::string {
-        const auto service = api.stores.catalog.find_service(restart->service);
+        const auto service =
+            agent::catalog::unite(api.stores.catalog.find_spellings(restart->service));
         restart->earlier =
             find_earlier_restarts(*restart, held, service.get(), api.options.clock_ms());
         if (restart->earlier.empty()) return {};

@@ -247,6 +247,17 @@ class Copies(Case):
 
         self.await_equal(lambda: [entry["Service"]["Port"] for entry in entries(self.consul, "print").values()], [631])
 
+    def test_a_node_may_change_the_case_of_its_name(self):
+        relay = self.enterContext(Relay(self.consul))
+        self.bridge(url=relay.url)
+        self.await_whole()
+        before = nodes(self.new)
+
+        relay.garbage = self.consul.get("/v1/internal/ui/nodes").body.replace(b'"old"', b'"OLD"')
+        self.consul.put("/v1/catalog/register", {"Node": "other", "Address": self.a})  # This ends the bridge's wait.
+
+        self.await_equal(lambda: nodes(self.new), sorted(name.replace("old", "OLD") for name in before))
+
     def test_nodes_whose_names_differ_only_in_case_clash(self):
         relay = self.enterContext(Relay(self.consul))
         self.external("Office", 9000, self.new, name="print")

@@ -85,6 +85,16 @@ class Spellings(unittest.TestCase):
 
         self.assertEqual(self.first.request("PUT", "/v1/roster/drain/10.0.0.1?if_safe").status, 412)
 
+    def test_a_restart_sees_that_another_spelling_is_back(self):
+        self.register(self.first, "web", "10.0.0.1")
+        self.register(self.second, "Web", "10.0.0.2")
+
+        def ask():
+            answer = self.first.put("/v1/roster/restarts/10.0.0.1?reason=new&after=10.0.0.2@Host2").json()
+            return answer["Granted"], answer["Drain"]
+
+        wait_until("it may drain and restart", lambda: ask() == (True, True), 30, every=0.2)
+
     def test_a_rule_of_a_policy_covers_all_spellings(self):
         self.first.put("/v1/acl/bootstrap")
         rules = 'service_prefix "" { policy = "write" }  service "Db" { policy = "deny" }  service "db" { policy = "write" }'

@@ -219,7 +219,7 @@ coord::Task<registry::Verdict> ImportedNode::write_node(std::string name) {
     const auto wanted = is_further ? further_.at(name) : node_;
     // Agents may know the other system by different addresses, so the first one stays.
     if (const auto known = catalog_.find_node(name);
-        known && known->record.meta == wanted.meta &&
+        known && known->record.name == name && known->record.meta == wanted.meta &&
         known->record.tagged_addresses == wanted.tagged_addresses &&
         (!is_further || known->record.address == wanted.address))
         co_return registry::Verdict();
