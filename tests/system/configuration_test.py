@@ -210,10 +210,16 @@ class Configured(unittest.TestCase):
         self.assertEqual([(done.returncode, "warning" in done.stderr) for done in map(self.validate, texts)],
                          [(0, False), (0, True), (0, True), (0, False), (0, False)])
 
+    def test_a_host_that_has_joined_needs_no_token_file_whatever_its_path(self):
+        (self.directory / "data/authority").mkdir(parents=True)
+        for path in ("/Data/roster/join-token", "/roster-cluster-token-file", "/Volumes/Secrets/token"):
+            self.assertEqual(self.validate(f'data_dir = "data"\ncluster.token_file = "{path}"').returncode, 0, path)
+
     def test_an_undeclared_parameter_fails_validate_and_reload_but_not_the_start(self):
         command = '[[command]]\nname = "a"\nrun = {}\n'
         for run in ('["/bin/sh", "-c", "echo ${HOME} {} {a,b} x{2} | awk \'{print}\'"]', '["/usr/bin/env", "awk", "{print}"]',
-                    '["/bin/echo", "%{http_code}", "{{end}}"]'):
+                    '["/bin/echo", "%{http_code}", "{{end}}"]', '["/usr/bin/git", "diff", "HEAD^{commit}", "@{upstream}"]',
+                    '["/bin/sed", "/a/{p}"]', '["/bin/sh", "-c", "perl -e \'print $ENV{HOME}\'"]', r"['/bin/grep', '-P', '\p{L}']"):
             self.assertEqual(self.validate(command.format(run)).returncode, 0, run)
         wrong = command.format('["/bin/echo", "web@{instance}.service"]')
 
@@ -230,6 +236,7 @@ class Configured(unittest.TestCase):
         check = 'service = [{{ name = "a", check = [{{ interval = "1s", {} }}] }}]'
         files = {"other.toml": ['catalog.servers = ["http://u:HUSH@host"]', 'consul = { url = "http://a", token = 31415926 }',
                                 'dns.key = [{ name = "a", secret_file = "c2VjcmV0LHUSHY3JldC1zZWNyZXQ=" }]', 'dns.cookie_secrets = ["HUSH"]',
+                                'cluster = { servers = ["a", "b"], secret_file = "k3/HUSHq1vZk0p3a9mWcT7yLr2uNe5aXXbYYcZZddEEf=" }',
                                 'alerts.command = "notify -pHUSH"', 'command = [{ name = "a", run = "mysql -pHUSH" }]',
                                 'service = [{ name = "a", address = "u:HUSH@db" }]', check.format('args = "mysqladmin -pHUSH"'),
                                 check.format('http = "htp://u:HUSH@host/"'), check.format('http = "ftp://host/?key=HUSH"'),

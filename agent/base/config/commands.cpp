@@ -6,6 +6,7 @@
 #include "agent/base/net/decimal.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <set>
 
@@ -115,23 +116,31 @@ CommandConfig read_command(TableReader& in) {
 
 std::string find_undeclared_param(const CommandConfig& command) {
     for (const auto& word : command.run) {
-        // What follows may be a program of theirs, such as {print}.
         const auto program = std::filesystem::path(word).filename().string();
-        if (program.ends_with("awk") || program == "jq") break;
-        const auto end_of_plain = std::min(word.find("awk "), word.find("jq "));
+        auto end_of_plain = word.size();
+        // What follows these may be in their own language, such as {print}.
+        for (const std::string own :
+             {"awk", "jq", "perl", "python", "python3", "ruby", "sed", "xargs"}) {
+            if (program == own || program.ends_with("awk")) return {};
+            end_of_plain = std::min(end_of_plain, word.find(own + " "));
+        }
         for (auto at = word.find('{'); at < end_of_plain; at = word.find('{', at + 1)) {
             const auto end = word.find_first_of("{}", at + 1);
             if (end == std::string::npos || word[end] != '}') continue;
             const auto name = word.substr(at + 1, end - at - 1);
-            // ${HOME} of a shell, %{http_code} of curl, {{end}} of Go, x{2} of a pattern.
+            // ${HOME} of a shell, %{http_code} of curl, {{end}} of Go, ^{commit} and @{upstream} of
+            // git, \p{L} and x{2} of a pattern.
+            const auto before = std::string_view(word).substr(0, at);
+            const auto is_before = [&](const char* mark) { return before.ends_with(mark); };
             const bool is_foreign =
-                at > 0 && std::string_view("$%{\\").find(word[at - 1]) != std::string_view::npos;
+                before == "@" ||
+                std::ranges::any_of(std::array{"$", "%", "{", "^", " @", "\\", "\\p"}, is_before);
             if (is_foreign || !is_plain_name(name) || net::parse_decimal(name) ||
                 command.params.contains(name))
                 continue;
             return "the command \"" + command.name + "\" has {" + name +
                    "} in \"run\", but not in \"params\": add params = { " + name +
-                   " = \"PATTERN\" }";
+                   " = \"PATTERN\" }, or move braces that are meant literally into a script";
         }
     }
     return {};

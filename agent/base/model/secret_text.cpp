@@ -14,7 +14,12 @@ bool may_be_key(std::string_view text) {
     constexpr auto none = std::string_view::npos;
     if (text.size() < key_bytes_min) return false;
     if (text.find('\n') != none) return true;
-    // Base64 has slashes too, but nearly always a capital before the first.
+    // Base64 has slashes too, but also many capitals, and nearly always one before the first.
+    const auto is_capital = [](char c) { return c >= 'A' && c <= 'Z'; };
+    const auto capitals = static_cast<std::size_t>(std::ranges::count_if(text, is_capital));
+    const bool has_punctuation = text.find_first_of("-_. ") != none;
+    if (!has_punctuation && text.ends_with('=')) return true;
+    if (text.starts_with('/') && (has_punctuation || capitals < text.size() / 5)) return false;
     const auto rest = text.substr(text.starts_with('/') ? 1 : 0);
     const auto end = rest.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._:-");
     const bool has_folder = end != none && end > 0 && rest[end] == '/';
