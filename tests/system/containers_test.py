@@ -123,7 +123,7 @@ class OnBothEngines:
         self.host.start("web1", "--publish=80", "--publish=80/udp", "--env-file=/app.env",
                         *labels('roster.tags="blue,edge"\r', "roster.tgas=red", "traefik.enable=true", "traefik.http.services.a.loadbalancer.server.port=81"))
         self.host.await_states("web", {"one": "passing", "one:80:udp": "passing"})
-        self.assertEqual(self.host.instances("web")["one"]["Service"]["Tags"], ["blue", "edge"])
+        self.assertEqual(self.host.instances("web")["one"]["Service"]["Tags"], ["blue", "edge", "traefik.enable=false"])
         wait_until("status says so", lambda: self.host.problems("container_left_out"), 10)
         for word in "roster.tgas", "Traefik", "SERVICE_NOTES", "SERVICE_ID":
             self.assertIn(word, self.host.problems("container_left_out")[0]["Why"])

@@ -19,6 +19,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -34,6 +35,8 @@ using sources::Labels;
 using sources::name_wrong_label;
 
 constexpr std::chrono::seconds label_check_interval{10};
+// By default, Traefik gives a service without its tags a route, which asks for no password.
+constexpr const char* without_traefik = "traefik.enable=false";
 
 std::string name_port(const ContainerPort& port) {
     return std::to_string(port.number) + (port.is_udp ? "/udp" : "");
@@ -326,18 +329,14 @@ private:
         auto tags = labels_;
         std::erase_if(tags, [](const auto& one) { return !one.first.starts_with("traefik."); });
         const auto leave_out = [&](const std::string& prefix) {
-            std::erase_if(tags, [&](const auto& one) {
-                const bool disables =
-                    one.first == "traefik.enable" && sources::parse_switch(one.second) == false;
-                return one.first.starts_with(prefix) && !disables;
-            });
+            std::erase_if(tags, [&](const auto& one) { return one.first.starts_with(prefix); });
         };
-        bool has_wrong_port = false;
-        bool has_good_port = false;
+        std::map<std::string, bool> has_good_port;  // by "traefik.http." and the like
         for (const auto& [key, value] : labels_) {
             if (!is_traefik_port(key) || !needs_publishing()) continue;
             const auto port = named_port(key);
-            (port.value ? has_good_port : has_wrong_port) = true;
+            has_good_port[key.substr(0, key.find('.', key.find('.') + 1) + 1)] |=
+                port.value.has_value();
             if (port.value) {
                 tags[key] = std::to_string(number_for_clients(*port.value));
                 continue;
@@ -346,7 +345,15 @@ private:
                 key.substr(0, key.size() - std::string_view("loadbalancer.server.port").size()));
             left_out_.add("labels for Traefik are left out: " + port.error);
         }
-        if (has_wrong_port && !has_good_port) leave_out("traefik.");
+        bool is_routed = has_good_port.empty();
+        for (const auto& [protocol, is_good] : has_good_port) {
+            if (!is_good) leave_out(protocol);
+            is_routed = is_routed || is_good;
+        }
+        if (!is_routed) {
+            service.tags.emplace_back(without_traefik);
+            return;
+        }
         for (const auto& [key, value] : tags)
             service.tags.push_back(fmt::format("{}={}", key, value));
     }
@@ -478,6 +485,9 @@ private:
         auto without = service;
         without.tags = {};
         if (std::ranges::find(service.tags, "udp") != service.tags.end()) without.tags = {"udp"};
+        const auto is_of_traefik = [](const auto& tag) { return tag.starts_with("traefik."); };
+        if (std::ranges::any_of(service.tags, is_of_traefik))
+            without.tags.emplace_back(without_traefik);
         if (!validate(without).empty()) return;
         service = std::move(without);
         left_out_.add("its tags are left out: with them, the service is larger than 64 KiB");

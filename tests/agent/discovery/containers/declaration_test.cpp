@@ -84,8 +84,6 @@ TEST_F(ContainerDeclaration, an_odd_label_is_left_out_and_named_without_its_valu
         {{{"roster.name", "web"}, {"roster.check", "unix:/HUSH://"}}, "roster.check"},
         {{{"roster.name", "web"}, {"roster.id", large}}, "roster.id"},
         {{{"roster.name", "web"}, {"roster.tags", large}}, "tags"},
-        {{{"roster.name", "web"}, {"traefik.tcp.services.a.loadbalancer.server.port", "HUSH"}},
-         "server.port"},
         {{{"SERVICE_NAME", "web"}, {"SERVICE_NOTES", large}}, "SERVICE_NOTES"},
         {{{"SERVICE_NAME", "web"}, {"SERVICE_A.B", "HUSH"}}, "SERVICE_A.B"},
         {{{"SERVICE_CHECK_TTL", "HUSH"}}, "SERVICE_CHECK_TTL"},
@@ -107,11 +105,28 @@ TEST_F(ContainerDeclaration, traefik_gets_no_route_to_another_port_than_was_mean
                   {"traefik.enable", "true"},
                   {"traefik.http.services.a.loadbalancer.server.port", "443"},
                   {"traefik.http.services.a.loadbalancer.server.scheme", "https"}};
-    EXPECT_THAT(services(labels).at(0).tags, ElementsAre());
+    EXPECT_THAT(services(labels).at(0).tags, ElementsAre("traefik.enable=false"));
     labels["traefik.http.services.b.loadbalancer.server.port"] = "80";
     EXPECT_THAT(services(labels).at(0).tags,
                 ElementsAre("traefik.enable=true",
                             "traefik.http.services.b.loadbalancer.server.port=32000"));
+}
+
+TEST_F(ContainerDeclaration, traefik_gets_no_route_for_http_to_the_port_for_tcp) {
+    const Labels labels{{"roster.name", "web"},
+                        {"traefik.http.routers.a.rule", "Host(`a`)"},
+                        {"traefik.http.services.a.loadbalancer.server.port", "HUSH"},
+                        {"traefik.tcp.services.b.loadbalancer.server.port", "80"}};
+    EXPECT_THAT(services(labels).at(0).tags,
+                ElementsAre("traefik.tcp.services.b.loadbalancer.server.port=32000"));
+    EXPECT_THAT(left_out.text(), HasSubstr("server.port"));
+    EXPECT_THAT(left_out.text(), testing::Not(HasSubstr("HUSH")));
+}
+
+TEST_F(ContainerDeclaration, traefik_gets_no_route_to_a_service_that_has_lost_its_tags) {
+    const Labels labels{{"roster.name", "web"},
+                        {"traefik.http.middlewares.a.basicauth.users", std::string(70'000, 'x')}};
+    EXPECT_THAT(services(labels).at(0).tags, ElementsAre("traefik.enable=false"));
 }
 
 TEST_F(ContainerDeclaration, one_port_does_not_keep_the_others_out) {
