@@ -34,7 +34,6 @@ bool names_secret(std::string_view name) {
                        "authorization",
                        "bearer",
                        "jwt",
-                       "private",
                        "salt",
                        "cookie",
                        "signature",
@@ -46,6 +45,15 @@ bool names_secret(std::string_view name) {
 bool has_login(std::string_view value) {
     const auto at = value.substr(0, value.rfind("@sha256:")).rfind('@');
     return at != std::string_view::npos && value.find_first_of(":/") < at;
+}
+
+// "ping -pword" or "--word", but neither "shop - cart" nor "-1".
+bool has_option(std::string_view value) {
+    for (std::size_t i = 0; i + 1 < value.size(); ++i) {
+        const bool begins_word = value[i] == '-' && (i == 0 || value[i - 1] == ' ');
+        if (begins_word && !has_any_of(" 0123456789", {value.substr(i + 1, 1)})) return true;
+    }
+    return false;
 }
 
 // Tokens mix digits with both cases. A commit's hash has only one case.
@@ -67,12 +75,13 @@ bool has_random_word(std::string_view value) {
 }  // namespace
 
 bool may_be_secret(std::string_view key, std::string_view value) {
+    if (fold_case(value) == "true" || fold_case(value) == "false") return false;
     const auto words = fold_case(key) + "_";
     if (names_secret(key) ||
         has_any_of(words, {"dsn", "webhook", "_cmd_", "_command_", "_script_"}))
         return true;
     // A query, a command with options, JSON, a file, or a header.
-    if (has_any_of(value, {"?", " -", "{", "\n", "Bearer "}) || value.starts_with('-')) return true;
+    if (has_any_of(value, {"?", "{", "\n", "Bearer "}) || has_option(value)) return true;
     const auto assigns = value.rfind('=');
     if (assigns != std::string_view::npos && names_secret(value.substr(0, assigns))) return true;
     return has_login(value) || has_random_word(value);

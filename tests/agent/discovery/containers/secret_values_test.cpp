@@ -11,6 +11,7 @@ TEST(SecretValues, are_known_by_their_name) {
                             "SERVICE_DB_PW",
                             "SERVICE_80_AUTH",
                             "SERVICE_APIKEY",
+                            "SERVICE_PRIVATE_KEY",
                             "SERVICE_WEBHOOK_URL",
                             "SERVICE_START_CMD"})
         EXPECT_TRUE(may_be_secret(key, "word")) << key;
@@ -32,14 +33,18 @@ TEST(SecretValues, are_known_by_their_form) {
 }
 
 TEST(SecretValues, ordinary_metadata_is_none) {
-    for (const auto* key : {"SERVICE_AUTHOR", "SERVICE_DESCRIPTION", "SERVICE_PING_PATH"})
+    for (const auto* key :
+         {"SERVICE_AUTHOR", "SERVICE_DESCRIPTION", "SERVICE_PING_PATH", "SERVICE_PRIVATE_IP"})
         EXPECT_FALSE(may_be_secret(key, "word")) << key;
+    EXPECT_FALSE(may_be_secret("SERVICE_AUTH_REQUIRED", "true"));
     for (const auto* value : {"",
                               "us-east-1",
                               "1.2.3+build.7",
                               "/metrics",
                               "team@example.com",
                               "The shop's cart",
+                              "shop - cart",
+                              "-1",
                               "tier=front",
                               "https://wiki.example.com/shop",
                               "96215cdc96215cdc96215cdc96215cdc96215cdc",
