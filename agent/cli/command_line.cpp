@@ -1,6 +1,7 @@
 #include "agent/cli/command_line.hpp"
 
 #include "agent/base/config/spelling.hpp"
+#include "agent/base/host/program_rights.hpp"
 #include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/duration.hpp"
@@ -261,7 +262,8 @@ std::vector<std::string> mark_literals(CLI::App& app, std::vector<std::string> w
 }
 
 // `run --tag a b` takes all words up to the next option. CLI11 also lets it take the "--" behind them, and
-// then reads the program's options as ours. So that gets a second "--".
+// then reads the program's options as ours. So that gets a second "--". Without any, the program is the
+// last word, which is wrong for `run --tag a python3 app.py`.
 std::vector<std::string> end_list_before_program(std::vector<std::string> words) {
     const auto end = std::find(words.begin(), words.end(), "--");
     const auto last = std::find_if(std::make_reverse_iterator(end),
@@ -270,9 +272,13 @@ std::vector<std::string> end_list_before_program(std::vector<std::string> words)
     if (words.front() != "run" || last == words.rend()) return words;
     const auto name = last->substr(0, last->find('='));
     if (name != "--tag" && name != "--meta") return words;
+    const auto is_program = [](const std::string& word) {
+        return host::find_command_fault("", {word}).empty();
+    };
+    const auto further = (end - last.base()) - (name == *last ? 2 : 1);  // values after the first
     if (end != words.end())
         words.insert(end, "--");
-    else if (end - last.base() > (name == *last ? 2 : 1))
+    else if (further > 0 && std::any_of(end - 1 - further, end - 1, is_program))
         throw CLI::ValidationError(name, "write -- between its values and the program");
     return words;
 }

@@ -144,8 +144,10 @@ class CommandLine(unittest.TestCase):
     def test_a_list_of_tags_takes_no_word_of_the_program(self):
         for flags in (["--tag", "a"], ["--tag", "a", "b"], ["--meta=a=b"]):
             self.assertEqual(self.expect(0, "run", "--name", "tagged", *flags, "--", "echo", "--port", "1", "--", "x").stdout, "--port 1 -- x\n")
-        self.expect(0, "run", "--name", "tagged", "--tag", "a", "true")
-        self.expect(2, "run", "--name", "tagged", "--tag", "a", "nice", "true")
+        for flags in (["--tag", "nice"], ["--tag", "a", "b"], ["--meta", "a=1", "b=2"]):
+            self.expect(0, "run", "--name", "tagged", *flags, "true")
+        for flags in (["--tag", "a"], ["--tag=a"], ["--tag", "a", "b"]):
+            self.expect(2, "run", "--name", "tagged", *flags, "nice", "true")
 
     def test_the_name_of_a_file_is_not_stored_in_place_of_the_file(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

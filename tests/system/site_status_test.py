@@ -76,8 +76,13 @@ class Operating(unittest.TestCase):
 
     def test_rules_are_set_listed_and_removed_and_wrong_ones_change_nothing(self):
         self.fake()
-        for words in (["web", "--to", "north", "dc1"], ["web", "--to=north,", "unknown"], ["--to", "dc1", "north", "web"]):
+        for words in (["web", "--to", "north", "dc1"], ["web", "--to=north,", "unknown"], ["--to", "dc1", "north", "web"], ["--to", "north", "west"]):
             self.roster("sites", "failover", *words, code=2)
+        self.sites.put("north", "db", NORTH)
+        wait_until("north has db", lambda: self.agent.get("/v1/catalog/service/db?dc=north").json())
+        for service in ("web", "db", "api-*"):
+            self.roster("sites", "failover", "first", "--to", "north", service)
+            self.roster("sites", "failover", "first", service, "--unset")
         warned = self.roster("sites", "failover", "Web", "api-*", "--min", "2", "--to", "NORTH,dc1").stderr
         self.assertEqual(("api-*" in warned, "web" in warned), (True, False))
         rules = [{"Service": name, "Min": 2, "To": ["north", "east"]} for name in ("api-*", "web")]

@@ -178,18 +178,26 @@ std::string find_word_after_to(const std::vector<std::string>& words) {
     return {};
 }
 
-// "web --to east west" and "--to east west web" mean two sites. "--to east web" does not.
+// "web --to east west" and "--to east west web" mean two sites. "--to east web" does not, nor does
+// any line in which the word after the site is a pattern, or a service of some site.
 bool has_site_as_service(const SitesOptions& options) {
-    if (options.after_to.empty() || options.services.size() < 2) return false;
-    if (options.services.front() != options.after_to) return true;
-    const auto read =
-        read_object(ApiClient(options.http_addr).get("/v1/roster/sites"), [](const JsonReader& in) {
-            return read_list(in, "Sites", [](const JsonReader& site) { return site.text("Name"); });
-        });
-    const auto* const names = std::get_if<std::vector<std::string>>(&read);
-    return names != nullptr && std::ranges::any_of(*names, [&](const auto& name) {
-               return fold_case(name) == fold_case(options.after_to);
-           });
+    const auto& word = options.after_to;
+    if (word.empty() || word.find('*') != std::string::npos) return false;
+    const ApiClient api(options.http_addr);
+    const auto read = read_object(api.get("/v1/roster/sites"), [](const JsonReader& in) {
+        return read_list(in, "Sites", [](const JsonReader& site) { return site.text("Name"); });
+    });
+    const auto* const sites = std::get_if<std::vector<std::string>>(&read);
+    if (sites == nullptr) return false;
+    const auto is_word = [&](const auto& site) { return fold_case(site) == fold_case(word); };
+    if (options.services.front() == word && std::ranges::none_of(*sites, is_word)) return false;
+    return std::ranges::none_of(*sites, [&](const auto& site) {
+        const auto found =
+            read_objects(api.get("/v1/catalog/service/" + coord::percent_encode(word) +
+                                 "?stale&dc=" + coord::percent_encode(site)),
+                         [](const JsonReader& in) { return in.text("ServiceID"); });
+        return found.index() == 0 && !std::get<0>(found).empty();
+    });
 }
 
 int set_rules(const Console& console, const SitesOptions& options) {
