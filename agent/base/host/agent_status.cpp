@@ -59,6 +59,7 @@ void AgentStatus::reloaded() {
 }
 
 void AgentStatus::stopping(Ending ending) {
+    end_start();  // Otherwise a restart of its own, as after a join, fails `systemctl start`.
     manager_.stopping();
     manager_.status(ending == Ending::leaves ? "leaving" : "stopping for a restart");
 }

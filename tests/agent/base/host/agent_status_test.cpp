@@ -36,6 +36,15 @@ TEST_F(AgentStatusTest, systemd_hears_at_once_that_the_sockets_answer_and_what_i
     EXPECT_EQ(messages[1], "READY=1");
 }
 
+TEST_F(AgentStatusTest, a_start_that_ends_while_it_waits_for_names_has_not_failed) {
+    status.start(true);
+    EXPECT_EQ(std::ranges::count(systemd.received(), "READY=1"), 0);
+
+    status.stopping(Ending::leaves);
+
+    EXPECT_EQ(systemd.received().front(), "READY=1");
+}
+
 TEST_F(AgentStatusTest, the_agent_becomes_ready_once) {
     status.on_session_state(coord::SessionState::connected);
 
