@@ -10,6 +10,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import tomllib
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
@@ -340,7 +341,7 @@ class NamesOfTheSite(unittest.TestCase):
         self.command("resolver", "status", code=1)
         wait_until("status has the problem", is_reported, every=0.2)
 
-        self.command("resolver", "setup")
+        self.assertIn("rebind_allow", self.command("resolver", "setup"))
 
         self.expect_all_names()
         self.command("resolver", "status")
@@ -367,8 +368,44 @@ class NamesOfTheSite(unittest.TestCase):
         write_file("/run/kubelet.yaml", "kind: KubeletConfiguration\n")
         with subprocess.Popen([kubelet, "-c", "read line", "--config=/run/kubelet.yaml"], stdin=subprocess.PIPE):
             self.assertIn("resolvConf", self.command("resolver", "setup", code=1))
-            write_file("/run/kubelet.yaml", "resolvConf: /etc/kubernetes/resolv.conf\n")
+            write_file("/run/kubelet.yaml", "# resolvConf: /etc/kubernetes/resolv.conf\n")
+            self.command("resolver", "setup", code=1)
+            for path in ("/etc/kubernetes/resolv.conf", '""'):
+                write_file("/run/kubelet.yaml", f"resolvConf: {path}\n")
+                self.command("resolver", "setup")
+                self.command("resolver", "status")
+
+    def test_k3s_must_not_fall_back_to_a_public_name_server(self):
+        self.start_agent()
+        with subprocess.Popen([shutil.copy("/bin/sh", "/run/k3s-server"), "-c", "read line"], stdin=subprocess.PIPE):
+            self.assertIn("k3s", self.command("resolver", "setup", code=1))
+            write_file("/etc/rancher/k3s/config.yaml", "resolv-conf: /etc/rancher/resolv.conf\n")
             self.command("resolver", "setup")
+
+    def test_a_kubelet_in_a_container_does_not_read_the_file_of_the_host(self):
+        self.start_agent()
+        with subprocess.Popen(["unshare", "--pid", "--fork", shutil.copy("/bin/sh", "/run/kubelet"), "-c", "echo; read line"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as kubelet:
+            kubelet.stdout.readline()
+            self.command("resolver", "setup")
+
+    def test_a_host_that_asked_only_the_agent_before_has_lost_nothing(self):
+        write_file(RESOLV_CONF, "nameserver 127.0.0.2\n")
+        self.start_agent(["127.0.0.2:53"], f'forward.servers = ["{self.SERVER}"]')
+
+        self.command("resolver", "setup", "--for", "resolv.conf", "--write")
+
+        self.command("resolver", "status")
+
+    def test_an_image_keeps_the_addresses_of_its_own_agent(self):
+        image = pathlib.Path(tempfile.mkdtemp(dir="/run"))
+        write_file(image / "etc/resolv.conf", self.BEFORE)
+        write_file(image / "etc/roster/roster.toml", 'dns.listen = ["10.9.9.1:8600"]\n')
+
+        self.command("resolver", "setup", "--root", str(image))
+
+        written = tomllib.loads((image / SETTINGS.relative_to("/")).read_text())
+        self.assertEqual(written["dns"]["listen"], ["10.9.9.1:8600", "127.0.0.2:53"])
 
 
 class Containers(unittest.TestCase):

@@ -1,30 +1,46 @@
 #include "agent/cli/resolver/agent_settings.hpp"
 
+#include "agent/base/config/table_reader.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/table.hpp"
 
 #include <boost/asio/ip/udp.hpp>
 
 #include <algorithm>
+#include <ranges>
 #include <sstream>
 #include <sys/stat.h>
 
 namespace agent::cli {
 namespace {
 
-// Reads the lines that format_settings() writes.
-AgentSettings read_own_settings(std::string_view text) {
-    AgentSettings settings;
-    std::istringstream lines{std::string(text)};
-    for (std::string line; std::getline(lines, line);) {
-        if (!line.starts_with("dns.")) continue;
-        auto& list = settings[line.substr(0, line.find_first_of(" ="))];
-        std::istringstream parts(line);
-        for (std::string between, item;
-             std::getline(parts, between, '"') && std::getline(parts, item, '"');)
-            list.push_back(item);
+// A text that is not valid is reported when the configuration is read.
+toml::table parse_settings(std::string_view text) {
+    try {
+        return toml::parse(text);
+    } catch (const toml::parse_error&) {
+        return {};
     }
-    return settings;
+}
+
+std::size_t offset_of(std::string_view text, toml::source_position position) {
+    std::size_t line_at = 0;
+    for (auto line = position.line; line > 1; --line) line_at = text.find('\n', line_at) + 1;
+    return line_at + position.column - 1;
+}
+
+// The items of `present` come first. A setting without items is a switch.
+std::string format_value(const toml::array* present, const std::vector<std::string>& wanted) {
+    std::vector<std::string> items;
+    const auto add = [&](const std::string& item) {
+        auto quoted = "\"" + item + "\"";
+        if (std::ranges::count(items, quoted) == 0) items.push_back(std::move(quoted));
+    };
+    if (present != nullptr) {
+        for (const auto& item : *present) add(item.value_or(std::string()));
+    }
+    std::ranges::for_each(wanted, add);
+    return items.empty() ? "true" : "[" + join(items) + "]";
 }
 
 HostFile plan_settings(const ResolverOptions& options, const AgentSettings& settings) {
@@ -65,18 +81,21 @@ coord::Fallible check_listener(const config::Config& config, const std::string& 
 
 }  // namespace
 
-std::string format_settings(AgentSettings settings, std::string_view present) {
-    for (const auto& [key, list] : read_own_settings(present)) {
-        settings[key].insert(settings[key].begin(), list.begin(), list.end());
-    }
-    std::string text = std::string(file_mark) + "# These keys replace those of roster.toml.\n";
-    for (const auto& [key, list] : settings) {
-        std::vector<std::string> items;
-        for (const auto& item : list) {
-            auto quoted = "\"" + item + "\"";
-            if (std::ranges::count(items, quoted) == 0) items.push_back(std::move(quoted));
+// Users edit this file, too, so only the values of `settings` change.
+std::string format_settings(const AgentSettings& settings, std::string_view present) {
+    const auto head = std::string(file_mark) + "# These keys replace those of roster.toml.\n";
+    auto text = present.starts_with(file_mark) ? std::string(present) : head;
+    const auto keys_at = text.starts_with(head) ? head.size() : std::string_view(file_mark).size();
+    for (const auto& [key, list] : std::views::reverse(settings)) {
+        const auto table = parse_settings(text);
+        if (const auto* value = table.at_path(key).node()) {
+            const auto begin = offset_of(text, value->source().begin);
+            text.replace(begin,
+                         offset_of(text, value->source().end) - begin,
+                         format_value(value->as_array(), list));
+        } else {
+            text.insert(keys_at, key + " = " + format_value(nullptr, list) + "\n");
         }
-        text += key + " = " + (items.empty() ? "true" : "[" + join(items) + "]") + "\n";
     }
     return text;
 }
@@ -108,7 +127,11 @@ coord::Fallible configure_agent(ResolverSetup& setup, const FindLacking& find_la
     const auto config = read_config(setup.console, options);
     if (!config) return coord::failure("the configuration is not valid");
     auto lacking = find_lacking(*config);
-    lacking.erase(rebind_key);  // A later file may turn the filter on again.
+    const bool still_filters = lacking.erase(rebind_key) > 0;  // A later file may turn it on again.
+    if (setup.config.dns.forward.enabled && settings.contains(rebind_key) && !still_filters)
+        setup.console.out << "note: the agent no longer removes private addresses from forwarded "
+                             "answers, for any client: see "
+                          << rebind_key << "\n";
     if (!lacking.empty())
         return coord::failure(
             "a flag, a variable or a file after " + dns_settings_file(options).string() + " sets " +

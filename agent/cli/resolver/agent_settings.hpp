@@ -16,7 +16,7 @@
 namespace agent::cli {
 
 // The file's text: `settings`, together with those in its present text.
-std::string format_settings(AgentSettings settings, std::string_view present);
+std::string format_settings(const AgentSettings& settings, std::string_view present);
 
 void print_settings(const ResolverSetup& setup, const AgentSettings& settings);
 

@@ -113,12 +113,16 @@ std::vector<std::string> find_clients(ContainerEngine engine,
                                       const std::vector<HostAddress>& host,
                                       const std::string& server) {
     std::vector<std::string> networks;
+    const bool is_outside = listens_outside(config, host);
+    // Its usual network may have been moved, because the site has these addresses.
+    const bool has_usual = find_link(host, {bridges_of(engine).prefixes.front() + "0"}) != nullptr;
     for (const auto& pool : bridges_of(engine).pools) {
+        if (is_outside && has_usual) break;
         const bool has_other_hosts = std::ranges::any_of(host, [&](const HostAddress& own) {
             return !is_bridge(own) && is_in({pool}, own.address);
         });
         if (!has_other_hosts) networks.push_back(pool);
-        if (listens_outside(config, host)) break;
+        if (is_outside) break;
     }
     for (const auto& own : host) {
         if (!is_bridge_of(engine, own) || is_in(networks, own.address)) continue;

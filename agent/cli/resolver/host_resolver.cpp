@@ -50,6 +50,15 @@ std::set<std::string> processes(const fs::path& root) {
     return found;
 }
 
+// Such a process has a second number, in the container's own namespace (proc_pid_status(5)).
+bool is_in_container(const fs::path& process) {
+    std::istringstream lines(read_file(process / "status"));
+    for (std::string line; std::getline(lines, line);) {
+        if (line.starts_with("NSpid:")) return std::ranges::count(line, '\t') > 1;
+    }
+    return false;
+}
+
 bool is_enabled(const fs::path& root, const std::string& unit) {
     const auto units = root / "etc/systemd/system";
     std::error_code error;
@@ -115,6 +124,7 @@ std::vector<std::string> arguments_of(const std::string& process) {
     for (fs::directory_iterator entry("/proc", error), end; !error && entry != end;
          entry.increment(error)) {
         if (read_file(entry->path() / "comm") != process + "\n") continue;
+        if (is_in_container(entry->path())) continue;
         std::vector<std::string> arguments;
         std::istringstream words(read_file(entry->path() / "cmdline"));
         for (std::string word; std::getline(words, word, '\0');) arguments.push_back(word);

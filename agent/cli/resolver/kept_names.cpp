@@ -7,7 +7,10 @@
 #include <boost/asio/ip/host_name.hpp>
 
 #include <algorithm>
+#include <cerrno>
+#include <optional>
 #include <sstream>
+#include <unistd.h>
 
 namespace agent::cli {
 namespace {
@@ -81,31 +84,53 @@ bool docker_awaits_restart(const ResolverOptions& options) {
     return !no_docker && !no_setup && started < changed;
 }
 
-// The kubelet gives the first three servers of its resolv.conf to the cluster's DNS, also those on
-// loopback. It is /etc/resolv.conf, unless an argument or the kubelet's configuration names another.
-bool kubelet_reads_resolv_conf() {
-    const auto arguments = arguments_of("kubelet");
-    if (arguments.empty()) return false;
-    const auto value_of = [&](const std::string& flag) {
-        for (auto one = arguments.begin(); one != arguments.end(); ++one) {
-            if (one->starts_with(flag + "=")) return one->substr(flag.size() + 1);
-            if (*one == flag && one + 1 != arguments.end()) return *(one + 1);
-        }
-        return std::string();
-    };
-    auto file = value_of("--resolv-conf");
-    std::istringstream words(read_file(value_of("--config")));
-    for (std::string word; file.empty() && words >> word;) {
-        if (word == "resolvConf:" || word == "\"resolvConf\":") words >> file;
+// The path that an argument names, or else a key of a file in YAML or JSON.
+std::optional<std::string> find_path(const std::vector<std::string>& arguments,
+                                     const std::string& flag,
+                                     const std::string& file = {},
+                                     const std::string& key = {}) {
+    for (auto one = arguments.begin(); one != arguments.end(); ++one) {
+        if (one->starts_with(flag + "=")) return one->substr(flag.size() + 1);
+        if (*one == flag && one + 1 != arguments.end()) return *(one + 1);
     }
-    std::erase_if(file, [](char c) { return c == '"' || c == '\'' || c == ','; });
-    return file.empty() || file == resolv_conf_file.string();
+    if (::access(file.c_str(), R_OK) != 0 && errno == EACCES) return "";  // Only root can tell.
+    std::istringstream lines(read_file(file));
+    for (std::string line; std::getline(lines, line);) {
+        std::erase_if(line, [](char c) { return c == '"' || c == '\'' || c == ','; });
+        std::istringstream words(line);
+        for (std::string word; words >> word && !word.starts_with('#');) {
+            if (word == key + ":") return words >> word ? word : "";
+        }
+    }
+    return std::nullopt;
 }
 
-constexpr const char* kubelet_advice =
-    "the kubelet gives /etc/resolv.conf to the cluster's DNS, which cannot reach this host's "
-    "loopback: set resolvConf in the kubelet's configuration to a file with the site's name "
-    "servers, and restart it";
+// The kubelet gives the first three servers of its resolv.conf to the cluster's DNS, also those on
+// loopback. k3s has the kubelet built in, and takes a public server instead of such a file.
+std::string find_harm_to_pods() {
+    const auto is_of_host = [](const std::optional<std::string>& path) {
+        return !path || *path == resolv_conf_file.string();
+    };
+    const auto advise = [](const std::string& who, const std::string& setting) {
+        return who +
+               " gives /etc/resolv.conf to the cluster's DNS, which cannot reach this host's "
+               "loopback: set " +
+               setting + " to a file with the site's name servers, and restart " + who;
+    };
+    if (const auto kubelet = arguments_of("kubelet"); !kubelet.empty()) {
+        const auto config = find_path(kubelet, "--config").value_or("");
+        if (is_of_host(find_path(kubelet, "--resolv-conf", config, "resolvConf")))
+            return advise("the kubelet", "resolvConf in its configuration");
+    }
+    const std::string config = "/etc/rancher/k3s/config.yaml";
+    for (const auto* process : {"k3s-server", "k3s-agent"}) {
+        const auto k3s = arguments_of(process);
+        if (!k3s.empty() && is_of_host(find_path(k3s, "--resolv-conf", config, "resolv-conf")))
+            return advise("k3s", "resolv-conf in " + config);
+    }
+    return {};
+}
+
 constexpr const char* docker_advice =
     "run 'roster resolver setup --for docker', and restart Docker";
 
@@ -182,7 +207,7 @@ std::string find_harm_to_containers(const ResolverSetup& setup, HostResolver res
     if (setup.host.resolv_conf.starts_with(file_mark) ||
         !has_server_for_containers(earlier_servers(setup.host)))
         return {};
-    if (is_live(setup.options) && kubelet_reads_resolv_conf()) return kubelet_advice;
+    if (auto harm = is_live(setup.options) ? find_harm_to_pods() : ""; !harm.empty()) return harm;
     if (is_managed && (copies_resolv_conf(ContainerEngine::docker, setup.options) ||
                        docker_awaits_restart(setup.options)))
         return std::string(
@@ -198,8 +223,12 @@ std::string find_loss(const ResolverSetup& setup, const AgentDns& agent) {
     }
     const auto earlier = earlier_servers(setup.host);
     if (!setup.host.resolv_conf.starts_with(file_mark) || earlier.empty()) return {};
-    if (has_server_for_containers(earlier) && kubelet_reads_resolv_conf()) return kubelet_advice;
-    if (auto filter = find_filter(setup); agent.forwards && !filter.empty())
+    if (auto harm = has_server_for_containers(earlier) ? find_harm_to_pods() : ""; !harm.empty())
+        return harm;
+    // A host that asked only the agent before has had its filter before.
+    const auto plan = make_plan(HostResolver::resolv_conf, agent, setup.host).value;
+    const bool is_filter_new = agent.forwards && plan && plan->settings.contains(rebind_key);
+    if (auto filter = find_filter(setup); is_filter_new && !filter.empty())
         return filter + set_up_again;
     return find_lost_name(find_known_names(setup),
                           parse_resolv_conf(setup.host.resolv_conf).nameservers);

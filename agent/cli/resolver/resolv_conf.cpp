@@ -125,6 +125,8 @@ std::string format_with_server(const ResolvConf& conf,
     if (!conf.search.empty()) text += conf.search + "\n";
     for (const auto& line : conf.sortlists) text += line + "\n";
     auto options = conf.options;
+    // Some libraries, such as dnspython and c-ares, read all servers and would take turns.
+    if (!for_containers.empty()) std::erase(options, "rotate");
     if (!has_option(conf, "edns0")) options.emplace_back("edns0");
     // Without other servers the agent refuses other names, and musl then waits for the timeout.
     for (const auto* ours : {"timeout:1", "attempts:2"}) {

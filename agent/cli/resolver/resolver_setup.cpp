@@ -134,6 +134,10 @@ int set_up_lookups(const Console& console, const ResolverOptions& options) {
 int set_up_resolver(const Console& console, const ResolverOptions& given) {
     const auto named = parse_host_resolver(given.resolver);
     auto options = given;
+    // The settings for an image replace those of its own agent, so they must include them.
+    if (const auto own = below(given, config_file(given));
+        !is_live(given) && !given.config && fs::exists(own))
+        options.config = own.string();
     if (named && named != HostResolver::systemd_resolved && !given.write) options.print_only = true;
     const auto lock = lock_host(console, options);
     auto code = set_up_lookups(console, options);

@@ -25,4 +25,15 @@ TEST(AgentSettings, a_later_setup_keeps_what_an_earlier_one_has_written) {
     EXPECT_EQ(agent::cli::format_settings({}, second), second);
 }
 
+TEST(AgentSettings, what_the_user_has_written_into_the_file_stays) {
+    const auto with = [](const std::string& listen) {
+        return agent::cli::format_settings({}, "") + "zone = 'a'\n[dns]\nlisten = " + listen +
+               "  # not \"10.0.0.1:53\"\nttl = \"5s\"\n";
+    };
+
+    EXPECT_EQ(agent::cli::format_settings({{"dns.listen", {"172.17.0.1:53"}}},
+                                          with("[\n  '127.0.0.2:53',\n]")),
+              with(R"(["127.0.0.2:53","172.17.0.1:53"])"));
+}
+
 }  // namespace

@@ -84,6 +84,17 @@ TEST(ContainerDns, the_agent_forwards_for_later_networks_but_never_for_other_hos
     EXPECT_FALSE(forwards_for({"0.0.0.0:53"}, "172.19.0.2"));
 }
 
+TEST(ContainerDns, a_default_network_that_docker_has_left_may_belong_to_other_hosts) {
+    auto config = listening({"0.0.0.0:53"});
+    config.dns.forward.enabled = false;
+
+    const auto server = find_container_server(
+        ContainerEngine::docker, config, {{"eth0", "10.0.0.5", 24}, {"docker0", "10.200.0.1", 24}});
+
+    EXPECT_EQ(server.settings.at("dns.forward.allow"),
+              (std::vector<std::string>{"127.0.0.0/8", "10.200.0.0/24"}));
+}
+
 TEST(ContainerDns, daemon_json_is_as_before_once_it_is_put_back) {
     for (const std::string before : {"",
                                      "{\r\n\t\"live-restore\": true\r\n}",

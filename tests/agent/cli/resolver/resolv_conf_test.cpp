@@ -46,4 +46,12 @@ TEST(ResolvConf, with_another_server_keeps_all_else) {
     EXPECT_EQ(agent::cli::format_with_server(parse_resolv_conf(text), "127.0.0.2"), text);
 }
 
+TEST(ResolvConf, programs_do_not_take_turns_with_the_servers_for_containers) {
+    const auto before = agent::cli::parse_resolv_conf("options rotate ndots:2\n");
+
+    const auto after = agent::cli::format_with_server(before, "127.0.0.2", {"10.0.0.1"});
+
+    EXPECT_EQ(agent::cli::parse_resolv_conf(after).options, (Words{"ndots:2", "edns0"}));
+}
+
 }  // namespace
