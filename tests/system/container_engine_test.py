@@ -150,6 +150,15 @@ class LateProxy(Listener):
         super().finish_request(request, _)
 
 
+class Counting(Listener):
+    greeting, accepted = b"", 0
+
+    def finish_request(self, request, address):
+        self.accepted += 1
+        request.sendall(self.greeting)
+        super().finish_request(request, address)
+
+
 class MockEngine(unittest.TestCase):
     def serve(self, server):
         self.enterContext(server)
@@ -215,6 +224,18 @@ class MockEngine(unittest.TestCase):
         self.start_behind("out-of-reach-and-well", self.engine.port, 80, "")
         self.await_critical("behind-a-stalled-proxy", "out-of-reach")
         self.await_passing("first", "out-of-reach-and-well")
+
+    def test_a_program_that_speaks_first_gets_only_one_test_connection(self):
+        self.follow()
+        database, web = (self.serve(Counting(("127.0.0.1", 0), None)) for _ in range(2))
+        database.greeting = b"8.0"
+        self.start_behind("database", database.server_address[1], 3306, "")
+        self.await_passing("first", "database")
+        self.start_behind("web", web.server_address[1], 80, "")
+
+        wait_until("the other is tried again", lambda: web.accepted == 2)
+
+        self.assertEqual(database.accepted, 1)
 
     def test_a_port_of_a_routed_network_is_on_the_containers_address(self):
         self.follow()

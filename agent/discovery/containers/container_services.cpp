@@ -95,9 +95,12 @@ coord::Task<void> ContainerServices::follow() {
 
 coord::Task<void> ContainerServices::probe(PortProbe probe) {
     coord::Backoff backoff(std::chrono::milliseconds(10), std::chrono::milliseconds(500));
+    const bool may_be_proxied = probe.may_be_proxied;
     for (;;) {
         const auto found = co_await try_container_port(&io_, probe);
         if (is_stopped_) co_return;
+        if (found.has_greeted) probe.may_be_proxied = false;
+        if (found.state == PortState::closed) probe.may_be_proxied = may_be_proxied;
         const bool goes_on = followed_.take(probe, found.state);
         carry_out();
         if (!goes_on) co_return;

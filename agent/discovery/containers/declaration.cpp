@@ -302,6 +302,17 @@ private:
         return false;
     }
 
+    // Stands in for a check that cannot run, so that the container does not pass without it.
+    void add_failing_check(ServiceDefinition& service, const std::string& why) {
+        left_out_.add(why);
+        if (std::ranges::count(service.checks, why, &CheckDefinition::name) > 0 ||
+            service.checks.size() + 1 >= checks_per_service_max)
+            return;
+        auto& check = service.checks.emplace_back();
+        check.name = why;
+        check.ttl = std::chrono::hours(24);
+    }
+
     void add_checks(ServiceDefinition& service) {
         for (const auto& word : sources::split_list(find_label(labels_, "roster.check"), ',')) {
             CheckDefinition check;
@@ -313,7 +324,8 @@ private:
                 check.http = word.starts_with('/') ? "http://" + target_of(service) + word : word;
             const bool is_url = check.http.find("://") != std::string::npos;
             if ((word != "tcp" && !is_url) || !find_fault(check).empty())
-                left_out_.add(
+                add_failing_check(
+                    service,
                     name_wrong_label("roster.check", "a path such as /health, tcp or a URL"));
             else if (service.checks.size() + 1 >=
                      checks_per_service_max)  // One is the container's.
@@ -475,7 +487,8 @@ private:
         if (find_fault(check).empty())
             service.checks.push_back(std::move(check));
         else
-            left_out_.add("label " + name_setting("check_" + kind) + " gives no valid check");
+            add_failing_check(service,
+                              "label " + name_setting("check_" + kind) + " gives no valid check");
     }
 
     // A service that is too large loses all its tags: a part of Traefik's could be a route without

@@ -32,18 +32,18 @@ enum class Approach {
     stay              // waits whether a proxy closes the connection
 };
 
-coord::Task<PortState> approach(boost::asio::io_context* io, net::HostPort at, Approach how) {
+coord::Task<PortTrial> approach(boost::asio::io_context* io, net::HostPort at, Approach how) {
     namespace error = boost::asio::error;
     boost::system::error_code failed;
     const tcp::endpoint endpoint(boost::asio::ip::make_address(at.host, failed), at.port);
     // IPv6 ignores SO_DONTROUTE.
     if (failed || (how == Approach::knock_next_door && endpoint.address().is_v6()))
-        co_return PortState::unclear;
+        co_return PortTrial{PortState::unclear};
     const auto socket = std::make_shared<tcp::socket>(*io);
     socket->open(endpoint.protocol(), failed);
     if (!failed && how == Approach::knock_next_door)
         socket->set_option(tcp::socket::do_not_route(true), failed);
-    if (failed) co_return PortState::unclear;
+    if (failed) co_return PortTrial{PortState::unclear};
     if (how != Approach::stay) {
         const int off = 0;
         ::setsockopt(socket->native_handle(), IPPROTO_TCP, TCP_QUICKACK, &off, sizeof(off));
@@ -57,11 +57,11 @@ coord::Task<PortState> approach(boost::asio::io_context* io, net::HostPort at, A
     deadline.async_wait(give_up);
     const auto [unconnected] = co_await socket->async_connect(endpoint, coord::use_tuple);
     if (unconnected == error::connection_refused || unconnected == error::connection_reset)
-        co_return PortState::closed;
-    if (unconnected) co_return PortState::unclear;
+        co_return PortTrial{PortState::closed};
+    if (unconnected) co_return PortTrial{PortState::unclear};
     if (how != Approach::stay) {
         socket->close(failed);  // The destructor would end it in order.
-        co_return PortState::open;
+        co_return PortTrial{PortState::open};
     }
     deadline.expires_after(trial_patience);
     deadline.async_wait(give_up);
@@ -69,7 +69,7 @@ coord::Task<PortState> approach(boost::asio::io_context* io, net::HostPort at, A
     const auto [unread, size] =
         co_await socket->async_read_some(boost::asio::buffer(greeting), coord::use_tuple);
     const bool was_closed = unread.failed() && unread != error::operation_aborted;
-    co_return was_closed ? PortState::closed : PortState::open;
+    co_return PortTrial{was_closed ? PortState::closed : PortState::open, true, size > 0};
 }
 
 }  // namespace
@@ -79,13 +79,14 @@ coord::Task<PortTrial> try_container_port(boost::asio::io_context* io, PortProbe
     auto inside = probe.inside.empty() ? PortState::unclear : PortState::closed;
     for (const auto& at : probe.inside) {
         const auto found = co_await approach(io, at, Approach::knock_next_door);
-        if (found != PortState::closed) inside = found;
-        if (found == PortState::open) break;
+        if (found.state != PortState::closed) inside = found.state;
+        if (found.state == PortState::open) break;
     }
     if (inside == PortState::closed) co_return PortTrial{inside};
     const bool stays = probe.may_be_proxied && inside == PortState::unclear;
-    const auto outside = co_await approach(io, probe.at, stays ? Approach::stay : Approach::knock);
-    co_return PortTrial{outside == PortState::unclear ? inside : outside, stays};
+    auto outside = co_await approach(io, probe.at, stays ? Approach::stay : Approach::knock);
+    if (outside.state == PortState::unclear) outside.state = inside;
+    co_return outside;
 }
 
 }  // namespace agent::containers

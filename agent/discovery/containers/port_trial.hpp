@@ -17,6 +17,8 @@ namespace agent::containers {
 struct PortTrial {
     PortState state = PortState::unclear;
     bool was_seen = false;  // the program has got a connection, and may log it
+    bool has_greeted =
+        false;  // It speaks first, as MySQL does, which blocks a host that only hangs up.
 };
 
 coord::Task<PortTrial> try_container_port(boost::asio::io_context* io, PortProbe probe);

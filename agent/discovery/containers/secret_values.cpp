@@ -20,25 +20,10 @@ bool names_secret(std::string_view name) {
     auto words = "_" + fold_case(name) + "_";
     std::ranges::replace_if(
         words, [](char c) { return c < 'a' || c > 'z'; }, '_');
-    return has_any_of(words,
-                      {"pass",
-                       "pwd",
-                       "_pw_",
-                       "secret",
-                       "token",
-                       "key",
-                       "credential",
-                       "_cred_",
-                       "_creds_",
-                       "auth_",
-                       "authorization",
-                       "bearer",
-                       "jwt",
-                       "salt",
-                       "cookie",
-                       "signature",
-                       "_sig_",
-                       "_pin_"});
+    return has_any_of(
+        words, {"pass",   "pwd", "pw_",        "psw",    "psk",       "hmac",  "secret",
+                "token",  "key", "credential", "_cred_", "_creds_",   "auth_", "authorization",
+                "bearer", "jwt", "salt",       "cookie", "signature", "_sig_", "_pin_"});
 }
 
 // "shop:word@tcp(db)", "https://word@host" or "scott/word@db", but no address for mail and no image.
@@ -77,12 +62,20 @@ bool has_random_word(std::string_view value) {
 bool may_be_secret(std::string_view key, std::string_view value) {
     if (fold_case(value) == "true" || fold_case(value) == "false") return false;
     const auto words = fold_case(key) + "_";
-    if (names_secret(key) ||
-        has_any_of(words, {"dsn", "webhook", "_cmd_", "_command_", "_script_"}))
+    if (names_secret(key) || has_any_of(words,
+                                        {"dsn",
+                                         "hook",
+                                         "_login_",
+                                         "_basic_",
+                                         "_account_",
+                                         "_header_",
+                                         "_cmd_",
+                                         "_command_",
+                                         "_script_"}))
         return true;
     // A query, a command with options, JSON, a file, or a header.
-    if (has_any_of(value, {"?", "{", "\n", "Bearer "}) || has_option(value)) return true;
-    const auto assigns = value.rfind('=');
+    if (has_any_of(value, {"?", "{", "\n", "Bearer ", "Basic "}) || has_option(value)) return true;
+    const auto assigns = std::min(value.rfind('='), value.rfind(": "));
     if (assigns != std::string_view::npos && names_secret(value.substr(0, assigns))) return true;
     return has_login(value) || has_random_word(value);
 }

@@ -100,6 +100,16 @@ TEST_F(ContainerDeclaration, an_odd_label_is_left_out_and_named_without_its_valu
     }
 }
 
+TEST_F(ContainerDeclaration, a_check_that_is_wrong_becomes_one_that_does_not_pass) {
+    for (const auto& labels : {Labels{{"roster.name", "web"}, {"roster.check", "health"}},
+                               Labels{{"SERVICE_CHECK_HTTP", "health"}}}) {
+        const auto checks = services(labels).at(0).checks;
+        ASSERT_EQ(checks.size(), 1U);
+        EXPECT_EQ(checks[0].kind, agent::CheckKind::ttl);
+        EXPECT_FALSE(checks[0].initial_status);
+    }
+}
+
 TEST_F(ContainerDeclaration, traefik_gets_no_route_to_another_port_than_was_meant) {
     Labels labels{{"roster.name", "web"},
                   {"traefik.enable", "true"},

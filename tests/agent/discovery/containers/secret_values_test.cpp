@@ -9,6 +9,11 @@ using agent::containers::may_be_secret;
 TEST(SecretValues, are_known_by_their_name) {
     for (const auto* key : {"SERVICE_DSN",
                             "SERVICE_DB_PW",
+                            "SERVICE_DBPW",
+                            "SERVICE_PSK",
+                            "SERVICE_LOGIN",
+                            "SERVICE_HMAC",
+                            "SERVICE_HOOK",
                             "SERVICE_80_AUTH",
                             "SERVICE_APIKEY",
                             "SERVICE_PRIVATE_KEY",
@@ -28,6 +33,7 @@ TEST(SecretValues, are_known_by_their_form) {
                               R"({"a": "word"})",
                               "-----BEGIN",
                               "Bearer word",
+                              "X-Api-Key: word",
                               "https://chat/hooks/a1B2c3D4e5F6g7H8i9J0"})
         EXPECT_TRUE(may_be_secret("SERVICE_OTHER", value)) << value;
 }
