@@ -179,7 +179,7 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
     if (const auto refused = refuse_registration(api, *request.principal, registration))
         co_return reject(*refused);
     const auto known = api.catalog.find_node(registration.node.name);
-    if (known && !known->record.external) registration.node.name = known->record.name;  // its case
+    if (known) registration.node.name = known->record.name;  // its case
     const auto name = registration.node.name;
     if (is_of_absent_agent(api, registration))
         co_return plain(500,

@@ -82,7 +82,7 @@ coord::Task<Response> write_expected(FleetApi& api,
     const auto done = co_await store.set(service, number, std::move(owner), note.make());
     if (!done && done.error() == coord::Errc::no_auth)
         co_return plain(403, "Only a server of the core may write this: run it on one");
-    if (!done) co_return plain(503, "No cluster leader: " + done.error().message());
+    if (!done) co_return plain(503, "The core did not take the number: " + done.error().message());
     if (!done.value()) co_return plain(number_of_another, "Somebody else has set this number");
     Response response;
     if (number.value_or(0) == 0 && !is_known && store.is_synced())
@@ -117,6 +117,10 @@ change_expected(FleetApi& api, const Request& request, ExpectedNumber number) {
     using agent::rights::Resource;
     const auto& service = request.parameter;
     if (auto refusal = refuse_expected_name(service)) co_return std::move(*refusal);
+    if (number.value_or(0) > 0 && (service.ends_with('*') || coord::printable(service) != service))
+        co_return plain(400,
+                        "A number is for one service: its name must not have a control character, "
+                        "or end with a star");
     const auto who = co_await api.gate.complete(request.principal);
     const bool is_checked_here = who->caller.host.empty() || !who->token.empty();
     std::string owner;

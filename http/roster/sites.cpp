@@ -361,6 +361,9 @@ coord::Task<Response> put_failover(FleetApi& api, const Request& request) {
     RuleChange change{named_services(request)};
     if (auto fault = agent::failover::find_services_fault(change.services); !fault.empty())
         co_return plain(400, std::move(fault));
+    for (const auto& service : change.services)
+        if (service.find(',') != std::string::npos && !api.catalog.find_whole(service))
+            co_return plain(400, "\"" + service + "\" is no service: separate several with spaces");
     auto parsed = parse_rule(api, request);
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     auto rule = std::get<FailoverRule>(std::move(parsed));

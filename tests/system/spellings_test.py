@@ -112,6 +112,27 @@ class Spellings(unittest.TestCase):
         self.assertEqual([one["Node"] for one in wait_until("it is listed", lambda: self.first.get("/v1/session/node/host2").json())], ["Host2"])
         self.assertEqual(self.first.put("/v1/kv/a?dc=DC1", "b").status, 200)
 
+    def test_an_external_node_is_one_node(self):
+        for node, address in (("printer", "10.0.0.1"), ("PRINTER", "10.0.0.2")):
+            self.first.put("/v1/catalog/register", {"Node": node, "Address": address, "Service": {"Service": "print", "Port": 631}})
+            self.await_addresses("print", [address])
+
+    def test_two_spellings_have_no_two_leaders(self):
+        leader = self.enterContext(subprocess.Popen([BINARY, "elect", "Pg", "--http-addr", f"127.0.0.1:{self.first.http_port}", "--", "cat"],
+                                                    stdin=subprocess.PIPE))
+        self.addCleanup(leader.terminate)
+        wait_until("it leads", lambda: self.first.get("/v1/health/service/pg").json())
+
+        second = subprocess.run([BINARY, "elect", "pg", "--http-addr", f"127.0.0.1:{self.first.http_port}", "--", "echo", "ran"],
+                                capture_output=True, text=True, timeout=120)
+
+        self.assertEqual((second.returncode, second.stdout), (1, ""))
+
+    def test_numbers_and_rules_refuse_what_is_no_name(self):
+        self.assertEqual([self.roster("expect", name, "2").returncode != 0 for name in ("web\r", "web-*")], [True, True])
+        self.assertEqual(self.first.get("/v1/roster/expected").json(), [])
+        self.assertNotEqual(self.roster("sites", "failover", "web,api").returncode, 0)
+
     def test_an_absent_host_is_forgotten(self):
         wait_until("the host is remembered", lambda: self.first.get("/v1/roster/overview").json()["Hosts"]["All"] == 2)
         self.second.terminate()
