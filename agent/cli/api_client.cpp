@@ -39,7 +39,6 @@ std::string with_scheme(std::string address) {
 }
 
 constexpr std::size_t token_bytes_max = 4096;
-constexpr const char* token_file_variable = "CONSUL_HTTP_TOKEN_FILE";
 
 std::string read_variable(const char* name) {
     const auto* const value = std::getenv(name);
@@ -59,10 +58,9 @@ Token checked_token(const char* variable, std::string text) {
 }
 
 // Messages do not have the path, because the token itself may have been given in its place.
-Token read_token_file(const std::string& path) {
-    const auto fault = [](const std::string& why) {
-        return Token{
-            token_file_variable, {}, std::string("the file in ") + token_file_variable + why};
+Token read_token_file(const char* variable, const std::string& path) {
+    const auto fault = [variable](const std::string& why) {
+        return Token{variable, {}, std::string("the file in ") + variable + why};
     };
     std::ifstream in(path);
     std::string text(token_bytes_max + 1, '\0');
@@ -72,21 +70,21 @@ Token read_token_file(const std::string& path) {
     text.resize(static_cast<std::size_t>(in.gcount()));
     if (text.size() > token_bytes_max) return fault(" is too long for a token");
     std::string token(unquoted(config::to_utf8(text).value_or(text)));
-    return token.empty() ? fault(" is empty")
-                         : checked_token(token_file_variable, std::move(token));
+    return token.empty() ? fault(" is empty") : checked_token(variable, std::move(token));
 }
 
-// As for Consul's commands, the file comes before CONSUL_HTTP_TOKEN.
+// As for Consul's commands, its file comes before CONSUL_HTTP_TOKEN.
 Token find_token() {
-    const auto path = read_variable(token_file_variable);
-    const bool is_ours = std::getenv("ROSTER_HTTP_TOKEN") != nullptr;
-    if (is_ours || path.empty()) {
-        const auto* const name = is_ours ? "ROSTER_HTTP_TOKEN" : "CONSUL_HTTP_TOKEN";
-        return checked_token(name, read_variable(name));
+    if (std::getenv("ROSTER_HTTP_TOKEN") != nullptr)
+        return checked_token("ROSTER_HTTP_TOKEN", read_variable("ROSTER_HTTP_TOKEN"));
+    for (const auto* variable : {"ROSTER_HTTP_TOKEN_FILE", "CONSUL_HTTP_TOKEN_FILE"}) {
+        const auto path = read_variable(variable);
+        if (path.empty()) continue;
+        static std::map<std::string, Token> files;  // A pipe can be read only once.
+        if (!files.contains(path)) files.emplace(path, read_token_file(variable, path));
+        return files.at(path);
     }
-    static std::map<std::string, Token> files;  // A pipe can be read only once.
-    if (!files.contains(path)) files.emplace(path, read_token_file(path));
-    return files.at(path);
+    return checked_token("CONSUL_HTTP_TOKEN", read_variable("CONSUL_HTTP_TOKEN"));
 }
 
 // Roster and Consul answer with these words if they have no such route. Any other 404 is about a name.

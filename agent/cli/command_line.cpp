@@ -107,7 +107,7 @@ constexpr const char* roster_footer = R"(Exit codes:
 
 Environment:
   ROSTER_HTTP_ADDR    the agent, as with --http-addr
-  ROSTER_HTTP_TOKEN   a token of the API; otherwise that of
+  ROSTER_HTTP_TOKEN   a token of the API; otherwise that of ROSTER_HTTP_TOKEN_FILE,
                       CONSUL_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN
   ROSTER_SECTION_KEY  a key of roster.toml, such as ROSTER_DNS_LISTEN
   NO_COLOR            no colours

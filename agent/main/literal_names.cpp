@@ -6,13 +6,17 @@
 #include "agent/base/model/unquoted.hpp"
 #include "agent/cluster/authority/certificates.hpp"
 #include "agent/cluster/authority/credentials.hpp"
+#include "agent/discovery/catalog/saved_catalog.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
+#include <string_view>
 
 namespace agent::main {
 namespace {
@@ -22,7 +26,17 @@ bool has_run_as(const std::string& node, const std::filesystem::path& data_dir) 
         return authority::node_of(credentials->certificate) == node;
     std::string owner;
     std::getline(std::ifstream(data_dir / "session"), owner, '@');
-    return owner == coord::percent_encode(node);
+    if (!owner.empty()) return owner == coord::percent_encode(node);
+    // An agent that has left has no session.
+    std::ostringstream octets;
+    octets << std::ifstream(data_dir / "catalog", std::ios::binary).rdbuf();
+    const auto saved = catalog::decode_catalog(octets.view()).value;
+    const auto has = [&](std::string_view name) {
+        return saved && std::ranges::any_of(saved->nodes, [&](const auto& one) {
+                   return one->record.name == name;
+               });
+    };
+    return has(node) && !has(unquoted(node));
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 
 namespace agent::main {
 
-// Gives the node its literal name, if its certificate or its session has that. Returns a warning
+// Gives the node its literal name, if its certificate, session or catalog has that. Returns a warning
 // about every literal name that is in use; empty if there is none.
 std::string keep_literal_names(config::Config& config);
 

@@ -155,7 +155,8 @@ class CommandLine(unittest.TestCase):
             (folder / name).write_text("content")
 
         for value, code, warns, stored in (("@daily", 0, False, "@daily"), ("@app.json", 2, True, "@daily"), (f"@{folder}/plain", 2, True, "@daily"),
-                                           ("@plain", 0, True, "@plain"), ("@example.org", 0, False, "@example.org"), ("@", 0, False, "@")):
+                                           ("@./gone", 0, True, "@./gone"), ("@plain", 0, True, "@plain"),
+                                           ("@example.org", 0, False, "@example.org"), ("@", 0, False, "@")):
             said = self.expect(code, "kv", "put", "at", value, cwd=folder).stderr
             self.assertEqual((bool(said), self.expect(0, "kv", "get", "at").stdout), (warns, stored), value)
 

@@ -236,6 +236,7 @@ class Configured(unittest.TestCase):
         check = 'service = [{{ name = "a", check = [{{ interval = "1s", {} }}] }}]'
         files = {"other.toml": ['catalog.servers = ["http://u:HUSH@host"]', 'consul = { url = "http://a", token = 31415926 }',
                                 'dns.key = [{ name = "a", secret_file = "c2VjcmV0LHUSHY3JldC1zZWNyZXQ=" }]', 'dns.cookie_secrets = ["HUSH"]',
+                                'coord.super_digest = "super:HUSH"',
                                 'cluster = { servers = ["a", "b"], secret_file = "k3/HUSHq1vZk0p3a9mWcT7yLr2uNe5aXXbYYcZZddEEf=" }',
                                 'alerts.command = "notify -pHUSH"', 'command = [{ name = "a", run = "mysql -pHUSH" }]',
                                 'service = [{ name = "a", address = "u:HUSH@db" }]', check.format('args = "mysqladmin -pHUSH"'),
@@ -249,6 +250,51 @@ class Configured(unittest.TestCase):
 
                     self.assertEqual(done.returncode, 1)
                     self.assertNotRegex(done.stdout + done.stderr, "HUSH|31415926")
+
+    def test_validate_warns_of_other_things_that_cannot_work(self):
+        (self.directory / "t").write_text("a")
+        sink = 'sink = [{{ name = "a", kind = "template", services = ["a"], template = "%s/t", {} }}]' % self.directory
+        for text, word in (('command = [{ name = "a", run = ["/bin/true"], user = "nosuch" }]', "nosuch"),
+                           ('http.listen = ["127.0.0.1:53"]\ndns.listen = ["127.0.0.1:53"]', "127.0.0.1:53"),
+                           ('data_dir = "t"', "data_dir"), (sink.format('into = "/nope/a"'), "/nope"),
+                           (sink.format('into = "/a", validate = ["/bin/true", "{canditate}"]'), "{candidate}"),
+                           ('files = [{ set = "a", into = { a = "/srv/a" }, check = ["/bin/true", "{directory}"] }]', "{dir}")):
+            self.assertIn(word, self.validate(text).stderr)
+
+    def test_a_command_that_fails_is_named_without_its_arguments(self):
+        (self.directory / "t").write_text("a")
+        self.config.write_text('checks.enable_local_script_checks = true\nalerts.command = ["/none -d HUSH"]\n' + self.config.read_text() + f"""
+            [[service]]
+            name = "db"
+            check = [{{ args = ["mysqladmin ping -pHUSH"], interval = "1s" }}, {{ args = ["PGPASSWORD=HUSH", "psql"], interval = "1s" }}]
+            [[sink]]
+            name = "a"
+            kind = "template"
+            services = ["*"]
+            template = "{self.directory}/t"
+            into = "{self.directory}/out"
+            reload = "false -u admin:HUSH"
+        """)
+        agent = self.start()
+
+        def said():
+            return b"".join(agent.get(f"/v1/{path}").body for path in ("roster/overview", "roster/sinks", "health/state/any")).decode() + agent.log()
+
+        wait_until("all have failed", lambda: all(name in said() for name in ("run mysqladmin", "run PGPASSWORD", "`false", "/none")))
+        self.assertNotIn("HUSH", said())
+
+    def test_a_link_whose_target_is_gone_is_refused_and_its_service_stays(self):
+        (self.directory / "db.toml").write_text('[[service]]\nname = "db"')
+        (self.services_d / "db.toml").symlink_to(self.directory / "db.toml")
+        agent = self.start()
+        wait_until("it is registered", lambda: "db" in self.services(agent))
+
+        (self.directory / "db.toml").unlink()
+
+        self.assertNotEqual(agent.request("PUT", "/v1/agent/reload").status, 200)
+        self.assertIn("db", self.services(agent))
+        (self.services_d / "db.toml").unlink()
+        wait_until("it goes with the link", lambda: "db" not in self.services(agent))
 
     def test_a_duration_in_seconds_says_so(self):
         self.assertIn("whole seconds", self.validate('dns.ttl = "500ms"').stderr)
@@ -284,7 +330,7 @@ class Configured(unittest.TestCase):
         shutil.copytree(self.directory / "new/services.d", self.services_d, dirs_exist_ok=True)
         agent = self.start()
         agent.put("/v1/agent/service/register", {"Name": "http", "Address": "10.0.0.7", "Ports": ports})
-        agent.put("/v1/agent/service/register", {"Name": "none", "Address": "10.0.0.7", "Ports": ports[:1]})
+        agent.put("/v1/agent/service/register", {"Name": "only", "Address": "10.0.0.7", "Ports": ports[:1]})
         agent.put("/v1/catalog/register", {"Node": "ext", "Address": "10.0.0.8", "Service": {"Service": "external", "Ports": ports}})
         client = KazooClient(agent.coord)
         client.start()
@@ -292,7 +338,7 @@ class Configured(unittest.TestCase):
         of_earlier_release = json.loads(client.get("/services/external/external@ext")[0]) | {"name": "earlier", "port": 0}
         client.create("/services/earlier/external@ext", json.dumps(of_earlier_release).encode(), makepath=True)
 
-        for name, port in (("hcl", 8080), ("imported", 8080), ("http", 8080), ("external", 8080), ("earlier", 8080), ("none", 0)):
+        for name, port in (("hcl", 8080), ("imported", 8080), ("http", 8080), ("external", 8080), ("earlier", 8080), ("only", 9090)):
             [entry] = wait_until(name, lambda name=name: agent.get(f"/v1/health/service/{name}").json())
             self.assertEqual(entry["Service"]["Port"], port, name)
         self.assertEqual(agent.dig("http.service.example.internal", "SRV")[1][0].split()[-2], "8080")

@@ -118,7 +118,7 @@ class Variables(ContainerCase):
             self.assertRegex(text, "ROSTER_DOMIAN.*ROSTER_DOMAIN")
 
     def test_the_quotes_and_crs_of_an_env_file_are_not_part_of_a_value(self):
-        agent = self.container(prefix=("env", "-C", self.folder), DATA_DIR=f'"{self.folder}/volume"\r', NODE="'n1'", ZONE='"a"\r', DOMAIN='""',
+        agent = self.container(prefix=("env", "-C", self.folder), DATA_DIR=f'"{self.folder}/volume"\r', NODE="'n1'", ZONE='"a" # rack\r', DOMAIN='""',
                                DNS_WORKERS="1\r", DNS_LISTEN='"127.0.0.1:0","127.0.0.2:0"', HTTP_LISTEN='"127.0.0.1:9500"\r').start()
         agent.wait_for_node("n1")
         client = KazooClient(agent.coord)
@@ -133,7 +133,8 @@ class Variables(ContainerCase):
         literal = self.folder / "volume\r"
         earlier = self.container("--data-dir", literal, "--node", '"n1"').start()
         earlier.put("/v1/kv/color", b"blue")
-        earlier.kill()
+        earlier.wait_for_node('"n1"')
+        earlier.terminate()
 
         agent = self.container(DATA_DIR=literal, NODE='"n1"').start()
 
@@ -141,6 +142,10 @@ class Variables(ContainerCase):
         self.assertFalse((self.folder / "volume").exists())
         wait_until("the notice", lambda: "variable_literal" in agent.notices())
         self.assertIn("ROSTER_DATA_DIR", agent.exec("validate").stderr)
+
+    def test_quotes_that_are_no_pair_are_refused(self):
+        for variables in ({"ZONE": '"a'}, {"DATA_DIR": '"/vol"ume'}, {"DNS_BROWSE": '["a","b"]'}):
+            self.assertEqual(self.container(**variables).exec("validate").returncode, 1, variables)
 
     def test_a_secret_in_place_of_its_file_is_refused_and_not_repeated(self):
         secrets = ("AQDx/HUSHq1v+Zk0p3HUSH9mWcT7yLr2uNe5", "/HUSHq1vZk0p3HUSH9mWcT7yLr2uNe5a/b=", "5f1c2b7e-HUSH-4000-8000-000000000001",

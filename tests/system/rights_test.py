@@ -213,7 +213,8 @@ class Strangers(unittest.TestCase):
         file.write_text(f'\ufeff"{secret}"\r\n')
         wait_until("the token counts", lambda: put("first", ROSTER_HTTP_TOKEN=secret) == 1)
         for env in ({"CONSUL_HTTP_TOKEN_FILE": f'"{file}"\r', "CONSUL_HTTP_TOKEN": "wrong"}, {"CONSUL_HTTP_TOKEN": f"'{secret}'"},
-                    {"ROSTER_HTTP_TOKEN": f'"{secret}"\r', "CONSUL_HTTP_TOKEN_FILE": "/nowhere"}):
+                    {"ROSTER_HTTP_TOKEN": f'"{secret}"\r', "CONSUL_HTTP_TOKEN_FILE": "/nowhere"},
+                    {"ROSTER_HTTP_TOKEN_FILE": str(file), "CONSUL_HTTP_TOKEN_FILE": "/nowhere"}):
             self.assertEqual([put("app/a", **env), put("other", **env)], [0, 1], env)
         file.write_text("\n")
         self.assertEqual([put("other", CONSUL_HTTP_TOKEN_FILE=str(path)) for path in (file, "/nowhere", "/", "/dev/zero")], [1] * 4)

@@ -25,10 +25,13 @@ constexpr std::size_t variable_bytes_max = 65'536;
 constexpr std::size_t unknown_variables_max = 32;
 
 // Without the prefix: what commands read, what programs are given, and what Roster's scripts read.
-constexpr std::array other_variables{
-    "HTTP_ADDR", "HTTP_TOKEN", "CHECK",  "CHECK_NAME", "FENCE",    "INDEX",        "JOB",
-    "KEY",       "LOCK",       "PART",   "PARTS",      "PROGRESS", "PROGRESS_PID", "SERVICE",
-    "SHARE",     "BINARY",     "COMMIT", "COORD",      "DNS",      "HTTP"};
+constexpr std::array other_variables{"HTTP_ADDR", "HTTP_TOKEN",   "HTTP_TOKEN_FILE",
+                                     "CHECK",     "CHECK_NAME",   "FENCE",
+                                     "INDEX",     "JOB",          "KEY",
+                                     "LOCK",      "PART",         "PARTS",
+                                     "PROGRESS",  "PROGRESS_PID", "SERVICE",
+                                     "SHARE",     "BINARY",       "COMMIT",
+                                     "COORD",     "DNS",          "HTTP"};
 
 // For a Service or a linked container named roster or roster-x, with or without the X:
 // ROSTER_X_SERVICE_HOST, ROSTER_X_SERVICE_PORT_HTTP, ROSTER_X_PORT=tcp://…,
@@ -72,6 +75,13 @@ std::set<std::string> list_variables() {
     return names;
 }
 
+// Release 0.4.0 took quotes and CRs literally, and made folders with such names.
+bool has_data(std::string_view name, const std::string& value) {
+    if (!name.ends_with("_DIR") && !name.ends_with("_FOLDER")) return false;
+    std::error_code missing;
+    return !std::filesystem::is_empty(value, missing) && !missing;
+}
+
 // `name` is the key's variable, or that with _FILE.
 std::variant<ConfigText, ConfigError>
 read_variable(const PlainKey& key, const std::string& name, const Variables& variables) {
@@ -88,6 +98,12 @@ read_variable(const PlainKey& key, const std::string& name, const Variables& var
         if (last == std::string::npos) return ConfigError{name, 0, value + ": is empty"};
         value = text.substr(0, last + 1);
     }
+    const bool is_direct = name == variable_of(key.name);
+    if (is_direct && key.is_list && value.starts_with("[\""))
+        return ConfigError{name, 0, "write a list without brackets: a,b"};
+    if (is_direct && !key.is_list && value.find_first_of("\"'") == 0 && unquoted(value) == value &&
+        !has_data(name, value))
+        return ConfigError{name, 0, "a quote is not closed, or text follows it"};
     if (value.size() > variable_bytes_max)
         return ConfigError{name, 0, "the value is larger than 64 KiB"};
     return ConfigText{name, toml_line(key, value), true};
@@ -104,12 +120,8 @@ Variables literal_variables() {
     return variables;
 }
 
-// Release 0.4.0 took quotes and CRs literally, and made folders with such names.
 bool has_data_as_written(std::string_view name, const std::string& value) {
-    if (unquoted(value) == value || !(name.ends_with("_DIR") || name.ends_with("_FOLDER")))
-        return false;
-    std::error_code missing;
-    return !std::filesystem::is_empty(value, missing) && !missing;
+    return unquoted(value) != value && has_data(name, value);
 }
 
 }  // namespace

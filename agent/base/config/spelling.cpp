@@ -55,6 +55,7 @@ std::string enumerate(const std::vector<std::string_view>& words) {
 }
 
 std::string suggestion(std::string_view word, const std::vector<std::string_view>& known) {
+    if (known.empty()) return {};
     if (const auto meant = nearest(word, known); !meant.empty()) {
         return ": did you mean \"" + std::string(meant) + "\"?";
     }

@@ -1,5 +1,6 @@
 #include "agent/base/config/texts.hpp"
 
+#include "agent/base/model/secret_text.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>
@@ -80,7 +81,10 @@ Configured<ConfigText> read_text(const fs::path& file) {
     std::error_code unknown;
     if (fs::is_directory(file, unknown)) return failed("is a directory");
     std::ifstream in(file, std::ios::binary);
-    if (!in) return failed(std::string("cannot open: ") + std::strerror(errno));
+    if (!in) {
+        const auto why = std::string("cannot open: ") + std::strerror(errno);
+        return std::vector<ConfigError>{{name_missing_file(file.string()), 0, why}};
+    }
     std::string text;
     std::array<char, 65'536> piece{};
     do {

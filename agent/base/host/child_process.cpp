@@ -2,6 +2,7 @@
 
 #include "agent/base/host/descendants.hpp"
 #include "agent/base/host/guarded_program.hpp"
+#include "agent/base/model/secret_text.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -213,7 +214,8 @@ struct ChildProcess::State {
                                  settings.data());
         if (error != 0) {
             id = -1;
-            return coord::failure("cannot run " + words.front() + ": " + std::strerror(error));
+            return coord::failure("cannot run " + name_command(words.front()) + ": " +
+                                  std::strerror(error));
         }
         const auto descriptor = static_cast<int>(::syscall(SYS_pidfd_open, id, 0));
         if (descriptor < 0) return abandon(failed("a process descriptor"));

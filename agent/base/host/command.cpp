@@ -1,6 +1,7 @@
 #include "agent/base/host/command.hpp"
 
 #include "agent/base/host/child_process.hpp"
+#include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/duration.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -35,8 +36,9 @@ std::string describe_bad_end(const ChildEnd& end) {
 
 coord::Task<coord::Fallible> run_command(boost::asio::io_context& io, Command command) {
     if (command.args.empty()) co_return coord::Fallible();
-    const auto program = command.args.back().find(' ') != std::string::npos ? command.args.back()
-                                                                            : command.args.front();
+    const auto program =
+        name_command(command.args.back().find(' ') != std::string::npos ? command.args.back()
+                                                                        : command.args.front());
     ChildOptions options{.args = std::move(command.args),
                          .input = std::move(command.input),
                          .own_group = true,

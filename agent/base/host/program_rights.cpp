@@ -1,5 +1,7 @@
 #include "agent/base/host/program_rights.hpp"
 
+#include "agent/base/model/secret_text.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -140,7 +142,7 @@ std::string find_command_fault(const std::string& table, const std::vector<std::
     if (command.empty()) return {};
     const auto file = find_program(command.front());
     if (file.find('/') != std::string::npos && is_executable_file(file)) return {};
-    return "the command of " + table + " is missing or not executable: " + file;
+    return "the command of " + table + " is missing or not executable: " + name_command(file);
 }
 
 bool runs_as_other_user(const std::string& program) {

@@ -46,7 +46,8 @@ std::string find_tagged_fault(const std::string& tag, const std::string& address
 void mend_addresses(ServiceDefinition& service) {
     mend(service.address, service.port);
     for (const auto& named : service.ports)
-        if (service.port == 0 && named.is_default) service.port = named.port;
+        if (service.port == 0 && (named.is_default || service.ports.size() == 1))
+            service.port = named.port;
     for (auto& [tag, tagged] : service.tagged_addresses) mend(tagged.address, tagged.port);
 }
 

@@ -34,12 +34,42 @@ bool may_be_secret(std::string_view text) {
 }
 
 bool may_hold_secret(std::string_view key) {
-    constexpr std::array words{
-        "args", "body", "command", "header", "password", "reload", "run", "secret", "token"};
+    constexpr std::array words{"args",
+                               "body",
+                               "command",
+                               "digest",
+                               "header",
+                               "password",
+                               "reload",
+                               "run",
+                               "secret",
+                               "token"};
     auto name = fold_case(key.substr(0, key.find('.')));
     if (name.ends_with("headers") || name.ends_with("secrets")) name.pop_back();
     return name == "script" ||
            std::ranges::any_of(words, [&](const char* word) { return name.ends_with(word); });
+}
+
+std::string name_missing_file(std::string_view path) {
+    return std::string(
+        may_be_key(path) ? "a file whose name is not shown because it may be a secret" : path);
+}
+
+std::string name_command(std::string_view line) {
+    constexpr int words_max = 3;
+    std::size_t end = 0;
+    for (int words = 0; words < words_max && end < line.size(); ++words) {
+        const auto begin = words == 0 ? 0 : end + 1;
+        const auto word = line.substr(begin, line.find(' ', begin) - begin);
+        const auto mark = word.find_first_of("=:'\"\n");
+        if (words == 0 && mark != std::string_view::npos)
+            return std::string(word.substr(0, mark + 1)) + "…";
+        if (words > 0 &&
+            (mark != std::string_view::npos || word.starts_with('-') || may_be_key(word)))
+            break;
+        end = begin + word.size();
+    }
+    return std::string(line.substr(0, end)) + (end < line.size() ? " …" : "");
 }
 
 std::string quote_unless_secret(std::string_view text) {

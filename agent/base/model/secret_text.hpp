@@ -22,4 +22,10 @@ inline constexpr const char* hidden_value = "a value that is not shown because i
 // Returns the beginning of the text in quotes, or hidden_value.
 std::string quote_unless_secret(std::string_view text);
 
+// Returns the path of a file that could not be opened, unless it may be that file's content.
+std::string name_missing_file(std::string_view path);
+// Returns the first words of a command line, up to what may be an option, a variable or an address:
+// "systemctl reload nginx", "curl …".
+std::string name_command(std::string_view line);
+
 }  // namespace agent

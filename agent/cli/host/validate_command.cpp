@@ -5,6 +5,7 @@
 #include "agent/base/config/overlooked.hpp"
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/host/program_rights.hpp"
+#include "agent/base/model/secret_text.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "agent/cluster/authority/shared_secret.hpp"
@@ -20,6 +21,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <pwd.h>
+#include <set>
 #include <unistd.h>
 #include <utility>
 
@@ -85,11 +88,54 @@ public:
         for (const auto& command : config.commands) {
             report(config::find_undeclared_param(command), {});
             warn(host::find_command_fault("[[command]] " + command.name, command.run));
+            const auto& user = command.user;
+            // NOLINTNEXTLINE(concurrency-mt-unsafe): a command has one thread
+            if (!user.empty() && ::getpwnam(user.c_str()) == nullptr)
+                warn("the user of [[command]] " + command.name + " does not exist: " + user);
         }
+        check_places(config);
         return errors_;
     }
 
 private:
+    void check_places(const config::Config& config) {
+        std::error_code unknown;
+        if (fs::is_regular_file(config.data_dir, unknown))
+            report("data_dir is a file: " + config.data_dir.string(), {});
+        std::set<std::string> taken;
+        for (const auto* places : {&config.http.listen,
+                                   &config.http.tls_listen,
+                                   &config.dns.listen,
+                                   &config.coord.listen}) {
+            if ((places == &config.dns.listen && !config.dns.enabled) ||
+                (places == &config.coord.listen && !config.coord.connect.empty()))
+                continue;
+            for (const auto& place : *places)
+                if (!place.ends_with(":0") && !taken.insert(place).second)
+                    warn("two listeners have the address " + place);
+        }
+        for (const auto& sink : config.sinks) {
+            if (sink.into.has_parent_path() && !fs::exists(sink.into.parent_path(), unknown) &&
+                !unknown)
+                warn("the folder of the sink " + sink.name +
+                     " does not exist: " + sink.into.parent_path().string());
+            expect_mark("\"validate\" of the sink " + sink.name, sink.validate, "{candidate}");
+        }
+        for (const auto& files : config.files)
+            expect_mark("\"check\" of the set " + files.set, files.check, "{dir}");
+    }
+
+    void expect_mark(const std::string& what,
+                     const std::vector<std::string>& command,
+                     const std::string& mark) const {
+        const auto has = [&](std::string_view part) {
+            return std::ranges::any_of(
+                command, [&](const auto& word) { return word.find(part) != std::string::npos; });
+        };
+        if (has("{") && !has("${") && !has(mark))
+            warn(what + " has braces, but only " + mark + " is replaced");
+    }
+
     // A host needs these until it has joined. A server goes on using the secret, to admit others.
     void check_join_files(const config::Config& config) {
         const auto& [servers, secret_file, token_file, sidecar] = config.cluster;
@@ -239,6 +285,9 @@ private:
             if (!is_new) warn(file, what + " is also declared by " + owner->second);
         };
         const auto find_program = [&](const CheckDefinition& check) {
+            if (check.kind == CheckKind::docker && config_ != nullptr &&
+                config_->containers.socket.empty())
+                warn(file, "the check " + check.id + " needs containers.socket");
             if (check.kind != CheckKind::script) return;
             const auto fault = host::find_command_fault("the check " + check.id, check.args);
             if (!fault.empty()) warn(file, fault);
@@ -325,7 +374,11 @@ bool validate_given(const Choice& choice, const std::string& given) {
         return false;
     };
     std::error_code unknown;
-    if (!fs::exists(given, unknown)) return refuse("no such file or directory");
+    if (!fs::exists(given, unknown)) {
+        choice.console.err << printable(name_missing_file(given))
+                           << ": no such file or directory\n";
+        return false;
+    }
     const auto path = location_of(given);
     const auto folder = path.parent_path();
     if (path.filename() == "roster.d") return validate_whole(choice, folder / "roster.toml");

@@ -39,10 +39,6 @@ std::string consul_variable(const char* name) {
     return std::string(unquoted(value == nullptr ? "" : value));
 }
 
-std::string name_file(const std::string& path) {
-    return may_be_key(path) ? "a file whose name is not shown because it may be a secret" : path;
-}
-
 std::string without_blanks(std::string text) {
     text.erase(text.find_last_not_of(" \t\r\n") + 1);
     return text.erase(0, text.find_first_not_of(" \t\r\n"));
@@ -55,7 +51,7 @@ coord::Parsed<std::string> read_consul_token(const std::string& file) {
         text.resize(consul_token_bytes_max + 1);
         in.read(text.data(), static_cast<std::streamsize>(text.size()));
         if (!in.is_open() || in.bad())
-            return {{}, "cannot read " + name_file(file) + ": " + std::strerror(errno)};
+            return {{}, "cannot read " + name_missing_file(file) + ": " + std::strerror(errno)};
         text.resize(static_cast<std::size_t>(in.gcount()));
     }
     auto token = without_blanks(config::to_utf8(text).value_or(text));
@@ -90,11 +86,13 @@ std::string set_consul_tls(const ConsulOptions& options, net::HttpRequest& reque
         return "give both --client-cert and --client-key, or neither";
     if (!options.client_cert.empty()) {
         tls.use_certificate_chain_file(options.client_cert, error);
-        if (error) return "cannot read a certificate in PEM from " + name_file(options.client_cert);
+        if (error)
+            return "cannot read a certificate in PEM from " +
+                   name_missing_file(options.client_cert);
         tls.use_private_key_file(options.client_key, ssl::context::pem, error);
         if (error)
-            return "cannot read the certificate's key from " + name_file(options.client_key) +
-                   ": it must be PEM, without a password";
+            return "cannot read the certificate's key from " +
+                   name_missing_file(options.client_key) + ": it must be PEM, without a password";
     }
     request.tls = std::make_shared<ssl::context>(std::move(tls));
     request.tls_server_name = options.tls_server_name;

@@ -176,11 +176,13 @@ int put_with_expiry(const Console& console, const KvOptions& options, const std:
 // a value may come from a stranger. A plain word such as "@daily" is stored even if a file has its name.
 bool may_store_as_text(const Console& console, const std::string& value) {
     std::error_code unknown;
-    if (!value.starts_with('@') || !std::filesystem::exists(value.substr(1), unknown) ||
-        std::filesystem::is_directory(value.substr(1), unknown))
-        return true;
+    if (!value.starts_with('@')) return true;
+    const bool is_file = std::filesystem::exists(value.substr(1), unknown) &&
+                         !std::filesystem::is_directory(value.substr(1), unknown);
+    const bool is_path = value == "@-" || value.find_first_of("./~") == 1;
+    if (!is_file && !is_path) return true;
     const std::string advice = "To store the file, run: roster kv put KEY - <FILE";
-    if (value.find_first_of("./") == std::string::npos) {
+    if (!is_file || value.find_first_of("./") == std::string::npos) {
         warn_of_kv(console,
                    "the value is the text with its @, not the file of that name. " + advice);
         return true;

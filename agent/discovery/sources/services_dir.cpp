@@ -41,6 +41,13 @@ bool same(const config::ServicesFile& a, const config::ServicesFile& b) {
     return a.services == b.services && a.node_checks == b.node_checks && a.repairs == b.repairs;
 }
 
+// A link whose target is gone counts, so that it is refused and its services stay.
+bool is_readable_entry(const fs::path& file) {
+    std::error_code gone;
+    return fs::is_regular_file(file, gone) ||
+           (fs::is_symlink(file, gone) && !fs::exists(file, gone));
+}
+
 // The last valid declarations of a file, and its current error.
 struct Declared {
     config::ServicesFile content;
@@ -216,7 +223,7 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
         for (const auto& file : changed_files) {
             if (!config::is_services_file(file))
                 note_unread(file);
-            else if (fs::is_regular_file(file, gone))
+            else if (is_readable_entry(file))
                 read(file);
             else
                 files.erase(file);
@@ -231,10 +238,9 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
         std::error_code error;
         for (fs::directory_iterator entry(directory, error), end; !error && entry != end;
              entry.increment(error)) {
-            std::error_code gone;
             if (!config::is_services_file(entry->path()))
                 note_unread(entry->path());
-            else if (entry->is_regular_file(gone))
+            else if (is_readable_entry(entry->path()))
                 present.insert(entry->path().string());
         }
         if (error && error != std::errc::no_such_file_or_directory && !directory.empty()) {

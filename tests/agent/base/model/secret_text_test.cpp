@@ -33,5 +33,13 @@ TEST(SecretText, some_keys_may_have_a_secret_in_any_value) {
         EXPECT_FALSE(may_hold_secret(key)) << key;
 }
 
+TEST(SecretText, a_command_is_named_by_its_first_plain_words) {
+    EXPECT_EQ(name_command("systemctl reload nginx"), "systemctl reload nginx");
+    EXPECT_EQ(name_command("mysqladmin ping -pword"), "mysqladmin ping …");
+    EXPECT_EQ(name_command("curl http://host/hook/word"), "curl …");
+    EXPECT_EQ(name_command("PGPASSWORD=word psql"), "PGPASSWORD=…");
+    EXPECT_EQ(name_command(""), "");
+}
+
 }  // namespace
 }  // namespace agent

@@ -10,6 +10,7 @@ TEST(Unquoted, removes_one_pair_of_quotes_and_the_white_space_around_it) {
     EXPECT_EQ(unquoted("'\"a\"'"), "\"a\"");
     EXPECT_EQ(unquoted("\"\""), "");
     EXPECT_EQ(unquoted("\r"), "");
+    EXPECT_EQ(unquoted("'a#b' # it's a comment"), "a#b");
 }
 
 TEST(Unquoted, keeps_quotes_that_are_no_pair) {
