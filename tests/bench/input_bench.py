@@ -29,6 +29,23 @@ KINDS = (
     ("nginx and nscd", "the page's drains looked foreign", ("system.page_tls_test", "system.nss_roster_test")),
     ("control characters", "checks and keys could not be removed", ("system.text_test",)),
     ("gaps in the journal", "locks and ended sessions left no entry", ("system.journal_test",)),
+    ("names that a host resolved before", "private answers outside the search domains, `.local`, single labels, a kubelet's pods",
+     ("system.host_resolvers_test", "system.resolver_service_test")),
+    ("the order at boot; Cilium", "an agent that follows a part had no names either; a hook that is taken away", ("system.virtual_setup_test",)),
+    ("secrets in messages and metadata", "keys in place of paths, URLs, flags, the arguments of failed commands",
+     ("SecretText", "SecretValues", "system.environment_test")),
+    ("servers at a new address", "the fetch of a snapshot; a server that has no vote yet", ("PeerLinksTest", "system.named_servers_test")),
+    ("instances that cannot work", "a mistyped check, a misspelt `targetPort`, a slice without a port",
+     ("ContainerDeclaration", "system.container_engine_test", "system.kubernetes_test")),
+    ("spellings of one name", "status, numbers, the gate, rights, sessions, elections, external nodes", ("system.spellings_test",)),
+    ("quotes and CRs", "lists, comments, the node's name, tokens, Consul's variables", ("Unquoted", "system.environment_test")),
+    ("odd labels", "labels of Kubernetes' Services; Traefik's default route", ("system.containers_test",)),
+    ("`validate`", "token files, `[consul]`, missing programs and users, links without a target", ("system.configuration_test",)),
+    ("commands that did something else, and wrong causes", 'lists that swallowed a word, `--cas ""`, `drain ""`, a 404 that meant "empty"',
+     ("system.command_line_test", "system.rights_test", "system.openapi_test")),
+    ("the examples", "`three_agents` needed a checkout; dead links of libnss-roster", ("system.examples_test", "system.compose_test")),
+    ("first files, rolling jobs, removal, revoked names", "sinks without `pid_file`; `--on host1,host2`; the hook of another `data_dir`",
+     ("system.sinks_test", "system.jobs_test", "system.package_test", "AdmissionsTest")),
 )
 
 
