@@ -53,6 +53,8 @@ void try_resolver_files(const std::string& text) {
     const auto conf = cli::parse_resolv_conf(text);
     const auto ours = cli::parse_resolv_conf(format_with_server(conf, "127.0.0.1"));
     expect(ours.nameservers.size() == 1 && ours.search == conf.search);
+    cli::with_later_edits(text, "search a\n");
+    cli::with_later_edits("nameserver 10.0.0.1\n", text);
     cli::search_domains(conf);
     expect(option_of(ours, "ndots", 1) == option_of(conf, "ndots", 1));
 

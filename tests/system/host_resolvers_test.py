@@ -44,6 +44,8 @@ forward-zone:
   name: "."
   forward-addr: {Upstream.address}
 """
+DNSMASQ = ("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts", "--local=/#/", "--bind-interfaces",
+           "--log-facility=-")
 BUS = """<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D-Bus Bus Configuration 1.0//EN"
  "http://www.freedesktop.org/standards/dbus/1.0/busconfig.dtd">
 <busconfig><type>system</type><listen>unix:path=/run/dbus/system_bus_socket</listen><auth>EXTERNAL</auth>
@@ -119,6 +121,15 @@ class HostResolvers(OneHost):
         with Daemon("unbound", "-d", "-p") as unbound:
             unbound.wait_for(lambda: is_listening("127.0.0.1"))
             self.assertEqual(getent(WEB), [])
+
+    def test_a_dnsmasq_on_another_address_is_not_the_resolver(self):
+        write_file("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+        write_file("/etc/unbound/unbound.conf", re.sub("include:.*", "", UNBOUND))
+        with Daemon("unbound", "-d", "-p") as unbound, Daemon(*DNSMASQ, "--listen-address=127.0.0.77") as dnsmasq:
+            unbound.wait_for(lambda: is_listening("127.0.0.1"))
+            dnsmasq.wait_for(lambda: is_listening("127.0.0.77"))
+
+            self.assertIn("--- /etc/unbound/", self.command("setup", "--print"))
 
     def test_dnsmasq(self):
         write_file("/etc/resolv.conf", "nameserver 127.0.0.1\n")
@@ -275,20 +286,19 @@ class ResolvConfAlone(unittest.TestCase):
 class NamesOfTheSite(unittest.TestCase):
     """The site's name server is a dnsmasq with a public address, which only this host's own network has."""
 
-    SERVER = "192.0.2.53"
+    SERVER, NEW_SERVER = "192.0.2.53", "192.0.2.54"
     NAMES = {"db.corp.example": "10.9.9.5", "db": "10.9.9.5", "git.other.example": "192.168.7.7", "dc.ad.local": "10.9.9.6",
              "vm.cloud.internal": "10.9.9.7", "2.0.0.127.blocklist.example": "127.0.0.2", "test-host.corp.example": "10.9.9.8"}
     BEFORE = f"nameserver {SERVER}\nsearch corp.example\n"
 
     @classmethod
     def setUpClass(cls):
-        for address in (cls.SERVER, "10.9.9.1", "10.9.9.2"):
+        for address in (cls.SERVER, cls.NEW_SERVER, "10.9.9.1", "10.9.9.2"):
             subprocess.run(["ip", "address", "add", f"{address}/32", "dev", "lo"], check=True)
             cls.addClassCleanup(subprocess.run, ["ip", "address", "del", f"{address}/32", "dev", "lo"], check=True)
         records = [f"--host-record={name},{address}" for name, address in cls.NAMES.items() if "." in name]
         site = cls.enterClassContext(Daemon(
-            "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts", "--local=/#/", "--bind-interfaces",
-            f"--listen-address={cls.SERVER},10.9.9.2", "--host-record=ns.corp.example,10.9.9.2", "--log-facility=-", *records))
+            *DNSMASQ, f"--listen-address={cls.SERVER},10.9.9.2", "--host-record=ns.corp.example,10.9.9.2", *records))
         site.wait_for(lambda: is_listening(cls.SERVER))
 
     def setUp(self):
@@ -299,6 +309,7 @@ class NamesOfTheSite(unittest.TestCase):
         agent = private_host.agent(tempfile.mkdtemp(dir="/run"), listen, more, HTTP)
         self.addCleanup(agent.stop)
         agent.start().wait_for_node()
+        return agent
 
     def command(self, *arguments, code=0):
         done = roster(*arguments)
@@ -314,7 +325,7 @@ class NamesOfTheSite(unittest.TestCase):
         self.assertIn(str(SETTINGS), self.command("resolver", "setup", "--print"))
         self.assertFalse(SETTINGS.exists())
 
-        self.command("resolver", "setup")
+        self.assertIn("10.0.0.0/8", self.command("resolver", "setup"), "it does not say which reverse names it hides")
 
         self.expect_all_names()
         self.assertEqual(getent("host1.node.roster.internal"), ["10.1.2.3"])
@@ -327,6 +338,55 @@ class NamesOfTheSite(unittest.TestCase):
 
         self.assertEqual(RESOLV_CONF.read_text(), self.BEFORE)
         self.assertFalse(SETTINGS.exists() or is_listening("127.0.0.2"))
+
+    def test_setup_follows_the_servers_of_the_host_unless_the_user_has_chosen_others(self):
+        new = self.enterContext(Daemon(*DNSMASQ, f"--listen-address={self.NEW_SERVER}", "--host-record=new.corp.example,10.9.9.9"))
+        new.wait_for(lambda: is_listening(self.NEW_SERVER))
+        self.start_agent()
+        self.command("resolver", "setup")
+
+        write_file(RESOLV_CONF, self.BEFORE.replace(self.SERVER, self.NEW_SERVER))  # as a client of DHCP does
+        self.command("resolver", "setup")
+        self.assertEqual(getent("new"), ["10.9.9.9"])
+
+        write_file(RESOLV_CONF, RESOLV_CONF.read_text().replace(self.NEW_SERVER, self.SERVER))
+        self.command("resolver", "status", code=1)
+        self.command("resolver", "setup")
+        self.expect_all_names()
+        self.assertNotIn(self.NEW_SERVER, RESOLV_CONF.read_text() + COPY.read_text() + SETTINGS.read_text())
+
+        write_file(SETTINGS, SETTINGS.read_text().replace(f'"{self.SERVER}"', '"10.9.9.2"'))
+        self.command("resolver", "setup")
+        self.assertEqual(tomllib.loads(SETTINGS.read_text())["dns"]["forward"]["servers"], ["10.9.9.2"])
+
+    def test_remove_keeps_later_edits_of_resolv_conf(self):
+        self.start_agent()
+        for before, edited in ((self.BEFORE, self.BEFORE), ("# ours\noptions rotate\n" + self.BEFORE, "# ours\n" + self.BEFORE)):
+            write_file(RESOLV_CONF, before)
+            self.command("resolver", "setup")
+            write_file(RESOLV_CONF, RESOLV_CONF.read_text().replace("corp.example", "corp.example other.example") + "options timeout:1\n")
+
+            self.command("resolver", "remove")
+
+            self.assertEqual(RESOLV_CONF.read_text(), edited.replace("corp.example", "corp.example other.example")
+                             + "options timeout:1" + " rotate" * ("rotate" in before) + "\n")
+
+    def test_the_advice_for_resolvconf_keeps_all_names(self):
+        write_file("/run/resolvconf/resolv.conf", self.BEFORE)
+        RESOLV_CONF.unlink()
+        RESOLV_CONF.symlink_to("/run/resolvconf/resolv.conf")
+        self.addCleanup(RESOLV_CONF.unlink)
+        agent = self.start_agent()
+
+        write_file(SETTINGS.with_name("own.toml"), self.command("resolver", "setup", code=1).split("\n", 1)[1])
+        self.addCleanup(SETTINGS.with_name("own.toml").unlink)
+        agent.stop()
+        self.start_agent()
+        server = re.search(r"echo (nameserver \S+)", self.command("resolver", "setup", code=1))[1]
+        RESOLV_CONF.write_text(f"{server}\nsearch corp.example\n")
+
+        self.expect_all_names()
+        self.assertEqual(getent("host1.node.roster.internal"), ["10.1.2.3"])
 
     def test_both_commands_report_the_setup_of_an_earlier_release_until_it_is_repeated(self):
         write_file(COPY, self.BEFORE)

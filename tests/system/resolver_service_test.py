@@ -63,12 +63,15 @@ class UnboundOfTheHost(InstalledAgent):
 class ContainersOfTheHost(unittest.TestCase):
     """The site's name server is a dnsmasq in the host's own network. No container asks any other than that one and the agent."""
 
-    def connect(self, engine):
+    def start_host(self, engine):
         self.host = self.enterContext(ContainerHost(engine))
         self.host.run("systemd-run", "--service-type=forking", "dnsmasq", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts",
                       "--local=/#/", "--bind-interfaces", f"--listen-address={ADDRESS}", "--host-record=db.corp.example,10.9.9.5")
         engine.host.write("/etc/resolv.conf", f"nameserver {ADDRESS}\nsearch corp.example\n")
         self.host.configure()
+
+    def connect(self, engine):
+        self.start_host(engine)
         self.host.run(ROSTER, "resolver", "setup")
 
     def in_container(self, *command):
@@ -94,7 +97,6 @@ class ContainersOfTheHost(unittest.TestCase):
         self.assertIn('"dns": ["172.17.0.1"]', self.host.run("cat", "/etc/docker/daemon.json").stdout)
         for name, address in (("db.corp.example", "10.9.9.5"), ("host1.node.roster.internal", ADDRESS)):
             self.assertIn(address, self.in_container("nslookup", "-type=a", name, "172.17.0.1"))
-        self.assertEqual(self.host.run("dig", "+short", "-b", ADDRESS, "@172.17.0.1", "db.corp.example").stdout, "")
         self.host.run(ROSTER, "resolver", "status")
 
         self.host.run(ROSTER, "resolver", "remove")
@@ -102,9 +104,32 @@ class ContainersOfTheHost(unittest.TestCase):
         self.expect_containers_to_ask(ADDRESS)
         self.assertEqual(self.host.run("find", "/etc/roster/roster.d", "/etc/docker", "-name", "*.toml", "-o", "-name", "daemon*").stdout, "")
 
-    def test_podman_keeps_the_server_of_the_site_and_status_reports_its_loss(self):
+    def test_the_agent_forwards_for_containers_in_the_network_of_a_host_whose_own_link_is_the_oldest(self):
+        self.start_host(engines.Docker())
+        self.host.run("sh", "-ec", "systemctl stop docker; systemctl reset-failed; ip link delete docker0; rm -r /root/.docker/cli-plugins")
+        self.host.engine.start()
+
+        self.host.run(ROSTER, "resolver", "setup", "--for", "docker")
+
+        for network in ("host", "bridge"):
+            self.assertIn("10.9.9.5", self.host.engine.run("run", "--rm", f"--network={network}", "app", "busybox", "nslookup", "-type=a",
+                                                           "db.corp.example", "172.17.0.1").stdout)
+        self.host.run("ip", "address", "add", "10.77.0.2/24", "dev", "lan")
+        self.assertIn("REFUSED", self.host.run("dig", "-b", "10.77.0.2", "@172.17.0.1", "db.corp.example").stdout)
+        # The agent also starts before a client of DHCP has written the file.
+        self.host.engine.host.write("/etc/resolv.conf", "")
+        self.host.run("systemctl", "restart", "roster")
+        self.assertEqual(self.host.run("dig", "+short", "@172.17.0.1", "db.corp.example").stdout, "10.9.9.5\n")
+
+    def test_podman_keeps_the_server_of_the_site_and_status_reports_its_loss_and_a_disabled_agent(self):
         self.connect(engines.Podman())
         self.expect_containers_to_ask(ADDRESS)
+        self.host.run(ROSTER, "resolver", "status")
+
+        self.host.run("systemctl", "disable", "roster")
+        self.assertEqual(self.host.run(ROSTER, "resolver", "status", check=False).returncode, 1)
+        self.host.run(ROSTER, "resolver", "setup")
+        self.assertEqual(self.host.run("systemctl", "is-enabled", "roster").stdout, "enabled\n")
         self.host.run(ROSTER, "resolver", "status")
 
         self.host.run("sed", "-i", f"/{ADDRESS}/d", "/etc/resolv.conf")

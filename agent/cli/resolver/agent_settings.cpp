@@ -92,10 +92,16 @@ std::string format_settings(const AgentSettings& settings, std::string_view pres
             const auto begin = offset_of(text, value->source().begin);
             text.replace(begin,
                          offset_of(text, value->source().end) - begin,
-                         format_value(value->as_array(), list));
+                         format_value(key == servers_key ? nullptr : value->as_array(), list));
         } else {
             text.insert(keys_at, key + " = " + format_value(nullptr, list) + "\n");
         }
+    }
+    if (const auto servers = settings.find(servers_key); servers != settings.end()) {
+        if (!text.ends_with('\n')) text += '\n';
+        if (const auto at = text.find(servers_mark); at != std::string::npos)
+            text.erase(at, text.find('\n', at) + 1 - at);
+        text += mark_servers(servers->second);
     }
     return text;
 }

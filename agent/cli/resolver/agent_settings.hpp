@@ -15,7 +15,8 @@
 
 namespace agent::cli {
 
-// The file's text: `settings`, together with those in its present text.
+// The file's text: `settings`, together with those in its present text. Only the servers
+// replace their list.
 std::string format_settings(const AgentSettings& settings, std::string_view present);
 
 void print_settings(const ResolverSetup& setup, const AgentSettings& settings);

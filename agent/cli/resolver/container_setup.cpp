@@ -59,8 +59,15 @@ std::string find_own_server_fault(const ResolverSetup& setup,
 // Containers send all queries to the agent, so they need the private addresses in its answers, too.
 ContainerServer plan_server(ContainerEngine engine,
                             const config::Config& config,
+                            const HostFacts& host,
                             const std::vector<HostAddress>& addresses) {
     auto server = find_container_server(engine, config, addresses);
+    // Without servers of its own, the agent would not start while resolv.conf has none.
+    const auto agent = agent_dns(config).value.value();
+    const auto others = other_servers(agent, host);
+    const bool begins = !agent.forward.enabled && agent.forward.servers.empty();
+    if ((begins && !others.empty()) || has_old_servers(agent, host))
+        server.settings[servers_key] = others;
     auto allowed = config.dns.forward.rebind_allow;
     if (std::ranges::count(allowed, config::all_domains) > 0) return server;
     allowed.emplace_back(config::all_domains);
@@ -129,7 +136,7 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
     const auto& console = setup.console;
     const auto fail = [&](const std::string& why) { return fail_resolver(console, "setup", why); };
     const auto addresses = is_live(setup.options) ? host_addresses() : std::vector<HostAddress>();
-    const auto server = plan_server(engine, setup.config, addresses);
+    const auto server = plan_server(engine, setup.config, setup.host, addresses);
     const auto plan = plan_containers(setup, engine, server.address);
     if (!plan.value) return fail(plan.error);
     const bool needs_link =
@@ -145,6 +152,10 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
         return exit_ok;
     }
     auto harm = find_own_server_fault(setup, engine, server.address);
+    if (harm.empty() && is_live(setup.options) && !setup.config.dns.forward.enabled &&
+        setup.config.dns.forward.servers.empty() && !server.settings.contains(servers_key))
+        harm = "this host has no name server that the agent could ask for the containers: set " +
+               std::string(servers_key);
     if (harm.empty() && is_live(setup.options))
         harm = engine == ContainerEngine::docker ? find_docker_fault(server.address)
                                                  : find_podman_fault();
@@ -153,12 +164,13 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
         const HeldSignals held;
         try {
             const auto configured = configure_agent(setup, [&](const config::Config& config) {
-                return plan_server(engine, config, addresses).settings;
+                return plan_server(engine, config, setup.host, addresses).settings;
             });
             if (configured.failed()) return put_back(setup, {}, false, configured.why());
             if (is_live(setup.options)) {
                 auto fault = needs_link ? create_link(setup, link) : "";
                 if (fault.empty()) fault = prove_server(setup, server.address);
+                if (fault.empty()) fault = enable_agent(console);
                 if (!fault.empty()) return put_back(setup, link, has_systemd(), fault);
             } else if (needs_link) {
                 write_files(setup, link);
@@ -171,6 +183,7 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
         if (!is_live(setup.options)) tell_commands(console, link.commands);
         tell_commands(console, plan.value->commands);
         for (const auto& note : plan.value->notes) console.out << "note: " << note << "\n";
+        tell_of_reverse_zones(setup);
         return exit_ok;
     });
 }

@@ -4,8 +4,11 @@
 #include "agent/cli/resolver/resolv_conf.hpp"
 
 #include <algorithm>
+#include <arpa/inet.h>
 #include <array>
+#include <cstdint>
 #include <fstream>
+#include <iomanip>
 #include <sstream>
 #include <system_error>
 
@@ -37,14 +40,58 @@ constexpr std::array<Program, 7> programs{{{"systemd-resolve", "systemd-resolved
                                            {"dhclient", "dhclient"},
                                            {"dhcpcd", "dhcpcd"}}};
 
-// The names of all processes; none if there is no /proc, as in an image.
-std::set<std::string> processes(const fs::path& root) {
+// Port 53 of an address, as /proc/net/udp and udp6 write it.
+std::string in_kernel_form(const std::string& address) {
+    std::array<std::uint32_t, 4> words{};
+    const bool is_v6 = address.find(':') != std::string::npos;
+    ::inet_pton(is_v6 ? AF_INET6 : AF_INET, address.c_str(), words.data());
+    std::ostringstream text;
+    text << std::hex << std::uppercase << std::setfill('0');
+    for (std::size_t i = 0; i < (is_v6 ? words.size() : 1); ++i)
+        text << std::setw(8) << words.at(i);
+    return text.str() + ":0035";
+}
+
+// The sockets that get the queries to these servers, as the links in /proc/PID/fd name them.
+std::set<std::string> find_sockets(const fs::path& root, const std::vector<std::string>& servers) {
+    std::set<std::string> places{in_kernel_form("0.0.0.0"), in_kernel_form("::")};
+    for (const auto& server : servers) places.insert(in_kernel_form(server));
+    std::set<std::string> sockets;
+    std::istringstream lines(read_file(root / "proc/net/udp") + read_file(root / "proc/net/udp6"));
+    for (std::string line; std::getline(lines, line);) {
+        std::array<std::string, 10> columns;  // the second is the address, the last the inode
+        std::istringstream words(line);
+        for (auto& column : columns) words >> column;
+        if (places.contains(columns[1])) sockets.insert("socket:[" + columns.back() + "]");
+    }
+    return sockets;
+}
+
+// False if that is not known: only root sees the sockets of others.
+bool has_none_of(const fs::path& process, const std::set<std::string>& sockets) {
+    std::error_code error;
+    for (fs::directory_iterator entry(process / "fd", error), end; !error && entry != end;
+         entry.increment(error)) {
+        std::error_code unread;
+        const auto target = fs::read_symlink(entry->path(), unread);
+        if (unread == std::errc::permission_denied || sockets.contains(target.string()))
+            return false;
+    }
+    return !error;
+}
+
+// The names of all processes; none if there is no /proc, as in an image. Name servers that listen on
+// none of `servers`, as libvirt's dnsmasq, are left out.
+std::set<std::string> processes(const fs::path& root, const std::vector<std::string>& servers) {
+    const auto sockets = find_sockets(root, servers);
     std::set<std::string> found;
     std::error_code error;
     for (fs::directory_iterator entry(root / "proc", error), end; !error && entry != end;
          entry.increment(error)) {
         auto name = read_file(entry->path() / "comm");
         if (name.ends_with('\n')) name.pop_back();
+        if ((name == "dnsmasq" || name == "unbound") && has_none_of(entry->path(), sockets))
+            continue;
         if (!name.empty()) found.insert(name);
     }
     return found;
@@ -111,7 +158,7 @@ HostFacts look_at_host(const fs::path& root) {
         host.resolv_conf_link = fs::read_symlink(resolv_conf, error).string();
     host.resolv_conf_before = read_file(root / resolv_conf_copy.relative_path());
     host.has_nss_resolve = asks_systemd_resolved(read_file(root / "etc/nsswitch.conf"));
-    const auto running = processes(root);
+    const auto running = processes(root, parse_resolv_conf(host.resolv_conf).nameservers);
     for (const auto& [process, unit] : programs) {
         const bool is_there = running.empty() ? is_enabled(root, unit) : running.count(process) > 0;
         if (is_there) host.programs.insert(unit);
@@ -133,9 +180,13 @@ std::vector<std::string> arguments_of(const std::string& process) {
     return {};
 }
 
+std::string earlier_text(const HostFacts& host) {
+    if (!host.resolv_conf.starts_with(file_mark)) return host.resolv_conf;
+    return with_later_edits(host.resolv_conf_before, host.resolv_conf);
+}
+
 std::vector<std::string> earlier_servers(const HostFacts& host) {
-    const bool is_replaced = host.resolv_conf.starts_with(file_mark);
-    return parse_resolv_conf(is_replaced ? host.resolv_conf_before : host.resolv_conf).nameservers;
+    return parse_resolv_conf(earlier_text(host)).nameservers;
 }
 
 HostResolver detect(const HostFacts& host) {

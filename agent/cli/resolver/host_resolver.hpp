@@ -35,6 +35,7 @@ struct HostFacts {
     std::string resolv_conf;
     std::string resolv_conf_link;    // the target of /etc/resolv.conf, if it is a link
     std::string resolv_conf_before;  // the copy that setup has kept
+    std::string agent_settings;      // the file that setup has written for the agent
     bool has_nss_resolve = false;    // nsswitch.conf uses systemd-resolved directly
     std::set<std::string> programs;  // known ones that run: "systemd-resolved", "dnsmasq", …
 };
@@ -48,7 +49,8 @@ HostFacts look_at_host(const std::filesystem::path& root);
 // The arguments of a running program; none if it does not run.
 std::vector<std::string> arguments_of(const std::string& process);
 
-// The name servers that the host had before any setup.
+// The text that resolv.conf would have without any setup, and its name servers.
+std::string earlier_text(const HostFacts& host);
 std::vector<std::string> earlier_servers(const HostFacts& host);
 
 HostResolver detect(const HostFacts& host);

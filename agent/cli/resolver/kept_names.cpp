@@ -3,6 +3,7 @@
 
 #include "agent/cli/resolver/dns_lookup.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
+#include "agent/cli/table.hpp"
 
 #include <boost/asio/ip/host_name.hpp>
 
@@ -163,7 +164,30 @@ std::string find_loss_of_containers(const ResolverSetup& setup, ContainerEngine 
     return is_managed && engine == ContainerEngine::docker ? loss + docker_advice : "";
 }
 
+bool agent_ends_with_boot() {
+    if (!has_systemd() || !run_to_end({"systemctl", "is-active", "roster.service"}).error.empty())
+        return false;
+    const auto state = run_to_end({"systemctl", "is-enabled", "roster.service"});
+    return !state.error.empty() || state.output.starts_with("enabled-runtime");
+}
+
 }  // namespace
+
+std::string enable_agent(const Console& console) {
+    if (!agent_ends_with_boot() ||
+        run_all(console, "setup", {Command{"systemctl", "enable", "roster.service"}}))
+        return {};
+    return "roster.service would not start at the next boot, and no names would be found: enable "
+           "it";
+}
+
+void tell_of_reverse_zones(const ResolverSetup& setup) {
+    if (setup.config.dns.reverse.empty()) return;
+    setup.console.out << (setup.options.print_only ? "# " : "note: ") << "reverse names in "
+                      << join(setup.config.dns.reverse)
+                      << " now come only from the agent: if the site's name servers have some "
+                         "there, take their networks out of dns.reverse\n";
+}
 
 std::vector<KnownName> find_known_names(const ResolverSetup& setup) {
     auto servers = first_asked(earlier_servers(setup.host));
@@ -218,11 +242,22 @@ std::string find_harm_to_containers(const ResolverSetup& setup, HostResolver res
 }
 
 std::string find_loss(const ResolverSetup& setup, const AgentDns& agent) {
+    const bool is_replaced = setup.host.resolv_conf.starts_with(file_mark);
+    if (is_replaced || is_connected(ContainerEngine::docker, setup.options) ||
+        is_connected(ContainerEngine::podman, setup.options)) {
+        if (is_live(setup.options) && agent_ends_with_boot())
+            return "roster.service is not enabled, so all of them after the next boot: run "
+                   "'systemctl enable roster'";
+        if (has_old_servers(agent, setup.host))
+            return "the agent still asks " + join(agent.forward.servers) +
+                   ", and the host has other name servers now: repeat 'roster resolver setup'" +
+                   (is_replaced ? "" : " with --for and the engine");
+    }
     for (const auto engine : {ContainerEngine::docker, ContainerEngine::podman}) {
         if (auto loss = find_loss_of_containers(setup, engine); !loss.empty()) return loss;
     }
     const auto earlier = earlier_servers(setup.host);
-    if (!setup.host.resolv_conf.starts_with(file_mark) || earlier.empty()) return {};
+    if (!is_replaced || earlier.empty()) return {};
     if (auto harm = has_server_for_containers(earlier) ? find_harm_to_pods() : ""; !harm.empty())
         return harm;
     // A host that asked only the agent before has had its filter before.

@@ -35,6 +35,12 @@ bool is_connected(ContainerEngine engine, const ResolverOptions& options);
 // Whether containers or pods would lose their name servers by the setup of this resolver.
 std::string find_harm_to_containers(const ResolverSetup& setup, HostResolver resolver);
 
+// Enables roster.service if it runs but would not start at the next boot.
+std::string enable_agent(const Console& console);
+
+// Says which of the site's names the agent's reverse zones hide.
+void tell_of_reverse_zones(const ResolverSetup& setup);
+
 // What a host that has been set up, or its containers, no longer find.
 std::string find_loss(const ResolverSetup& setup, const AgentDns& agent);
 

@@ -13,6 +13,8 @@
 namespace agent::cli {
 namespace {
 
+using Words = std::vector<std::string>;
+
 std::string joined(const std::vector<std::string>& words) {
     std::string line;
     for (const auto& word : words) line += (line.empty() ? "" : " ") + word;
@@ -41,6 +43,40 @@ bool has_option(const ResolvConf& conf, std::string_view name) {
     return std::any_of(conf.options.begin(), conf.options.end(), [&](const std::string& option) {
         return option_name(option) == name;
     });
+}
+
+Words servers_elsewhere(const ResolvConf& conf) {
+    Words servers;
+    for (const auto& server : conf.nameservers) {
+        if (!is_loopback_server(server) && std::ranges::count(servers, server) == 0)
+            servers.push_back(server);
+    }
+    return servers;
+}
+
+// Takes away the lines with one of these keys, and appends `lines`.
+void replace_lines(std::string& text, const Words& keys, const Words& lines) {
+    std::istringstream in(text);
+    text.clear();
+    for (std::string line; std::getline(in, line);) {
+        std::string key;
+        std::istringstream(std::string(coord::without_byte_order_mark(line))) >> key;
+        if (std::ranges::count(keys, key) == 0) text += line + "\n";
+    }
+    for (const auto& line : lines) text += line.empty() ? "" : line + "\n";
+}
+
+// The options of `now` without what format_with_server() has done to those of `then`.
+Words options_of_user(const ResolvConf& then, const ResolvConf& now, bool lists_servers) {
+    auto options = now.options;
+    if (!has_option(then, "edns0")) std::erase(options, "edns0");
+    if (!lists_servers || servers_elsewhere(then).empty()) {
+        for (const auto* ours : {"timeout:1", "attempts:2"}) {
+            if (!has_option(then, option_name(ours))) std::erase(options, ours);
+        }
+    }
+    if (has_option(then, "rotate") && !has_option(now, "rotate")) options.emplace_back("rotate");
+    return options;
 }
 
 }  // namespace
@@ -133,6 +169,28 @@ std::string format_with_server(const ResolvConf& conf,
         if (earlier.empty() && !has_option(conf, option_name(ours))) options.emplace_back(ours);
     }
     return text + "options " + joined(options) + "\n";
+}
+
+std::string with_later_edits(std::string_view before, std::string_view ours) {
+    const auto then = parse_resolv_conf(before);
+    const auto now = parse_resolv_conf(ours);
+    std::string text(before);
+    // A single server is the agent.
+    const auto listed = now.nameservers.size() > 1 ? servers_elsewhere(now) : Words();
+    if (!listed.empty() && listed != servers_elsewhere(then)) {
+        Words lines;
+        for (const auto& server : then.nameservers) {
+            if (is_loopback_server(server)) lines.push_back("nameserver " + server);
+        }
+        for (const auto& server : listed) lines.push_back("nameserver " + server);
+        replace_lines(text, {"nameserver"}, lines);
+    }
+    if (now.search != then.search) replace_lines(text, {"search", "domain"}, {now.search});
+    if (now.sortlists != then.sortlists) replace_lines(text, {"sortlist"}, now.sortlists);
+    const auto options = options_of_user(then, now, !listed.empty());
+    if (!std::ranges::is_permutation(options, then.options))
+        replace_lines(text, {"options"}, {options.empty() ? "" : "options " + joined(options)});
+    return text;
 }
 
 }  // namespace agent::cli

@@ -44,4 +44,7 @@ std::string format_with_server(const ResolvConf& conf,
                                const std::string& server,
                                const std::vector<std::string>& earlier = {});
 
+// The file `before` the setup, with the changes that the user has made in `ours` since.
+std::string with_later_edits(std::string_view before, std::string_view ours);
+
 }  // namespace agent::cli

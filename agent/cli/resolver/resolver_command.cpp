@@ -26,7 +26,8 @@ int tell_status(const Console& console, const ResolverOptions& options) {
     if (!config) return exit_failed;
     const auto agent = agent_dns(*config);
     if (!agent.value) return fail_resolver(console, "status", agent.error);
-    const auto host = look_at_host(options.root);
+    auto host = look_at_host(options.root);
+    host.agent_settings = read_file(below(options, dns_settings_file(options)));
     const auto node = node_name(*config);
     StatusQuestion question{*agent.value, node, detect(host), {}, ::if_nametoindex(link_name) != 0};
     for (const auto& path : our_files(options)) question.files.push_back(path.string());

@@ -1,6 +1,7 @@
 #include "agent/cli/resolver/resolver_plan.hpp"
 
 #include "agent/cli/resolver/resolv_conf.hpp"
+#include "agent/cli/table.hpp"
 
 #include <boost/asio/ip/address.hpp>
 
@@ -175,17 +176,6 @@ Parsed<ResolverPlan> plan_network_manager(const AgentDns& agent) {
     return {std::move(plan), {}};
 }
 
-// The host's own servers. The agent must forward other names to them.
-std::vector<std::string>
-other_servers(const AgentDns& agent, const HostFacts& host, const std::string& own) {
-    auto servers = earlier_servers(host);
-    std::erase_if(servers, [&](const std::string& server) {
-        return server == own ||
-               std::ranges::count(agent.listen, net::format(net::HostPort{server, 53})) > 0;
-    });
-    return servers;
-}
-
 // The host has taken every answer of its servers, so the agent must pass on every answer. If it has
 // not forwarded before, it now does so only for this host.
 void plan_forwarding(const AgentDns& agent,
@@ -193,7 +183,7 @@ void plan_forwarding(const AgentDns& agent,
                      const std::vector<std::string>& others,
                      AgentSettings& settings) {
     const auto& forward = agent.forward;
-    if (!agent.forwards && forward.servers.empty()) settings["dns.forward.servers"] = others;
+    if (!agent.forwards && forward.servers.empty()) settings[servers_key] = others;
     if (!agent.forwards && !forward.enabled) {
         settings["dns.forward.enabled"] = {};
         settings["dns.forward.allow"] = {"127.0.0.0/8"};
@@ -208,7 +198,7 @@ void plan_forwarding(const AgentDns& agent,
 }
 
 // Returns the advice if another program writes the file; empty if the administrator does.
-std::string find_writer(const AgentDns& agent, const HostFacts& host) {
+std::string find_writer(const ResolverPlan& plan, const HostFacts& host) {
     const auto& link = host.resolv_conf_link;
     const auto name = resolv_conf_file.string();
     // This file bypasses systemd-resolved, so routing domains have no effect.
@@ -219,8 +209,19 @@ std::string find_writer(const AgentDns& agent, const HostFacts& host) {
     if (link.ends_with("systemd/resolve/stub-resolv.conf"))
         return name + " belongs to systemd-resolved: leave out --for resolv.conf";
     if (link.find("resolvconf/") != std::string::npos) {
-        const auto server = agent.on_port_53.empty() ? "127.0.0.2" : agent.on_port_53;
-        return name + " belongs to resolvconf: run 'echo nameserver " + server +
+        const auto advice = name + " belongs to resolvconf: ";
+        // The user writes them, because `remove` must not take them from the host's only server.
+        std::string lines;
+        for (auto [key, list] : plan.settings) {
+            for (auto& item : list) item.insert(0, 1, '"').push_back('"');
+            lines += "\n" + key + " = " + (list.empty() ? "true" : "[" + join(list) + "]");
+        }
+        if (!lines.empty())
+            return advice +
+                   "put these lines into a new file in roster.d, restart the agent, and run this "
+                   "again" +
+                   lines;
+        return advice + "run 'echo nameserver " + plan.nameserver +
                " | resolvconf -a lo.roster' as root after each start of the host. This puts the "
                "agent last in its list";
     }
@@ -237,8 +238,6 @@ std::string find_writer(const AgentDns& agent, const HostFacts& host) {
 }
 
 Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& host) {
-    if (auto writer = find_writer(agent, host); !writer.empty())
-        return {std::nullopt, std::move(writer)};
     // Another address than loopback may be that of a bridge, which comes and goes.
     const bool is_chosen = agent.server.port == 53 && (agent.forwards || is_loopback(agent.server));
     const bool listens = is_chosen || is_loopback_server(agent.on_port_53);
@@ -251,11 +250,16 @@ Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& ho
         plan.settings["dns.listen"] = std::move(listen);
     }
     // After REFUSED, glibc stops searching and musl waits for another answer.
-    const auto conf = parse_resolv_conf(host.resolv_conf);
-    const auto others = other_servers(agent, host, server);
+    const auto conf = parse_resolv_conf(earlier_text(host));
+    auto others = other_servers(agent, host);
+    std::erase(others, server);
     if (!others.empty()) plan_forwarding(agent, conf, others, plan.settings);
+    if (has_old_servers(agent, host)) plan.settings[servers_key] = others;
+    if (auto writer = find_writer(plan, host); !writer.empty())
+        return {std::nullopt, std::move(writer)};
     plan.needs = resolv_conf_file.parent_path();
-    plan.files = {file(resolv_conf_file, format_with_server(conf, server, others))};
+    const auto& listed = others.empty() ? others : conf.nameservers;
+    plan.files = {file(resolv_conf_file, format_with_server(conf, server, listed))};
     plan.notes = {
         "the agent is the only nameserver: while it is stopped, this host finds no names"};
     if (!agent.forwards && others.empty())
@@ -341,6 +345,29 @@ Parsed<AgentDns> agent_dns(const config::Config& config) {
         for (auto& zone : reverse_zones(prefix)) agent.zones.push_back(std::move(zone));
     }
     return {std::move(agent), {}};
+}
+
+std::string mark_servers(const std::vector<std::string>& servers) {
+    return std::string(servers_mark) + join(servers) + "\n";
+}
+
+std::vector<std::string> other_servers(const AgentDns& agent, const HostFacts& host) {
+    const auto listens = [&](const std::string& address) {
+        return std::ranges::count(agent.listen, net::format(net::HostPort{address, 53})) > 0;
+    };
+    std::vector<std::string> servers;
+    for (const auto& server : earlier_servers(host)) {
+        const bool is_agent = server == agent.on_port_53 || listens(server) ||
+                              (is_loopback_server(server) && listens("0.0.0.0"));
+        if (!is_agent && std::ranges::count(servers, server) == 0) servers.push_back(server);
+    }
+    return servers;
+}
+
+bool has_old_servers(const AgentDns& agent, const HostFacts& host) {
+    const auto now = other_servers(agent, host);
+    return !now.empty() && now != agent.forward.servers &&
+           host.agent_settings.find(mark_servers(agent.forward.servers)) != std::string::npos;
 }
 
 std::vector<std::string> reverse_zones(std::string_view text) {

@@ -47,6 +47,16 @@ struct AgentDns {
 // Keys of the agent's configuration with their lists. An empty list stands for `true`.
 using AgentSettings = std::map<std::string, std::vector<std::string>>;
 inline constexpr const char* rebind_key = "dns.forward.rebind_allow";
+inline constexpr const char* servers_key = "dns.forward.servers";
+
+// A line of the agent's settings. It tells the servers that setup has chosen from the user's.
+inline constexpr std::string_view servers_mark = "# The host's name servers at the last setup: ";
+std::string mark_servers(const std::vector<std::string>& servers);
+
+// The host's own servers. The agent must forward other names to them.
+std::vector<std::string> other_servers(const AgentDns& agent, const HostFacts& host);
+// Whether the agent still has the servers that setup has given it, though the host has others now.
+bool has_old_servers(const AgentDns& agent, const HostFacts& host);
 
 struct HostFile {
     std::filesystem::path path;  // absolute, on the host

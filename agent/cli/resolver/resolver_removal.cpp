@@ -39,7 +39,7 @@ void restore_resolv_conf(const Console& console,
         throw std::runtime_error(now.string() + " was written by roster, and its earlier copy " +
                                  before.string() + " is missing: write a new file");
     }
-    change.write(now, read_file(before));
+    change.write(now, earlier_text(look_at_host(options.root)));
     change.remove(before);
     console.out << "put back " << now.string() << "\n";
 }

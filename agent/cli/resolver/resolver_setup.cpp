@@ -73,6 +73,7 @@ int apply(ResolverSetup& setup,
         throw;
     }
     for (const auto& note : plan.notes) console.out << "note: " << note << "\n";
+    tell_of_reverse_zones(setup);
     tell_of_other_setups(setup, plan);
     if (!runs) tell_commands(console, plan.commands);
     if (!runs && !(is_live(setup.options) && is_resolv_conf)) return exit_ok;
@@ -90,6 +91,8 @@ int apply(ResolverSetup& setup,
         return exit_ok;
     }
     if (fault.empty()) {
+        if (const auto off = is_resolv_conf ? enable_agent(console) : ""; !off.empty())
+            return put_back(setup, plan, runs, off);
         console.out << "Programs on this host find names below " << setup.config.domain << ".\n";
         return exit_ok;
     }
@@ -113,7 +116,8 @@ int set_up_lookups(const Console& console, const ResolverOptions& options) {
     if (!config) return exit_failed;
     const auto agent = agent_dns(*config);
     if (!agent.value) return fail_resolver(console, "setup", agent.error);
-    const auto host = look_at_host(options.root);
+    auto host = look_at_host(options.root);
+    host.agent_settings = read_file(below(options, dns_settings_file(options)));
     ResolverSetup setup{console, options, *config, host};
     if (const auto engine = parse_engine(options.resolver))
         return set_up_containers(setup, *engine);
@@ -126,6 +130,7 @@ int set_up_lookups(const Console& console, const ResolverOptions& options) {
     }
     print_settings(setup, plan.value->settings);
     print_plan(console, *plan.value);
+    tell_of_reverse_zones(setup);
     return exit_ok;
 }
 

@@ -26,8 +26,9 @@ fs::path settings_folder(const ResolverOptions& options) {
 
 // Keeps the original resolv.conf beside the new one.
 void keep_resolv_conf(ResolverSetup& setup) {
-    const auto now = below(setup.options, resolv_conf_file);
-    if (!is_ours(now)) setup.change.write(below(setup.options, resolv_conf_copy), read_file(now));
+    const auto copy = below(setup.options, resolv_conf_copy);
+    if (!is_ours(below(setup.options, resolv_conf_file)) || fs::exists(copy))
+        setup.change.write(copy, earlier_text(look_at_host(setup.options.root)));
 }
 
 }  // namespace

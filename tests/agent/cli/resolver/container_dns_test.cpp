@@ -92,7 +92,7 @@ TEST(ContainerDns, a_default_network_that_docker_has_left_may_belong_to_other_ho
         ContainerEngine::docker, config, {{"eth0", "10.0.0.5", 24}, {"docker0", "10.200.0.1", 24}});
 
     EXPECT_EQ(server.settings.at("dns.forward.allow"),
-              (std::vector<std::string>{"127.0.0.0/8", "10.200.0.0/24"}));
+              (std::vector<std::string>{"127.0.0.0/8", "10.200.0.0/24", "10.0.0.5/32"}));
 }
 
 TEST(ContainerDns, daemon_json_is_as_before_once_it_is_put_back) {
