@@ -261,6 +261,11 @@ class Configured(unittest.TestCase):
                            ('files = [{ set = "a", into = { a = "/srv/a" }, check = ["/bin/true", "{directory}"] }]', "{dir}")):
             self.assertIn(word, self.validate(text).stderr)
 
+    def test_validate_fails_for_what_would_stop_the_start(self):
+        for text in ('http.listen = ["0.0.0.0:8600"]', 'data_dir = "/etc/passwd/x"',
+                     'service = [{ name = "a", ports = [{ name = "a", port = 1 }, { name = "b", port = 2 }] }]'):
+            self.assertEqual(self.validate(text).returncode, 1, text)
+
     def test_a_command_that_fails_is_named_without_its_arguments(self):
         (self.directory / "t").write_text("a")
         self.config.write_text('checks.enable_local_script_checks = true\nalerts.command = ["/none -d HUSH"]\n' + self.config.read_text() + f"""

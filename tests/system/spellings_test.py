@@ -128,6 +128,14 @@ class Spellings(unittest.TestCase):
 
         self.assertEqual((second.returncode, second.stdout), (1, ""))
 
+    def test_of_two_spellings_that_start_together_one_leads(self):
+        for round in range(5):
+            commands = [[BINARY, "elect", f"{name}{round}", "--http-addr", f"127.0.0.1:{self.first.http_port}", "--", "cat"] for name in "Qq"]
+            with subprocess.Popen(commands[0], stdin=subprocess.PIPE) as one, subprocess.Popen(commands[1], stdin=subprocess.PIPE) as other:
+                wait_until("one gives up", lambda: 1 in (one.poll(), other.poll()))
+
+            self.assertEqual(sorted([one.returncode, other.returncode]), [0, 1])
+
     def test_numbers_and_rules_refuse_what_is_no_name(self):
         self.assertEqual([self.roster("expect", name, "2").returncode != 0 for name in ("web\r", "web-*")], [True, True])
         self.assertEqual(self.first.get("/v1/roster/expected").json(), [])

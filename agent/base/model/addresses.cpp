@@ -80,6 +80,9 @@ void replace_address(CheckDefinition& check, const std::string& from, const std:
 }
 
 std::string find_address_fault(const ServiceDefinition& service) {
+    if (service.port == 0 && !service.ports.empty() && service.unit.empty() &&
+        service.socket_path.empty())
+        return "Invalid ports: mark one of them as the default, or give a port";
     auto fault = find_fault("service address", service.address);
     for (const auto& [tag, tagged] : service.tagged_addresses)
         if (fault.empty()) fault = find_tagged_fault(tag, tagged.address);

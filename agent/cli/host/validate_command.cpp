@@ -6,6 +6,7 @@
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/base/model/secret_text.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "agent/cluster/authority/shared_secret.hpp"
@@ -16,6 +17,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <filesystem>
 #include <initializer_list>
 #include <map>
@@ -100,20 +102,9 @@ public:
 private:
     void check_places(const config::Config& config) {
         std::error_code unknown;
-        if (fs::is_regular_file(config.data_dir, unknown))
-            report("data_dir is a file: " + config.data_dir.string(), {});
-        std::set<std::string> taken;
-        for (const auto* places : {&config.http.listen,
-                                   &config.http.tls_listen,
-                                   &config.dns.listen,
-                                   &config.coord.listen}) {
-            if ((places == &config.dns.listen && !config.dns.enabled) ||
-                (places == &config.coord.listen && !config.coord.connect.empty()))
-                continue;
-            for (const auto& place : *places)
-                if (!place.ends_with(":0") && !taken.insert(place).second)
-                    warn("two listeners have the address " + place);
-        }
+        if (::access((config.data_dir / "").c_str(), F_OK) != 0 && errno == ENOTDIR)
+            report("data_dir cannot be a directory: " + config.data_dir.string(), {});
+        check_listeners(config);
         for (const auto& sink : config.sinks) {
             if (sink.into.has_parent_path() && !fs::exists(sink.into.parent_path(), unknown) &&
                 !unknown)
@@ -123,6 +114,30 @@ private:
         }
         for (const auto& files : config.files)
             expect_mark("\"check\" of the set " + files.set, files.check, "{dir}");
+    }
+
+    void check_listeners(const config::Config& config) {
+        auto places = config.http.listen;
+        const auto add = [&](const auto& more) {
+            places.insert(places.end(), more.begin(), more.end());
+        };
+        add(config.http.tls_listen);
+        if (config.dns.enabled) add(config.dns.listen);
+        if (config.coord.connect.empty()) add(config.coord.listen);
+        std::map<std::uint16_t, std::set<std::string>> hosts;  // by port
+        for (const auto& text : places) {
+            const auto place = net::parse_host_port(text);
+            if (!place || place->port == 0 || text.starts_with("unix:")) continue;
+            auto& taken = hosts[place->port];
+            const auto is_v4 = [](const std::string& host) {
+                return host.find(':') == std::string::npos;
+            };
+            const bool overlaps = place->host == "0.0.0.0"
+                                      ? std::ranges::any_of(taken, is_v4)
+                                      : is_v4(place->host) && taken.contains("0.0.0.0");
+            if (!taken.insert(place->host).second || overlaps)
+                report("another listener of the agent has the port of " + text, {});
+        }
     }
 
     void expect_mark(const std::string& what,

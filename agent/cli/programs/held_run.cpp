@@ -187,22 +187,22 @@ private:
         co_return ", held by " + format(parse_label((*found)->owners.front().data));
     }
 
-    // Each spelling of a name has its own election. Of two winners, at least the later sees the other.
-    coord::Task<std::string> find_other_spelling() {
+    // Each spelling of a name has its own election. Of two winners, the later one gives up.
+    coord::Task<std::string> find_other_spelling(coord::Zxid fence) {
         const auto elections = co_await client_.get_children(std::string(elections_root));
         if (!elections) co_return "";
         for (const auto& name : elections->names) {
             if (name == options_.name || fold_case(name) != fold_case(options_.name)) continue;
             const auto lock =
                 co_await coord::read_lock(client_, std::string(elections_root) + "/" + name);
-            if (lock && !lock->owners.empty()) co_return name;
+            if (lock && !lock->owners.empty() && lock->owners.front().fence < fence) co_return name;
         }
         co_return "";
     }
 
     coord::Task<int> run_once(coord::Zxid fence) {
         if (registration_) {
-            if (const auto other = co_await find_other_spelling(); !other.empty())
+            if (const auto other = co_await find_other_spelling(fence); !other.empty())
                 co_return complain({exit_failed,
                                     other + " has a leader, and lookups take it for " +
                                         options_.name + ": use one spelling on all hosts"});

@@ -18,6 +18,7 @@
 #include <boost/json.hpp>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -179,7 +180,11 @@ bool may_store_as_text(const Console& console, const std::string& value) {
     if (!value.starts_with('@')) return true;
     const bool is_file = std::filesystem::exists(value.substr(1), unknown) &&
                          !std::filesystem::is_directory(value.substr(1), unknown);
-    const bool is_path = value == "@-" || value.find_first_of("./~") == 1;
+    const bool is_path =
+        value == "@-" || value.find_first_of("./~") == 1 ||
+        std::ranges::any_of(
+            std::array{".conf", ".hcl", ".json", ".pem", ".toml", ".txt", ".yaml", ".yml"},
+            [&](const char* end) { return value.ends_with(end); });
     if (!is_file && !is_path) return true;
     const std::string advice = "To store the file, run: roster kv put KEY - <FILE";
     if (!is_file || value.find_first_of("./") == std::string::npos) {
