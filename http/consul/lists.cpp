@@ -297,9 +297,7 @@ private:
         if (!who || !who->is_filtered()) return true;
         if (!who->sees_all(Resource::node)) return false;
         if (service_.empty()) return who->sees_all(Resource::service);
-        return std::ranges::none_of(api_.catalog.whole_views(service_), [&](const auto& spelling) {
-            return who->is_hidden(Resource::service, spelling->name);
-        });
+        return !who->is_hidden(Resource::service, service_);
     }
 
     // `is_wanted`: see SiteScope::split().

@@ -201,8 +201,10 @@ std::vector<UnknownVariable> find_unknown(const Variables& variables) {
     auto known = list_variables();
     for (const auto& name : std::set(known)) known.insert(name + "_FILE");
     // All have the prefix, so it makes no name more like another.
-    std::vector<std::string_view> rests(other_variables.begin(), other_variables.end());
+    std::vector<std::string_view> rests;
+    rests.reserve(known.size() + other_variables.size());
     for (const std::string_view name : known) rests.push_back(name.substr(variable_prefix.size()));
+    rests.insert(rests.end(), other_variables.begin(), other_variables.end());
     std::vector<UnknownVariable> unknown;
     for (const auto& [name, value] : variables) {
         if (known.contains(name) || unknown.size() == unknown_variables_max) continue;

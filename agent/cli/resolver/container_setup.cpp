@@ -130,6 +130,27 @@ std::string create_link(ResolverSetup& setup, const ResolverPlan& link) {
     return run_all(setup.console, "setup", link.commands) ? "" : "the link roster0 is missing";
 }
 
+// Returns why containers would lose names; empty if they would not.
+std::string
+find_harm(const ResolverSetup& setup, ContainerEngine engine, const ContainerServer& server) {
+    auto harm = find_own_server_fault(setup, engine, server.address);
+    if (!harm.empty() || !is_live(setup.options)) return harm;
+    const auto& forward = setup.config.dns.forward;
+    if (!forward.enabled && forward.servers.empty() && !server.settings.contains(servers_key))
+        return "this host has no name server that the agent could ask for the containers: set " +
+               std::string(servers_key);
+    return engine == ContainerEngine::docker ? find_docker_fault(server.address)
+                                             : find_podman_fault();
+}
+
+// Returns why the agent does not answer containers. `link` is null if the address exists.
+std::string
+start_serving(ResolverSetup& setup, const ResolverPlan* link, const std::string& address) {
+    auto fault = link != nullptr ? create_link(setup, *link) : "";
+    if (fault.empty()) fault = prove_server(setup, address);
+    return fault.empty() ? enable_agent(setup.console) : fault;
+}
+
 }  // namespace
 
 int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
@@ -151,14 +172,7 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
         print_plan(console, *plan.value);
         return exit_ok;
     }
-    auto harm = find_own_server_fault(setup, engine, server.address);
-    if (harm.empty() && is_live(setup.options) && !setup.config.dns.forward.enabled &&
-        setup.config.dns.forward.servers.empty() && !server.settings.contains(servers_key))
-        harm = "this host has no name server that the agent could ask for the containers: set " +
-               std::string(servers_key);
-    if (harm.empty() && is_live(setup.options))
-        harm = engine == ContainerEngine::docker ? find_docker_fault(server.address)
-                                                 : find_podman_fault();
+    const auto harm = find_harm(setup, engine, server);
     if (!harm.empty()) return fail(harm + ". Nothing was changed");
     return with_files(console, "setup", [&]() -> int {
         const HeldSignals held;
@@ -168,9 +182,8 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
             });
             if (configured.failed()) return put_back(setup, {}, false, configured.why());
             if (is_live(setup.options)) {
-                auto fault = needs_link ? create_link(setup, link) : "";
-                if (fault.empty()) fault = prove_server(setup, server.address);
-                if (fault.empty()) fault = enable_agent(console);
+                const auto fault =
+                    start_serving(setup, needs_link ? &link : nullptr, server.address);
                 if (!fault.empty()) return put_back(setup, link, has_systemd(), fault);
             } else if (needs_link) {
                 write_files(setup, link);

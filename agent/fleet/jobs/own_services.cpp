@@ -6,6 +6,15 @@
 #include <set>
 
 namespace agent::jobs {
+namespace {
+
+bool is_broken_everywhere(const catalog::Instances& all) {
+    return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& one) {
+        return one.health == Health::critical && !one.draining && !one.maintenance;
+    });
+}
+
+}  // namespace
 
 Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_point> since,
                                 const std::vector<std::string>& also) const {
@@ -19,12 +28,7 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
     for (const auto& name : names) {
         const auto service = catalog::unite(catalog.find_spellings(name));
         if (!service) continue;
-        const auto is_broken = [](const auto& one) {
-            return one.health == Health::critical && !one.draining && !one.maintenance;
-        };
-        const auto& all = service->instances;
-        if (!all.empty() && std::all_of(all.begin(), all.end(), is_broken))
-            serving.broken.insert(fold_case(name));
+        if (is_broken_everywhere(service->instances)) serving.broken.insert(fold_case(name));
         for (const auto& instance : service->instances) {
             if (instance.record.node() != node) {
                 if (instance.health != Health::critical && instance.hold == catalog::Hold::none)
