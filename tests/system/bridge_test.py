@@ -11,6 +11,8 @@ import sys
 import tempfile
 import unittest
 
+from kazoo.client import KazooClient
+
 import cases
 import consul_bridge
 import needs
@@ -261,7 +263,12 @@ class Copies(Case):
     def test_nodes_whose_names_differ_only_in_case_clash(self):
         relay = self.enterContext(Relay(self.consul))
         self.external("Office", 9000, self.new, name="print")
-        self.external("office", 9001, self.new, name="scan")
+        client = KazooClient(self.new.coord)  # Only earlier releases write a second spelling.
+        client.start()
+        self.addCleanup(client.stop)
+        for path in ("/roster/nodes/Office", "/services/print/print@Office"):
+            content = client.get(path)[0].replace(b"Office", b"office").replace(b"print", b"scan")
+            client.create(path.replace("Office", "office").replace("print", "scan"), content, makepath=True)
         self.bridge(url=relay.url)
         self.await_problem("consul_left_out", "ignores case")
         self.cross()
@@ -468,7 +475,6 @@ class Removal(Case):
 
     def test_it_removes_instances_that_have_lost_their_node(self):
         needs.packages("python3-kazoo")
-        from kazoo.client import KazooClient
         bridge = self.bridge()
         self.await_whole()
         bridge.terminate()

@@ -126,7 +126,7 @@ TEST_F(Acl, callers_who_see_different_hosts_share_no_list) {
     }
 }
 
-TEST_F(Acl, a_hidden_spelling_of_a_service_neither_shows_nor_hides_the_other) {
+TEST_F(Acl, a_rule_for_a_service_covers_all_its_spellings) {
     created("/v1/acl/bootstrap", "");
     created("/v1/acl/policy", R"({"Name": "web", "Rules":
         "service \"web\" { policy = \"read\" } node_prefix \"\" { policy = \"read\" }"})");
@@ -135,14 +135,10 @@ TEST_F(Acl, a_hidden_spelling_of_a_service_neither_shows_nor_hides_the_other) {
     const std::string path = "/v1/catalog/service/web";
 
     face_.put("/v1/agent/service/register", R"({"Port": 1, "Name": "Web"})");
-    EXPECT_EQ(face_.json(path).as_array().size(), 1U);
-    EXPECT_EQ(get_with(secret, path).body, "[]");
-
     face_.put("/v1/agent/service/register", R"({"Port": 2, "Name": "web"})");
+
     EXPECT_EQ(face_.json(path).as_array().size(), 2U);
-    const auto seen = boost::json::parse(get_with(secret, path).body).as_array();
-    ASSERT_EQ(seen.size(), 1U);
-    EXPECT_EQ(seen[0].at("ServiceName"), "web");
+    EXPECT_EQ(boost::json::parse(get_with(secret, path).body).as_array().size(), 2U);
 }
 
 TEST_F(Acl, what_has_a_name_is_read_with_a_right_to_that_name) {

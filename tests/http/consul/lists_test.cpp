@@ -185,7 +185,8 @@ struct Lists : testing::Test {
         const auto& [no_service, no_node] = hidden[asked.token];
         std::vector<InstanceView> chosen;
         for (const auto& one : instances_of(view)) {
-            if (one.record.service() == no_service || (shows_hosts && one.record.node() == no_node))
+            if (agent::catalog::is_same_name(one.record.service(), no_service) ||
+                (shows_hosts && one.record.node() == no_node))
                 continue;
             if ((asked.tag.empty() || has_tag(one, asked.tag)) && is_in_rack(asked, *one.node) &&
                 (!asked.passing || one.health == agent::Health::passing))
@@ -283,7 +284,8 @@ TEST_F(Lists, are_after_random_changes_as_if_computed_anew) {
         asked.token = any({"", "one", "two"});
         auto reply = get(asked, random() % 2 == 0);
         const auto name = asked.target() + " by " + asked.token;
-        if (!asked.name.empty() && asked.name == hidden[asked.token].first) {
+        if (!asked.name.empty() &&
+            agent::catalog::is_same_name(asked.name, hidden[asked.token].first)) {
             ASSERT_EQ(reply.status, 403) << step << " " << name;
             continue;
         }
