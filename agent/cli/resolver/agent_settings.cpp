@@ -7,7 +7,6 @@
 #include <boost/asio/ip/udp.hpp>
 
 #include <algorithm>
-#include <ranges>
 #include <sstream>
 #include <sys/stat.h>
 
@@ -86,7 +85,9 @@ std::string format_settings(const AgentSettings& settings, std::string_view pres
     const auto head = std::string(file_mark) + "# These keys replace those of roster.toml.\n";
     auto text = present.starts_with(file_mark) ? std::string(present) : head;
     const auto keys_at = text.starts_with(head) ? head.size() : std::string_view(file_mark).size();
-    for (const auto& [key, list] : std::views::reverse(settings)) {
+    // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile std::views::reverse
+    for (auto setting = settings.rbegin(); setting != settings.rend(); ++setting) {
+        const auto& [key, list] = *setting;
         const auto table = parse_settings(text);
         if (const auto* value = table.at_path(key).node()) {
             const auto begin = offset_of(text, value->source().begin);

@@ -106,6 +106,22 @@ bool listens_outside(const config::Config& config, const std::vector<HostAddress
     });
 }
 
+// The engine's MASQUERADE rule gives a query from this host to a bridge the address of the
+// host's oldest link. The kernel passes over link-local addresses, except for ours.
+void add_masqueraded(const std::vector<HostAddress>& host,
+                     const std::string& server,
+                     std::vector<std::string>& networks) {
+    if (std::ranges::any_of(host, [&](const HostAddress& own) {
+            return own.address == server && is_bridge(own);
+        })) {
+        for (const auto& own : host) {
+            if (is_bridge(own)) continue;
+            networks.push_back(own.address + "/32");
+            if (!own.address.starts_with("169.254.")) break;
+        }
+    }
+}
+
 // The networks from which this engine's containers ask. Those that it may create later are among
 // them, unless other hosts could have such addresses and reach the agent.
 std::vector<std::string> find_clients(ContainerEngine engine,
@@ -134,17 +150,7 @@ std::vector<std::string> find_clients(ContainerEngine engine,
     // Rootless containers, and Podman's own name server, ask from this host.
     if (!is_in(networks, server))
         networks.push_back(server + (server.find(':') == std::string::npos ? "/32" : "/128"));
-    // The engine's MASQUERADE rule gives a query from this host to a bridge the address of the
-    // host's oldest link. The kernel passes over link-local addresses, except for ours.
-    if (std::ranges::any_of(host, [&](const HostAddress& own) {
-            return own.address == server && is_bridge(own);
-        })) {
-        for (const auto& own : host) {
-            if (is_bridge(own)) continue;
-            networks.push_back(own.address + "/32");
-            if (!own.address.starts_with("169.254.")) break;
-        }
-    }
+    add_masqueraded(host, server, networks);
     return networks;
 }
 

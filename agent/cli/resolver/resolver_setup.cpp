@@ -45,21 +45,27 @@ std::string prepare_agent(ResolverSetup& setup, const ResolverPlan& plan) {
     return is_live(setup.options) ? prove_server(setup, plan.nameserver) : "";
 }
 
+// Returns why the plan must not be carried out; empty if it may be.
+std::string find_obstacle(ResolverSetup& setup, HostResolver resolver, const ResolverPlan& plan) {
+    if (!fs::is_directory(below(setup.options, plan.needs)))
+        return std::string(name_of(resolver)) + " is not installed: there is no " +
+               below(setup.options, plan.needs).string();
+    if (!is_live(setup.options) && resolver == HostResolver::resolv_conf &&
+        setup.host.resolv_conf_link.starts_with('/'))
+        return below(setup.options, resolv_conf_file).string() + " is a link to " +
+               setup.host.resolv_conf_link + ", outside of " + setup.options.root.string();
+    const auto harm = find_harm_to_containers(setup, resolver);
+    return harm.empty() ? harm : harm + ". Nothing was changed";
+}
+
 int apply(ResolverSetup& setup,
           HostResolver resolver,
           const AgentDns& agent,
           const ResolverPlan& plan) {
     const auto& console = setup.console;
-    const auto fail = [&](const std::string& why) { return fail_resolver(console, "setup", why); };
     const bool is_resolv_conf = resolver == HostResolver::resolv_conf;
-    if (!fs::is_directory(below(setup.options, plan.needs)))
-        return fail(std::string(name_of(resolver)) + " is not installed: there is no " +
-                    below(setup.options, plan.needs).string());
-    if (!is_live(setup.options) && is_resolv_conf && setup.host.resolv_conf_link.starts_with('/'))
-        return fail(below(setup.options, resolv_conf_file).string() + " is a link to " +
-                    setup.host.resolv_conf_link + ", outside of " + setup.options.root.string());
-    if (const auto harm = find_harm_to_containers(setup, resolver); !harm.empty())
-        return fail(harm + ". Nothing was changed");
+    if (const auto why = find_obstacle(setup, resolver, plan); !why.empty())
+        return fail_resolver(console, "setup", why);
     const bool runs = may_restart(setup, resolver);
     const auto known = runs && !is_resolv_conf ? find_known_names(setup) : std::vector<KnownName>();
     const HeldSignals held;
