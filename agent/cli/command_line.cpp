@@ -12,6 +12,7 @@
 #include "agent/cli/table.hpp"
 #include "agent/cli/version.hpp"
 #include "coord/recipe/lock_queue.hpp"
+#include "modules/consul_move/commands/commands.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -85,6 +86,12 @@ struct HelpGroups {
 #define ROSTER_DECLARE(group, name) void add_##name##_command(CLI::App& app, Choice& choice);
 ROSTER_COMMANDS(ROSTER_DECLARE)
 #undef ROSTER_DECLARE
+void add_import_command(CLI::App& app, Choice& choice) {
+    consul_move::add_import_command(app, choice);
+}
+void add_bridge_command(CLI::App& app, Choice& choice) {
+    consul_move::add_bridge_command(app, choice);
+}
 namespace {
 
 constexpr std::size_t help_columns = 80;

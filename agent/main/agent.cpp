@@ -7,7 +7,6 @@
 #include "agent/base/model/process_label.hpp"
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/server_link.hpp"
-#include "agent/discovery/bridge/bridge.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
@@ -26,6 +25,7 @@
 #include "agent/fleet/jobs/unit_launcher.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
+#include "modules/consul_move/bridge/bridge.hpp"
 
 #include <boost/pfr/ops.hpp>
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 // What an import reads: a file of keys, or the responses of whatever listens at Consul's address.
 
-#include "agent/cli/import/consul_items.hpp"
-#include "agent/cli/import/key_list.hpp"
+#include "agent/cli/keys/key_list.hpp"
+#include "modules/consul_move/commands/consul_items.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <boost/json.hpp>
@@ -16,6 +16,7 @@
 namespace {
 
 namespace cli = agent::cli;
+namespace consul_move = cli::consul_move;
 
 std::pair<std::vector<cli::ListedKey>, std::string> read_keys(std::string_view text,
                                                               std::size_t piece_bytes) {
@@ -42,18 +43,19 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
 
     boost::system::error_code malformed;
     const auto item = boost::json::parse(text, malformed);
-    const auto& checks = cli::list_at(item, "Checks");
-    const cli::DatacenterSwap swap{"old", "new"};
-    for (const auto& form : {cli::policy_form(item, swap),
-                             cli::holder_form(item, swap),
-                             cli::query_form(item),
-                             cli::node_form(item, checks),
-                             cli::service_form(item, checks)})
-        fuzz::expect(cli::name_differences(form, form).empty());
-    cli::name_mesh_rules(std::string(text));
-    cli::name_replaced_rule(std::string(text));
-    const auto pairing = cli::pair_items(checks, cli::list_at(item, "Roles"), cli::policy_name);
+    const auto& checks = consul_move::list_at(item, "Checks");
+    const consul_move::DatacenterSwap swap{"old", "new"};
+    for (const auto& form : {consul_move::policy_form(item, swap),
+                             consul_move::holder_form(item, swap),
+                             consul_move::query_form(item),
+                             consul_move::node_form(item, checks),
+                             consul_move::service_form(item, checks)})
+        fuzz::expect(consul_move::name_differences(form, form).empty());
+    consul_move::name_mesh_rules(std::string(text));
+    consul_move::name_replaced_rule(std::string(text));
+    const auto pairing = consul_move::pair_items(
+        checks, consul_move::list_at(item, "Roles"), consul_move::policy_name);
     fuzz::expect(pairing.pairs.size() == checks.size());
-    cli::name_foreign_templates(item);
+    consul_move::name_foreign_templates(item);
     return 0;
 }

@@ -2,13 +2,13 @@
 
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/field_reader.hpp"
-#include "agent/discovery/bridge/entries.hpp"
-#include "agent/discovery/bridge/plan.hpp"
 #include "agent/discovery/containers/container.hpp"
 #include "agent/discovery/containers/followed_containers.hpp"
 #include "agent/discovery/kubernetes/followed_slices.hpp"
 #include "agent/discovery/kubernetes/kubeconfig.hpp"
 #include "agent/discovery/kubernetes/objects.hpp"
+#include "modules/consul_move/bridge/entries.hpp"
+#include "modules/consul_move/bridge/plan.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstddef>

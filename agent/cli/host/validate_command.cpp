@@ -10,9 +10,9 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "agent/cluster/authority/shared_secret.hpp"
-#include "agent/discovery/bridge/consul_access.hpp"
 #include "agent/discovery/kubernetes/kubeconfig.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
+#include "modules/consul_move/bridge/consul_access.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>

@@ -1,0 +1,290 @@
+// Tested by: tests/system/bridge_test.py
+#include "modules/consul_move/bridge/bridge.hpp"
+
+#include "agent/base/model/problem.hpp"
+#include "agent/base/net/http_client.hpp"
+#include "agent/base/net/url.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/sources/api_calls.hpp"
+#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/labels.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/backoff.hpp"
+#include "coord/client/client.hpp"
+#include "modules/consul_move/bridge/consul_access.hpp"
+#include "modules/consul_move/bridge/entries.hpp"
+#include "modules/consul_move/bridge/plan.hpp"
+#include "modules/consul_move/bridge/settings.hpp"
+
+#include <boost/asio/thread_pool.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+
+namespace agent::bridge {
+namespace {
+
+// A short query is how a Consul that has gone silent is noticed.
+constexpr std::chrono::seconds query_lasts{10};
+constexpr std::chrono::seconds query_patience{14};
+constexpr std::chrono::seconds read_patience{30};
+constexpr std::chrono::seconds access_lasts{5};
+constexpr std::chrono::seconds write_again_after{1};
+// A removal fails if it is repeated before Consul has reported the first.
+constexpr std::chrono::seconds refusal_counts_after{3};
+// ImportedNode resigns after it has been outdated for two seconds.
+constexpr std::chrono::milliseconds making_way_lasts{2500};
+constexpr std::chrono::seconds make_way_again_after{30};
+constexpr std::size_t consul_writers_max = 8;
+constexpr std::size_t refused_writes_max = 16;  // Then the others wait, too.
+
+std::string explain_read(const sources::ApiReply& reply) {
+    if (reply.http.status == 501 && reply.http.body.starts_with("Not implemented: this agent"))
+        return "it is a Roster agent, and consul.url must be one of Consul";
+    // Without a leader, Consul holds a query back.
+    const bool is_silent =
+        reply.http.status == 0 && reply.fault.find("silent for") != std::string::npos;
+    return is_silent ? reply.fault + ", or has no leader" : reply.fault;
+}
+
+}  // namespace
+
+Bridge::Bridge(coord::Client& client,
+               boost::asio::thread_pool& disk,
+               registry::Registrar& registrar,
+               const catalog::Catalog& catalog,
+               Settings config)
+    : io_(client.io()),
+      disk_(disk),
+      catalog_(catalog),
+      config_(std::move(config)),
+      datacenter_(registrar.node().datacenter),
+      plan_(datacenter_),
+      node_(client, registrar, catalog, {sources::bridge_node, consul_source, "all services"}),
+      read_overdue_(io_),
+      next_pass_(io_) {}
+
+void Bridge::start() {
+    // Without an index it reads anew already, and a slow Consul must have time to answer.
+    node_.start([this] {
+        if (index_ != 0) read_again();
+    });
+    coord::spawn(io_, "bridge", follow());
+}
+
+void Bridge::stop() {
+    is_stopped_ = true;
+    node_.stop();
+    read_overdue_.cancel();
+    next_pass_.cancel();
+    read_again();
+}
+
+// ---- reading
+
+void Bridge::read_again() {
+    index_ = 0;
+    ++reads_;
+    if (cancel_read_) cancel_read_();
+}
+
+// No timeout ends the wait for the disk's thread.
+void Bridge::expect_read() {
+    read_overdue_.expires_after(read_patience);
+    read_overdue_.async_wait([this](const auto& cancelled) {
+        if (cancelled) return;
+        fault_ = "no read has finished for 30s, so Consul or this host's disk is too slow";
+        index_ = 0;
+        node_.set_outdated(true);
+    });
+}
+
+coord::Task<void> Bridge::follow() {
+    coord::Backoff backoff(std::chrono::milliseconds(100), std::chrono::seconds(2));
+    bool has_failed = false;
+    while (!is_stopped_) {
+        const auto began = Clock::now();
+        const auto reads = reads_;
+        expect_read();
+        auto fault = co_await read();
+        if (reads != reads_) {
+            index_ = 0;  // What it has read is not passed on, so the next read must not block.
+            continue;
+        }
+        if (fault.empty()) {
+            backoff.reset();
+            has_failed = false;
+            fault_.clear();
+            pass_on();
+        } else {
+            // A connection may break once.
+            if (std::exchange(has_failed, true) || Clock::now() - began >= query_patience)
+                fault_ = std::move(fault);
+            index_ = 0;
+            access_until_ = {};
+            node_.set_outdated(true);
+            rest_ = backoff.next();
+        }
+        co_await sources::pause_for(io_, rest_);
+    }
+}
+
+coord::Task<std::string> Bridge::read() {
+    if (Clock::now() >= access_until_) {
+        const auto read_files = [this] { return read_consul_access(config_); };
+        auto access = co_await coord::on_disk(disk_, read_files);
+        if (!access.value) co_return access.error;
+        access_ = std::move(*access.value);
+        access_until_ = Clock::now() + access_lasts;
+    }
+    auto request = access_;
+    request.url += consul_nodes_path;
+    if (index_ != 0) request.url += fmt::format("?index={}&wait={}s", index_, query_lasts.count());
+    request.timeout = std::chrono::minutes(1);
+    request.silence_max = query_patience;
+    request.take_cancel = [this](auto cancel) { cancel_read_ = std::move(cancel); };
+    auto reply = co_await sources::call_api(io_, std::move(request));
+    if (!reply.fault.empty()) co_return explain_read(reply);
+    co_return co_await take(std::move(reply.http));
+}
+
+// Each reply is whole, so an index that has gone back, as after a restore, is as good as any.
+coord::Task<std::string> Bridge::take(net::HttpReply reply) {
+    const auto began = Clock::now();
+    const auto reads = reads_;
+    const auto parse = [&] { return read_consul_nodes(reply, datacenter_); };
+    auto catalog = co_await coord::on_disk(disk_, parse);
+    if (!catalog.value || reads != reads_) co_return catalog.error;
+    index_ = catalog.value->index;
+    plan_.take_consul(std::move(*catalog.value));
+    // A large catalog that changes all the time must leave both sides time for other work.
+    rest_ = std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - began) +
+            std::chrono::milliseconds(10);
+    co_return std::string();
+}
+
+void Bridge::publish(const catalog::Publication& publication) {
+    node_.publish(publication);
+    for (const auto& [before, after] : publication.services)
+        changed_.insert(after ? after->name : before->name);
+    // Before that, the catalog may be the one that was saved at the last stop.
+    if (publication.synced && publication.connected) knows_roster_ = true;
+    pass_on_after({});  // A subscriber of the catalog must not write.
+}
+
+// ---- writing
+
+void Bridge::pass_on_after(std::chrono::milliseconds pause) {
+    const auto now = Clock::now();
+    if (is_stopped_ || (pause.count() > 0 && next_pass_.expiry() > now)) return;
+    next_pass_.expires_at(now + pause);
+    next_pass_.async_wait([this](const auto& cancelled) {
+        if (!cancelled) pass_on();
+    });
+}
+
+void Bridge::pass_on() {
+    for (const auto& name : std::exchange(changed_, {}))
+        plan_.take_roster(name, list_entries(catalog_.find_service(name).get()));
+    if (is_stopped_ || !knows_roster_ || index_ == 0) return;
+    if (Clock::now() < made_way_ + making_way_lasts) return pass_on_after(write_again_after);
+    const auto imports = plan_.take_imports();
+    node_.take_nodes(imports.nodes);
+    node_.take(imports.instances);
+    const auto url = net::parse_url(config_.url).value_or(net::Url());
+    node_.set_current(url.host);
+    is_due_ = writers_ > 0;
+    if (!is_due_) begin_writes();
+}
+
+void Bridge::begin_writes() {
+    auto known = std::exchange(refusals_, {});
+    if (!node_.may_write()) return;
+    auto writes = plan_.list_writes();
+    for (const auto& write : writes) refusals_.insert(known.extract(write.about));
+    // Writes that were refused take turns, after all others.
+    std::ranges::stable_sort(writes, {}, [this](const ConsulWrite& write) {
+        const auto found = refusals_.find(write.about);
+        return found == refusals_.end() ? Clock::time_point() : found->second.last;
+    });
+    waiting_.assign(std::make_move_iterator(writes.begin()), std::make_move_iterator(writes.end()));
+    refused_ = 0;
+    writers_ = std::min(waiting_.size(), consul_writers_max);
+    for (auto left = writers_; left > 0; --left) coord::spawn(io_, "bridge", write_waiting());
+}
+
+// Another agent may have a better token. If there is none, this one is elected again.
+void Bridge::make_way() {
+    if (!node_.may_write() || Clock::now() < made_way_ + make_way_again_after) return;
+    made_way_ = Clock::now();
+    node_.set_outdated(true);
+}
+
+coord::Task<void> Bridge::write_waiting() {
+    while (!waiting_.empty() && node_.may_write() && refused_ < refused_writes_max) {
+        const auto write = std::move(waiting_.front());
+        waiting_.pop_front();
+        auto request = access_;
+        request.method = "PUT";
+        request.url += write.path;
+        request.body = write.body;
+        const auto reply = co_await sources::call_api(io_, std::move(request));
+        if (reply.fault.empty()) {
+            refusals_.erase(write.about);
+            continue;
+        }
+        ++refused_;
+        const auto now = Clock::now();
+        auto& refusal = refusals_.try_emplace(write.about, Refusal{now}).first->second;
+        refusal = {refusal.first, now, reply.fault};
+        if (reply.http.status == 403) make_way();
+    }
+    if (--writers_ > 0) co_return;
+    waiting_.clear();
+    if (is_due_)
+        pass_on_after({});
+    else if (refused_ > 0)
+        pass_on_after(write_again_after);
+}
+
+Problems Bridge::problems() const {
+    auto all = node_.problems();
+    const auto server = net::parse_url(config_.url).value_or(net::Url()).authority();
+    if (!fault_.empty()) {
+        all.push_back({.name = "consul_away",
+                       .text = fmt::format("it cannot bridge to Consul at {}: {}. Unless another "
+                                           "agent can, Consul keeps our instances as they were, "
+                                           "and we keep Consul's",
+                                           server,
+                                           fault_),
+                       .next_here = "runuser -u roster -- roster validate"});
+    }
+    const bool makes_way = Clock::now() < made_way_ + making_way_lasts + 2 * write_again_after;
+    if (!node_.may_write() && !makes_way) return all;
+    const auto lasting = std::ranges::find_if(refusals_, [now = Clock::now()](const auto& one) {
+        return now - one.second.first >= refusal_counts_after;
+    });
+    if (lasting != refusals_.end())
+        all.push_back({.name = "consul_refused",
+                       .text = fmt::format("Consul keeps our instances as they were, because it "
+                                           "does not take {}: {}",
+                                           lasting->first,
+                                           lasting->second.text)});
+    Problems left_out;
+    for (const auto& [instance, why] : plan_.list_faults())
+        left_out.push_back({.name = "consul_left_out",
+                            .text = fmt::format("the bridge does not copy {}: {}", instance, why),
+                            .about = instance});
+    sources::add_first_problems(all, std::move(left_out), "instances");
+    return all;
+}
+
+}  // namespace agent::bridge

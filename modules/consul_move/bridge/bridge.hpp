@@ -1,0 +1,102 @@
+#pragma once
+// Shows the instances of a Consul in our catalog, and ours in Consul's.
+//
+// Fed by:  Consul, through one blocking query; Catalog.
+// Read by: ImportedNode; Consul's catalog/register and catalog/deregister.
+// Thread:  agent. Files and Consul's replies are read on the disk's thread.
+// Holds:   all decisions are made in BridgePlan. Every agent with [consul] reads, so each can take
+//          over at once. The one that ImportedNode elects writes to both sides, and only while it
+//          knows both. It makes way if it cannot read, or if Consul denies it a write. It uses at
+//          most nine connections.
+// Fails:   problems(). Both sides keep the last copies.
+
+#include "agent/base/model/problem.hpp"
+#include "agent/base/net/http_client.hpp"
+#include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/sources/imported_node.hpp"
+#include "coord/base/async.hpp"
+#include "coord/client/client.hpp"
+#include "modules/consul_move/bridge/plan.hpp"
+#include "modules/consul_move/bridge/settings.hpp"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+namespace agent::bridge {
+
+class Bridge {
+public:
+    Bridge(coord::Client& client,
+           boost::asio::thread_pool& disk,
+           registry::Registrar& registrar,
+           const catalog::Catalog& catalog,
+           Settings config);
+
+    void start();
+    void stop();
+    void publish(const catalog::Publication& publication);
+    [[nodiscard]] Problems problems() const;
+
+private:
+    using Clock = std::chrono::steady_clock;
+    struct Refusal {
+        Clock::time_point first = {};
+        Clock::time_point last = {};
+        std::string text = {};
+    };
+
+    coord::Task<void> follow();
+    // These return an error message, or nothing.
+    coord::Task<std::string> read();
+    coord::Task<std::string> take(net::HttpReply reply);
+    void read_again();
+    void expect_read();
+    void pass_on_after(std::chrono::milliseconds pause);
+    void pass_on();
+    void begin_writes();
+    void make_way();
+    coord::Task<void> write_waiting();
+
+    boost::asio::io_context& io_;
+    boost::asio::thread_pool& disk_;
+    const catalog::Catalog& catalog_;
+    const Settings config_;
+    const std::string datacenter_;
+    BridgePlan plan_;
+    sources::ImportedNode node_;
+    bool is_stopped_ = false;
+
+    net::HttpRequest access_;
+    Clock::time_point access_until_;
+    std::uint64_t index_ = 0;  // of Consul's last reply; 0: the plan may lack changes
+    std::size_t reads_ = 0;    // counts the times that it began anew
+    std::function<void()> cancel_read_;
+    std::chrono::milliseconds rest_{0};  // before the next read
+    boost::asio::steady_timer read_overdue_;
+    std::string fault_;
+
+    bool knows_roster_ = false;
+    std::set<std::string> changed_;  // our services
+    boost::asio::steady_timer next_pass_;
+    bool is_due_ = false;  // a pass came while writes were under way
+
+    std::deque<ConsulWrite> waiting_;
+    std::size_t writers_ = 0;
+    std::size_t refused_ = 0;                  // since begin_writes()
+    std::map<std::string, Refusal> refusals_;  // by ConsulWrite::about
+    Clock::time_point made_way_ = Clock::time_point::min();
+};
+
+}  // namespace agent::bridge

@@ -1,0 +1,166 @@
+// Tested by: tests/system/bridge_test.py
+#include "agent/base/model/field_reader.hpp"
+#include "agent/base/net/http_client.hpp"
+#include "agent/cli/api_client.hpp"
+#include "agent/cli/commands.hpp"
+#include "agent/cli/console.hpp"
+#include "agent/cli/programs/core_session.hpp"
+#include "agent/cli/reply.hpp"
+#include "agent/discovery/sources/imported_node.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/encoding.hpp"
+#include "coord/client/client.hpp"
+#include "coord/proto/error.hpp"
+#include "modules/consul_move/bridge/entries.hpp"
+#include "modules/consul_move/commands/cluster_import.hpp"
+#include "modules/consul_move/commands/commands.hpp"
+#include "modules/consul_move/commands/consul_client.hpp"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace agent::cli::consul_move {
+namespace {
+
+constexpr const char* bridge_remove = "bridge remove";
+
+struct BridgeOptions {
+    std::string http_addr;
+    ConsulOptions consul;
+    bool is_gone = false;
+};
+
+coord::Task<int> refuse_while_bridged(const Console& console, coord::Client& client) {
+    const auto lock = sources::import_lock(sources::bridge_node);
+    const auto agents = co_await client.get_children(lock);
+    if (agents ? agents->names.empty() : agents.error() == coord::Errc::no_node) co_return exit_ok;
+    ApiFailure failure;
+    if (agents) {
+        const auto first = co_await client.get_data(lock + "/" + agents->names.front());
+        failure.message = fmt::format("{} still bridges, and would write it all again: remove "
+                                      "[consul] from every agent, and restart them",
+                                      first ? first->data : "an agent");
+    } else {
+        failure.message = "cannot see whether an agent still bridges: " + agents.error().message();
+    }
+    co_return complain(console, bridge_remove, failure);
+}
+
+int remove_from_consul(const Console& console, const ApiClient& api, ConsulClient& consul) {
+    const auto datacenters = read_names(api.get("/v1/catalog/datacenters"));
+    if (const auto* failure = std::get_if<ApiFailure>(&datacenters))
+        return complain(console, bridge_remove, *failure);
+    const auto& own = std::get<std::vector<std::string>>(datacenters);
+    if (own.empty()) return complain(console, bridge_remove, unexpected_reply("no datacenter"));
+    if (const auto failure = check_token_sees_all(consul))
+        return complain(console, bridge_remove, *failure);
+    const auto nodes = consul.get(bridge::consul_nodes_path);
+    if (const auto* failure = std::get_if<ApiFailure>(&nodes))
+        return complain(console, bridge_remove, *failure);
+    const auto catalog = bridge::read_consul_nodes(std::get<net::HttpReply>(nodes), own.front());
+    if (!catalog.value)
+        return complain(console, bridge_remove, {exit_failed, "Consul: " + catalog.error});
+    for (const auto& [key, name] : catalog.value->own_nodes) {
+        const auto done =
+            consul.put("/v1/catalog/deregister", bridge::deregistration_json(name, ""));
+        if (const auto* failure = std::get_if<ApiFailure>(&done))
+            return complain(console, bridge_remove, *failure);
+    }
+    console.out << "nodes removed from Consul: " << catalog.value->own_nodes.size() << "\n";
+    return exit_ok;
+}
+
+// Fails if the list may lack something.
+ApiResult get_whole(const ApiClient& api, const std::string& path) {
+    auto listed = api.get(path);
+    const auto* reply = std::get_if<net::HttpReply>(&listed);
+    const std::string hidden(reply == nullptr ? "" : reply->find("X-Roster-Hidden"));
+    if (hidden.empty()) return listed;
+    return ApiFailure{exit_failed, "in Roster, you lack the right to read all of: " + hidden};
+}
+
+// Returns their names. A run that was interrupted may have left instances without their node.
+std::variant<std::set<std::string>, ApiFailure> list_copied_nodes(const ApiClient& api) {
+    const auto filter = coord::percent_encode("Name == \"Health in Consul\"");
+    const auto of_checks =
+        read_objects(get_whole(api, "/v1/health/state/any?consistent&filter=" + filter),
+                     [](const JsonReader& check) { return check.text("Node"); });
+    if (const auto* failure = std::get_if<ApiFailure>(&of_checks)) return *failure;
+    std::set<std::string> names;
+    for (const auto& name : std::get<0>(of_checks))
+        if (name.ends_with("-consul")) names.insert(name);
+    const auto nodes =
+        read_objects(get_whole(api, "/v1/catalog/nodes?consistent"), [](const JsonReader& node) {
+            return std::pair(node.text("Node"), node.inner("Meta").text(sources::imported_by_key));
+        });
+    if (const auto* failure = std::get_if<ApiFailure>(&nodes)) return *failure;
+    for (const auto& [name, imported_by] : std::get<0>(nodes)) {
+        if (imported_by == sources::bridge_node)
+            names.insert(name);
+        else
+            names.erase(name);
+    }
+    return names;
+}
+
+int remove_from_roster(const Console& console, const ApiClient& api) {
+    const auto read = list_copied_nodes(api);
+    if (const auto* failure = std::get_if<ApiFailure>(&read))
+        return complain(console, bridge_remove, *failure);
+    const auto& copies = std::get<std::set<std::string>>(read);
+    std::vector<std::string> names(copies.begin(), copies.end());
+    names.emplace_back(sources::bridge_node);  // It comes last: while it exists, `status` warns.
+    for (const auto& name : names) {
+        const auto done = api.put("/v1/catalog/deregister", bridge::deregistration_json(name, ""));
+        if (const auto* failure = std::get_if<ApiFailure>(&done))
+            return complain(console, bridge_remove, *failure);
+    }
+    console.out << "nodes removed from Roster: " << copies.size() << "\n";
+    return exit_ok;
+}
+
+int remove_bridged(const Console& console, const BridgeOptions& options) {
+    const ApiClient api(options.http_addr);
+    ConsulClient consul;
+    if (const auto failure = options.is_gone ? std::nullopt : consul.open(options.consul, api))
+        return complain(console, bridge_remove, *failure);
+    auto code = run_in_session(
+        console, {bridge_remove, options.http_addr, std::nullopt, {}}, [&](coord::Client& client) {
+            return refuse_while_bridged(console, client);
+        });
+    if (code == exit_ok && !options.is_gone) code = remove_from_consul(console, api, consul);
+    return code == exit_ok ? remove_from_roster(console, api) : code;
+}
+
+}  // namespace
+
+void add_bridge_command(CLI::App& app, Choice& choice) {
+    auto* bridge = app.add_subcommand("bridge", "Clean up after the bridge to Consul");
+    bridge->require_subcommand(1);
+    auto* command = bridge->add_subcommand("remove", "Remove what the bridge wrote, on both sides");
+    command->footer(
+        "First remove [consul] from every agent, and restart them. It can be repeated.\n"
+        "With a URL, CONSUL_HTTP_TOKEN goes only to Consul.");
+    const auto options = std::make_shared<BridgeOptions>();
+    auto* url = command->add_option("url", options->consul.url, "A Consul agent: http://HOST:PORT")
+                    ->type_name("URL");
+    command->add_flag("--consul-is-gone", options->is_gone, "Instead of a URL: clean up only here")
+        ->excludes(url);
+    add_consul_access(*command, options->consul);
+    add_http_addr(*command, options->http_addr);
+    command->callback([options, &choice] {
+        if (options->consul.url.empty() && !options->is_gone)
+            throw CLI::RequiredError("Consul's URL, or --consul-is-gone,");
+        choice.command = [options, &choice] { return remove_bridged(choice.console, *options); };
+    });
+}
+
+}  // namespace agent::cli::consul_move

@@ -1,0 +1,211 @@
+// Tested by: tests/system/import_consul_test.py
+#include "modules/consul_move/commands/catalog_import.hpp"
+
+#include "agent/base/model/check.hpp"
+#include "agent/base/model/field_reader.hpp"
+#include "agent/discovery/sources/imported_node.hpp"
+#include "coord/base/encoding.hpp"
+#include "modules/consul_move/bridge/entries.hpp"
+#include "modules/consul_move/commands/consul_items.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace agent::cli::consul_move {
+namespace {
+
+namespace json = boost::json;
+
+// A node as one side has it.
+struct CatalogNode {
+    json::value node;                                                  // null: there is none
+    json::object services;                                             // by id
+    std::map<std::string, std::map<std::string, json::value>> checks;  // by service and id
+    std::map<std::string, std::string> service_of_check = {};
+
+    // Returns the checks of a service, or of the node for "".
+    [[nodiscard]] json::array checks_of(const std::string& service) const {
+        json::array out;
+        if (const auto found = checks.find(service); found != checks.end())
+            for (const auto& [id, check] : found->second) out.push_back(check);
+        return out;
+    }
+    [[nodiscard]] bool has_agent() const {
+        const auto own = checks.find("");
+        return own != checks.end() && own->second.contains("serfHealth");
+    }
+};
+
+struct NodePair {
+    std::string name;
+    CatalogNode consul;
+    CatalogNode roster;
+    bool is_settled = false;
+};
+
+CatalogNode read_catalog_node(ImportRun& run, Side side, const std::string& name) {
+    const auto found = run.read(side, "/v1/catalog/node/" + coord::percent_encode(name));
+    CatalogNode out{member_at(found, "Node"), {}, {}};
+    if (const auto* services = member_at(found, "Services").if_object()) out.services = *services;
+    if (!out.node.is_object()) return {};
+    if (auto* meta = out.node.get_object()["Meta"].if_object())
+        meta->erase(bridge::copied_from_key);
+    for (auto& service : out.services) {
+        std::string invalid;  // Roster will refuse it.
+        const auto port = bridge::read_default_port(JsonReader(service.value(), invalid));
+        if (port != 0 && invalid.empty()) service.value().get_object()["Port"] = port;
+    }
+    for (auto& check : run.list(side, "/v1/health/node/" + coord::percent_encode(name))) {
+        const auto id = text_at(check, "CheckID");
+        if (const auto status = text_at(check, "Status"); !parse_health(status)) {
+            run.report.note(name, "its check " + id + " is " + status + ", which becomes critical");
+            check.get_object()["Status"] = "critical";
+        }
+        out.service_of_check[id] = text_at(check, "ServiceID");
+        out.checks[text_at(check, "ServiceID")][id] = check;
+    }
+    return out;
+}
+
+bool is_of_bridge(const json::value& node) {
+    const auto* meta = member_at(node, "Meta").if_object();
+    return meta != nullptr && std::ranges::any_of(*meta, [](const auto& pair) {
+               return pair.key().starts_with("roster-") && pair.key() != bridge::copied_from_key;
+           });
+}
+
+std::set<std::string> list_external_nodes(ImportRun& run, Side side) {
+    const auto nodes = run.list(side, "/v1/catalog/nodes");
+    std::set<std::string> of_agents;
+    const auto filter = coord::percent_encode("CheckID == serfHealth");
+    for (const auto& check : run.list(side, "/v1/health/state/any?filter=" + filter))
+        if (text_at(check, "CheckID") == "serfHealth") of_agents.insert(text_at(check, "Node"));
+    std::set<std::string> names;
+    for (const auto& node : nodes) {
+        auto name = text_at(node, "Node");
+        if (!of_agents.contains(name) && !is_of_bridge(node)) names.insert(std::move(name));
+    }
+    return names;
+}
+
+// Returns the ids of the service's checks that only Roster has, or that it has elsewhere on the node.
+std::set<std::string> find_stale_checks(const NodePair& pair, const std::string& service) {
+    std::set<std::string> ids;
+    for (const auto& check : pair.roster.checks_of(service))
+        if (!pair.consul.service_of_check.contains(text_at(check, "CheckID")))
+            ids.insert(text_at(check, "CheckID"));
+    for (const auto& check : pair.consul.checks_of(service)) {
+        const auto ours = pair.roster.service_of_check.find(text_at(check, "CheckID"));
+        if (ours != pair.roster.service_of_check.end() && ours->second != service)
+            ids.insert(ours->first);
+    }
+    return ids;
+}
+
+// `service` is "" for the node itself.
+ApiResult register_entry(const ImportRun& run,
+                         const NodePair& pair,
+                         const std::string& service,
+                         json::object body) {
+    for (const auto& id : find_stale_checks(pair, service)) {
+        const json::object entry{{"Node", pair.name}, {"CheckID", id}};
+        auto removed = run.roster.put("/v1/catalog/deregister", json::serialize(entry));
+        if (std::holds_alternative<ApiFailure>(removed)) return removed;
+    }
+    auto& written = body["Checks"].emplace_array();
+    for (const auto& check : pair.consul.checks_of(service))
+        written.push_back(pick_members(
+            check, {"CheckID", "Name", "Notes", "Status", "Output", "ServiceID", "Definition"}));
+    return run.roster.put("/v1/catalog/register", json::serialize(body));
+}
+
+bool copy_external_node(ImportRun& run, const NodePair& pair) {
+    const auto& [name, consul, roster, is_settled] = pair;
+    if (consul.node.is_null()) {
+        run.skip(Imported::left_out, name, "it has just left Consul");
+        return false;
+    }
+    if (roster.has_agent()) {
+        run.skip(Imported::refused, name, "a Roster agent has this name");
+        return false;
+    }
+    ImportItem item{name, node_form(consul.node, consul.checks_of("")), std::nullopt};
+    if (!roster.node.is_null()) item.present = node_form(roster.node, roster.checks_of(""));
+    auto body = pick_members(consul.node, {"ID", "Node", "Address", "TaggedAddresses"});
+    const auto* meta = member_at(consul.node, "Meta").if_object();
+    auto marked = meta == nullptr ? json::object() : *meta;
+    marked[bridge::copied_from_key] = bridge::consul_source;
+    body["NodeMeta"] = std::move(marked);
+    return run.settle(item, [&] { return register_entry(run, pair, "", body); });
+}
+
+void copy_external_service(ImportRun& run, const NodePair& pair, const std::string& id) {
+    const auto& service = pair.consul.services.at(id);
+    const auto checks = pair.consul.checks_of(id);
+    ImportItem item{id + "@" + pair.name, service_form(service, checks), std::nullopt};
+    if (const auto kind = text_at(service, "Kind"); !kind.empty() && kind != "typical")
+        return run.skip(Imported::left_out, item.name, "a " + kind + " is part of the mesh");
+    const auto* present = pair.roster.services.if_contains(id);
+    if (present != nullptr) item.present = service_form(*present, pair.roster.checks_of(id));
+    if (!pair.is_settled) item.obstacle = "its node is not the same in Roster";
+    run.settle(item, [&] {
+        // Under another name, it would be a second instance.
+        if (present != nullptr && text_at(*present, "Service") != text_at(service, "Service")) {
+            const json::object entry{{"Node", pair.name}, {"ServiceID", id}};
+            auto removed = run.roster.put("/v1/catalog/deregister", json::serialize(entry));
+            if (std::holds_alternative<ApiFailure>(removed)) return removed;
+        }
+        auto body = pick_members(pair.consul.node, {"Node", "Address"});
+        body["SkipNodeUpdate"] = true;
+        body["Service"] = service;  // Roster ignores the fields that it lacks.
+        return register_entry(run, pair, id, std::move(body));
+    });
+}
+
+}  // namespace
+
+void import_external_nodes(ImportRun& run) {
+    const auto reminder = std::string("/v1/catalog/node/") + sources::bridge_node;
+    if (!run.report.mode().only_nodes &&
+        member_at(run.read(Side::roster, reminder), "Node").is_object())
+        return run.report.note("External nodes are left to the bridge, which keeps them current. "
+                               "After it has stopped, copy them with --only-nodes.");
+    const auto names = list_external_nodes(run, Side::consul);
+    auto only_ours = list_external_nodes(run, Side::roster);
+    for (const auto& name : names) only_ours.erase(name);
+    if (run.has_failed()) return;
+    run.report.begin("node", "external nodes", names.size(), only_ours.size());
+    std::vector<NodePair> pairs;
+    std::size_t services = 0;
+    std::size_t services_only_ours = 0;
+    for (const auto& name : names) {
+        NodePair pair{name,
+                      read_catalog_node(run, Side::consul, name),
+                      read_catalog_node(run, Side::roster, name)};
+        if (run.forget_wrong_name())
+            run.skip(Imported::refused, name, "its name cannot be part of a URL");
+        else
+            pair.is_settled = copy_external_node(run, pair);
+        services += pair.consul.services.size();
+        for (const auto& service : pair.roster.services)
+            if (!pair.roster.has_agent() && !pair.consul.services.contains(service.key()))
+                ++services_only_ours;
+        pairs.push_back(std::move(pair));
+    }
+    if (run.has_failed()) return;
+    run.report.end();
+    run.report.begin("service", "their services", services, services_only_ours);
+    for (const auto& pair : pairs)
+        for (const auto& service : pair.consul.services)
+            copy_external_service(run, pair, service.key());
+}
+
+}  // namespace agent::cli::consul_move

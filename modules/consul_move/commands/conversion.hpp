@@ -1,0 +1,48 @@
+#pragma once
+// The files that a Consul agent's configuration becomes, and the means to write them.
+//
+// Fed by:  consul_settings, consul_definitions and consul_watches.
+// Read by: consul_files, which prints it.
+// Thread:  any; values and pure functions.
+// Holds:   remarks name keys, never their values: those may be secrets.
+
+#include "agent/base/config/config_error.hpp"
+#include "agent/base/config/written_value.hpp"
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::cli::consul_move {
+
+// A key in one of Consul's files.
+struct KeyOrigin {
+    std::string file;
+    std::size_t line = 0;
+    std::string key;  // "ports.http"
+};
+
+struct Conversion {
+    std::map<std::string, std::string> files;  // by path: "roster.toml", "services.d/web.toml"
+    std::vector<config::ConfigError> remarks;
+    std::size_t losses = 0;  // remarks on what has a counterpart, but could not be converted
+
+    void note(const KeyOrigin& origin, std::string_view text);
+    void lose(const KeyOrigin& origin, std::string_view why);
+};
+
+struct DraftLine {
+    std::string text;
+    KeyOrigin origin = {};
+};
+
+std::string write_toml_key(std::string_view key);
+// On one line.
+std::string write_toml_value(const config::WrittenValue& value);
+std::string join_draft(const std::vector<DraftLine>& lines);
+// Returns the message of one of our readers without the value that it quotes.
+std::string without_value(const config::ConfigError& error);
+
+}  // namespace agent::cli::consul_move

@@ -1,0 +1,95 @@
+// Tested by: tests/system/import_consul_test.py
+#include "agent/base/model/unquoted.hpp"
+#include "agent/cli/commands.hpp"
+#include "agent/cli/keys/import_report.hpp"
+#include "modules/consul_move/commands/cluster_import.hpp"
+#include "modules/consul_move/commands/commands.hpp"
+#include "modules/consul_move/commands/consul_client.hpp"
+#include "modules/consul_move/commands/consul_files.hpp"
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <string>
+
+namespace agent::cli::consul_move {
+namespace {
+
+struct ImportOptions {
+    std::string http_addr;
+    ConsulOptions consul;
+    ImportMode mode;
+    std::string into;
+};
+
+// "consul-1:8500" is meant as a URL, and "./a:b" as a path.
+bool is_meant_as_url(const std::string& source) { return source.find(':') < source.find('/'); }
+
+int import_consul(const Choice& choice, const ImportOptions& options) {
+    const auto& source = options.consul.url;
+    if (is_meant_as_url(source))
+        return import_cluster(choice.console, options.consul, options.http_addr, options.mode);
+    return import_consul_files(choice, source, options.mode.is_dry ? "" : options.into);
+}
+
+}  // namespace
+
+// The flags and variables have the names of Consul's own.
+void add_consul_access(CLI::App& command, ConsulOptions& consul) {
+    const auto add =
+        [&](const char* flag, std::string& to, const char* variable, const char* about) {
+            const auto meant = [](const std::string& text) { return std::string(unquoted(text)); };
+            return command.add_option(flag, to, about)
+                ->envname(variable)
+                ->transform(meant)
+                ->type_name("FILE");
+        };
+    add("--token-file", consul.token_file, "CONSUL_HTTP_TOKEN_FILE", "Has Consul's token");
+    add("--ca-file", consul.ca_file, "CONSUL_CACERT", "The authority of Consul's certificate");
+    add("--ca-path", consul.ca_path, "CONSUL_CAPATH", "A folder of such authorities")
+        ->type_name("DIR");
+    add("--client-cert", consul.client_cert, "CONSUL_CLIENT_CERT", "A certificate for Consul");
+    add("--client-key", consul.client_key, "CONSUL_CLIENT_KEY", "Its key");
+    add("--tls-server-name",
+        consul.tls_server_name,
+        "CONSUL_TLS_SERVER_NAME",
+        "The name in Consul's certificate")
+        ->type_name("NAME");
+    add_duration(command, "--timeout", consul.timeout, "How long Consul may be silent: 1m", "5m");
+}
+
+void add_import_command(CLI::App& app, Choice& choice) {
+    auto* group = app.add_subcommand("import", "Take over what another system has");
+    group->require_subcommand(1);
+
+    const auto options = std::make_shared<ImportOptions>();
+    auto* command = group->add_subcommand(
+        "consul", "Copy the data of a Consul cluster, or convert an agent's configuration");
+    command
+        ->add_option("source",
+                     options->consul.url,
+                     "A Consul agent, http://HOST:PORT; or the folder or file of its configuration")
+        ->type_name("URL|PATH")
+        ->required();
+    command->add_flag("--dry-run", options->mode.is_dry, "Only say what would be copied");
+    command->add_flag(
+        "--overwrite", options->mode.overwrites, "Replace what is different in Roster");
+    command->add_flag("--only-nodes",
+                      options->mode.only_nodes,
+                      "Copy only external nodes: after the bridge has stopped");
+    command->add_option("--into", options->into, "With a PATH: write the files there")
+        ->type_name("DIR");
+    add_consul_access(*command, options->consul);
+    add_http_addr(*command, options->http_addr);
+    command->footer("CONSUL_HTTP_TOKEN goes only to Consul, and ROSTER_HTTP_TOKEN only to Roster. "
+                    "The exit code "
+                    "is 1 if not everything was copied.");
+    command->callback([options, &choice] {
+        const bool is_url = is_meant_as_url(options->consul.url);
+        if (is_url && !options->into.empty()) throw CLI::ExcludesError("A URL", "--into");
+        if (!is_url && options->mode.overwrites) throw CLI::ExcludesError("A PATH", "--overwrite");
+        if (!is_url && options->mode.only_nodes) throw CLI::ExcludesError("A PATH", "--only-nodes");
+        choice.command = [options, &choice] { return import_consul(choice, *options); };
+    });
+}
+
+}  // namespace agent::cli::consul_move
