@@ -87,11 +87,6 @@ Token find_token() {
     return checked_token("CONSUL_HTTP_TOKEN", read_variable("CONSUL_HTTP_TOKEN"));
 }
 
-// Roster and Consul answer with these words if they have no such route. Any other 404 is about a name.
-bool is_unknown_route(const net::HttpReply& reply) {
-    return reply.status == 404 && reply.body.starts_with("Invalid URL path");
-}
-
 std::string explain_unknown_route(const std::string& address) {
     const auto url = net::parse_url(address);
     if (url && url->target != "/") return "there is no API at " + address + ": leave out the path";
@@ -214,12 +209,14 @@ ApiResult ApiClient::judge(std::variant<net::HttpReply, net::HttpFailure> answer
                               "roster.toml)"};
     }
     if (reply.status >= 200 && reply.status <= 299) return std::move(reply);
-    if (is_unknown_route(reply))
+    const auto error = net::read_api_error(reply.body);
+    // Any other 404 is about a name.
+    if (reply.status == 404 && error == net::ApiError::unknown_route)
         return ApiFailure{exit_failed, explain_unknown_route(address()), reply.status};
     auto said = trimmed(reply.body);
     if (said.empty())
         said = "the agent answered " + std::to_string(reply.status) + " " + reply.reason;
-    if (said == "ACL not found" && !token.text.empty())
+    if (error == net::ApiError::unknown_token && !token.text.empty())
         said = "unknown token: correct it in " + token.variable + ", or unset that";
     if (const auto more = reply.find("X-Roster-Explanation"); !more.empty())
         said.append(said == reply.body ? ": " : "\nThe agent says: ").append(more);
@@ -229,7 +226,8 @@ ApiResult ApiClient::judge(std::variant<net::HttpReply, net::HttpFailure> answer
                       std::move(said),
                       reply.status,
                       reply.status == 404 ? std::string(reply.find("X-Consul-Index")) : "",
-                      hidden};
+                      hidden,
+                      error};
 }
 
 ApiResult ApiClient::call(const net::HttpRequest& request) const {

@@ -5,6 +5,7 @@
 // Thread:  main's; call() runs an io_context until the response arrives.
 // Fails:   ApiFailure: the message to print and the exit code.
 
+#include "agent/base/net/api_error.hpp"
 #include "agent/base/net/http_client.hpp"
 #include "agent/cli/console.hpp"
 #include "coord/base/async.hpp"
@@ -25,6 +26,7 @@ struct ApiFailure {
     int status = 0;           // of the agent's reply; 0: there was none
     std::string index = {};   // the reply's X-Consul-Index, which a missing key has as well
     std::string hidden = {};  // says that the caller may not read everything; empty: it may
+    net::ApiError error = net::ApiError::other;
 };
 
 // Prints it as "roster COMMAND: …", and returns the exit code.

@@ -25,8 +25,7 @@ inline bool are_writes_refused(const std::string& http_addr) {
 
 // Names the cause of a failed request about sites.
 inline ApiFailure explain_site_failure(const std::string& http_addr, ApiFailure failure) {
-    if (failure.message.find("No cluster leader") != std::string::npos &&
-        are_writes_refused(http_addr))
+    if (failure.error == net::ApiError::no_leader && are_writes_refused(http_addr))
         failure.message = std::string(core_refuses_writes) + ": see 'roster status'";
     return failure;
 }

@@ -1,8 +1,11 @@
 #include "agent/consul/query.hpp"
 
 #include "agent/base/model/pattern_groups.hpp"
+#include "agent/base/net/api_error.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
@@ -140,14 +143,17 @@ std::string query_path(std::string_view id) {
 }
 
 std::optional<std::string> find_fault(const PreparedQuery& query, const PreparedQueries& others) {
-    if (const auto fault = find_fault_alone(query)) return "Invalid prepared query: " + *fault;
+    if (const auto fault = find_fault_alone(query))
+        return fmt::format("{}: {}", words_of(net::ApiError::invalid_query), *fault);
     // Earlier releases stored names that differ only in case. Such a query may keep its name.
     const auto before = others.find(query.id);
     if (query.name.empty() || (before != others.end() && before->second->name == query.name))
         return std::nullopt;
     for (const auto& [id, other] : others) {
         if (id == query.id || !catalog::is_same_name(other->name, query.name)) continue;
-        return "name '" + query.name + "' aliases an existing query name";
+        return fmt::format("{}{}' aliases an existing query name",
+                           words_of(net::ApiError::query_name_taken),
+                           query.name);
     }
     return std::nullopt;
 }

@@ -6,13 +6,15 @@
 
 #include <optional>
 #include <string>
+#include <system_error>
 
 namespace coord {
 
 template <class T>
 struct [[nodiscard]] Parsed {
     std::optional<T> value;
-    std::string error;  // set if there is no value
+    std::string error;    // set if there is no value
+    std::errc code = {};  // of the error, if a caller branches on it
 };
 
 }  // namespace coord

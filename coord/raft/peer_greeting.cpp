@@ -14,6 +14,9 @@ namespace coord {
 namespace {
 
 constexpr std::size_t quoted_bytes_max = 300;  // of a peer's text
+// A refusal has no code on the wire, so servers of all releases compare these words.
+constexpr const char* removed_refusal =
+    "it is no longer a member of this cluster; 'roster servers add' adds it again";
 
 namespace errc = boost::system::errc;
 
@@ -33,8 +36,10 @@ Task<HelloResult> read_hello(std::shared_ptr<PeerStream> stream) {
     if (!frame) co_return failure_of(frame.error());
     const auto& [type, content] = frame.value();
     if (type == FrameType::refusal)
-        co_return HelloFailure{
-            {}, "refused by the peer: " + printable(content.substr(0, quoted_bytes_max))};
+        co_return HelloFailure{{},
+                               "refused by the peer: " +
+                                   printable(content.substr(0, quoted_bytes_max)),
+                               content.ends_with(removed_refusal)};
     const auto version = type == FrameType::hello ? decode_version(content) : std::nullopt;
     if (version && version != peer_protocol_version) {
         co_return failure(PeerRefusal::version,
@@ -106,8 +111,7 @@ std::string refusal_text(PeerRefusal reason) {
                    "host that "
                    "'roster servers' shows, unless \"servers\" lists its new address";
         case PeerRefusal::other_cluster: return "it belongs to another cluster";
-        case PeerRefusal::removed:
-            return "it is no longer a member of this cluster; 'roster servers add' adds it again";
+        case PeerRefusal::removed: return removed_refusal;
         default: return std::string(peer_refusal_names.at(static_cast<std::size_t>(reason)));
     }
 }

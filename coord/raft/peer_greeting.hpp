@@ -22,6 +22,7 @@ namespace coord {
 struct HelloFailure {
     std::optional<PeerRefusal> reason;
     std::string why;
+    bool is_removed = false;  // the peer says that this server is no longer a member
 };
 using HelloResult = std::variant<Hello, HelloFailure>;
 

@@ -590,9 +590,8 @@ void PeerLinks::Parts::refuse(PeerRefusal reason, const std::string& who, std::s
 void PeerLinks::Parts::dial_failed(const std::string& where, const HelloFailure& failure) {
     counters.dial_failures.add();
     if (failure.reason) counters.refused[*failure.reason].add();
-    // With a reason, this server has refused the other. With a link, the other may just lag behind.
-    if (!failure.reason && links_.empty() &&
-        failure.why.ends_with(refusal_text(PeerRefusal::removed))) {
+    // With a link, the other may just lag behind.
+    if (failure.is_removed && links_.empty()) {
         is_removed_ = true;
         update_state();
     }

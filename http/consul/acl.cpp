@@ -45,7 +45,8 @@ Response missing_item(const acl::Noun& noun) {
 Response not_written(const coord::Error& error) {
     if (error == coord::Errc::no_auth)
         return plain(403,
-                     "Permission denied: only agents that run a server of the core can change "
+                     ApiError::permission_denied,
+                     "only agents that run a server of the core can change "
                      "tokens, policies and roles. 'roster servers' lists them");
     return plain(500, "the coordination core did not accept the change: " + error.message());
 }
@@ -150,7 +151,8 @@ write_named(AclRequest to, acl::Noun noun, std::string name, std::string given_i
     if (auto* refusal = std::get_if<Response>(&begun)) co_return std::move(*refusal);
     auto& item = std::get<json::object>(begun);
     if (id == agent::rights::management_policy)
-        co_return plain(403, "Permission denied: the policy global-management cannot be changed");
+        co_return plain(
+            403, ApiError::permission_denied, "the policy global-management cannot be changed");
     // An import keeps the id that the item had in Consul.
     if (id.empty() && to.asked.has("import")) {
         if (!coord::is_uuid(given_id) || acl::find_item(*table, noun, given_id) != nullptr)
@@ -192,7 +194,8 @@ coord::Task<Response> remove_item(AclRequest to, acl::Noun noun) {
     if (id.empty()) co_return plain(400, "Missing " + std::string(noun.word) + " ID");
     if (id == agent::rights::management_policy || id == agent::rights::anonymous_token)
         co_return plain(403,
-                        "Permission denied: the " + std::string(noun.word) + " cannot be deleted");
+                        ApiError::permission_denied,
+                        "the " + std::string(noun.word) + " cannot be deleted");
     if (acl::find_item(*to.table(), noun, id) == nullptr) co_return missing_item(noun);
     const auto removed = co_await to.store.remove(noun.kind, id, to.note.make());
     co_return removed ? reply(to.asked, json::value(true)) : not_written(removed.error());
@@ -238,7 +241,8 @@ coord::Task<Response> bootstrap(AclRequest to, AclBootstrapBody body) {
     auto first = first_tokens(accessor, secret, acl::format_time(to.now_ms));
     const auto done = co_await to.store.bootstrap(std::move(first));
     if (!done && done.error() == coord::Errc::node_exists)
-        co_return plain(403, "Permission denied: ACL bootstrap no longer allowed (reset index: 1)");
+        co_return plain(
+            403, ApiError::permission_denied, "ACL bootstrap no longer allowed (reset index: 1)");
     if (!done) co_return not_written(done.error());
     const auto table = to.table();
     const auto* stored = acl::find_item(*table, acl::tokens, accessor);
@@ -250,7 +254,7 @@ coord::Task<Response> bootstrap(AclRequest to, AclBootstrapBody body) {
 
 // ---- both threads
 
-Response refuse_off() { return plain(401, "ACL support disabled"); }
+Response refuse_off() { return plain(401, ApiError::tokens_disabled); }
 
 bool is_off(const Api& api) { return !api.gate.has_tokens(); }
 
@@ -336,7 +340,8 @@ coord::Task<Response> read_self(AclRequest from) {
     const auto secret = token_in(from.asked);
     const auto table = from.table();
     const auto* token = table->find(secret, from.now_ms);
-    if (token == nullptr) co_return plain(403, "ACL not found: this request has no token");
+    if (token == nullptr)
+        co_return plain(403, ApiError::unknown_token, "this request has no token");
     auto item = *acl::find_item(*table, acl::tokens, token->accessor);
     item["SecretID"] = std::string(secret);
     co_return reply(from.asked, acl::shown(*table, acl::tokens, std::move(item)));
@@ -350,12 +355,12 @@ coord::Task<Response> put_acl_bootstrap(AdminApi& api, const Request& request) {
 
 // For logins and other endpoints that only Consul has.
 coord::Task<Response> refuse_acl(Api& api, const Request& request) {
-    if (!api.gate.has_tokens()) co_return plain(401, "ACL support disabled");
-    co_return plain(501, "Not implemented: this agent does not serve " + request.target.path);
+    if (!api.gate.has_tokens()) co_return plain(401, ApiError::tokens_disabled);
+    co_return plain(501, std::string(words_of(ApiError::not_served)) + " " + request.target.path);
 }
 
 coord::Task<Response> get_acl_replication(Api& api, const Request& request) {
-    if (!api.gate.has_tokens()) co_return plain(401, "ACL support disabled");
+    if (!api.gate.has_tokens()) co_return plain(401, ApiError::tokens_disabled);
     co_return reply(request,
                     json::object{{"Enabled", false},
                                  {"Running", false},
@@ -369,7 +374,7 @@ coord::Task<Response> get_acl_replication(Api& api, const Request& request) {
 }
 
 coord::Task<Response> get_acl_nothing(Api& api, const Request& request) {
-    if (!api.gate.has_tokens()) co_return plain(401, "ACL support disabled");
+    if (!api.gate.has_tokens()) co_return plain(401, ApiError::tokens_disabled);
     co_return reply(request, json::array());
 }
 

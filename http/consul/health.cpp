@@ -73,7 +73,7 @@ coord::Task<Response> get_health_service(Api& api, const Request& request) {
 
 coord::Task<Response> get_service_sums(Api& api, const Request& request) {
     if (!api.catalog.synced())
-        co_return plain(500, "No cluster leader: this agent has not read the catalog yet");
+        co_return plain(500, ApiError::no_leader, "this agent has not read the catalog yet");
     json::array out;
     for (const auto& [name, service] : api.catalog.services()) {
         const bool is_hidden = request.principal->is_hidden(agent::rights::Resource::service, name);

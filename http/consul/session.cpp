@@ -129,7 +129,7 @@ std::optional<Response>
 refuse_change(Api& api, const Request& request, agent::rights::Access others) {
     if (auto refusal = refuse_id(api, request)) return refusal;
     if (!api.consul.synced())
-        return plain(500, "No cluster leader: this agent has not read the sessions yet");
+        return plain(500, ApiError::no_leader, "this agent has not read the sessions yet");
     const auto found = api.consul.sessions().find(request.parameter);
     if (found == api.consul.sessions().end()) return std::nullopt;
     const bool is_other = is_foreign(api, *request.principal, request.parameter);

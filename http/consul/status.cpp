@@ -46,7 +46,7 @@ coord::Task<Response> refuse_mesh(Api&, const Request&) {
 }
 
 coord::Task<Response> refuse_unserved(Api&, const Request& request) {
-    co_return plain(501, "Not implemented: this agent does not serve " + request.target.path);
+    co_return plain(501, std::string(words_of(ApiError::not_served)) + " " + request.target.path);
 }
 
 }  // namespace http

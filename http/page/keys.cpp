@@ -75,7 +75,7 @@ coord::Task<Response> get_keys(Api& api, const Request& request) {
     auto parsed = parse_listing(api, request);
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     if (!api.kv.synced())
-        co_return plain(500, "No cluster leader: this agent has not read the keys yet");
+        co_return plain(500, ApiError::no_leader, "this agent has not read the keys yet");
     if (request.has("key")) co_return reply(request, read_key(api, request));
     co_return reply(request, list_keys(api.kv, request, std::get<Listing>(parsed)));
 }

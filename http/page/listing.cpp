@@ -62,7 +62,7 @@ std::variant<Listing, Response> parse_listing(const Api& api, const Request& req
     const auto from_ms = read_count(request, "from");
     if (!from_ms) return plain(400, "Invalid time: from is milliseconds since 1970");
     if (!api.catalog.synced())
-        return plain(500, "No cluster leader: this agent has not read the catalog yet");
+        return plain(500, ApiError::no_leader, "this agent has not read the catalog yet");
     return Listing{Search(request.query("q")),
                    request.has("trouble"),
                    static_cast<std::size_t>(*offset),

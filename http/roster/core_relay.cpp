@@ -5,6 +5,7 @@
 #include "agent/base/net/core_access.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/base/net/within.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/client/hosts.hpp"
 #include "http/server/api.hpp"
 #include "http/server/tls_relay.hpp"
@@ -32,13 +33,13 @@ bool is_server_of(const coord::ClientOptions& core, const agent::net::HostPort& 
 coord::Task<std::shared_ptr<coord::EstablishedTls>>
 call_server(boost::asio::io_context& io, coord::ClientTls tls, agent::net::HostPort server) {
     const auto socket = std::make_shared<boost::asio::ip::tcp::socket>(io);
-    const auto connect = [](auto own, auto to) -> coord::Task<std::string> {
+    const auto connect = [](auto own, auto to) -> coord::Task<coord::Fallible> {
         co_return co_await agent::net::connect(*own, std::move(to));
     };
-    const auto failure =
+    const auto tried =
         co_await agent::net::within(io, core_relay_patience, "relay", connect(socket, server));
     coord::Error ignored;
-    if (!failure || !failure->empty()) {
+    if (!tried || tried->failed()) {
         socket->close(ignored);
         co_return nullptr;
     }

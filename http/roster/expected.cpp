@@ -162,7 +162,7 @@ change_expected(FleetApi& api, const Request& request, ExpectedNumber number) {
 
 coord::Task<Response> get_expected(Api& api, const Request& request) {
     if (!api.catalog.synced())
-        co_return plain(503, "No cluster leader: this agent has not read the catalog yet");
+        co_return plain(503, ApiError::no_leader, "this agent has not read the catalog yet");
     json::array all;
     for (const auto& [service, stored] : api.picture.expected().records()) {
         const bool is_asked =

@@ -108,7 +108,7 @@ view_sets(FleetApi& api, const Request& request, std::string only) {
                                                 only]() -> coord::Task<Views> {
         const bool is_read = co_await store.catch_up();
         if (!is_read)
-            co_return plain(503, "No cluster leader: this agent has not read the sets yet");
+            co_return plain(503, ApiError::no_leader, "this agent has not read the sets yet");
         co_return store.view(only);
     };
     auto views = co_await api.agent.run<Views>(std::move(work), agent_patience);

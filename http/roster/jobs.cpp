@@ -5,6 +5,7 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/plain_name.hpp"
+#include "agent/cluster/rights/permissions.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/job_cache.hpp"
 #include "agent/fleet/jobs/job_engine.hpp"
@@ -41,12 +42,12 @@ coord::Task<Response> read_cache(FleetApi& api, const Request& request, CacheRea
     const auto& options = std::get<ReadOptions>(parsed);
     auto& cache = *api.parts.job_engine.cache();
     const CatchUp with_jobs = [&cache] { return cache.catch_up_with_progress(); };
-    if (!co_await verified(api, options, with_jobs)) co_return plain(500, "No cluster leader");
+    if (!co_await verified(api, options, with_jobs)) co_return plain(500, ApiError::no_leader);
     const auto wait = wait_at_server(api, request);
     std::function<coord::Task<Response>()> work =
         [&cache, read, wait, index = options.index]() -> coord::Task<Response> {
         if (!cache.is_synced())
-            co_return plain(503, "No cluster leader: this agent has not read the jobs yet");
+            co_return plain(503, ApiError::no_leader, "this agent has not read the jobs yet");
         const auto since = cache.own(index);
         const std::function<bool()> is_changed = [&] {
             return read.find_stamp(cache.index()) > since;
@@ -155,7 +156,8 @@ pass_to_server(FleetApi& api, const Request& request, std::string_view owner) {
     };
     auto response = co_await api.agent.run<Response>(std::move(work), 3 * passed.timeout);
     if (!response) co_return refuse_late();
-    if (response->status == 403 && response->body.find("grant = ") != std::string::npos)
+    if (response->status == 403 &&
+        response->body.find(agent::rights::grant_line) != std::string::npos)
         response->body += ". The servers decide about this: add it there, or use a token";
     co_return std::move(*response);
 }

@@ -130,7 +130,7 @@ coord::Task<Response> get_journal(StatusApi& api, const Request& request) {
         co_return reached.has_value();
     };
     if (!co_await verified(api, std::get<ReadOptions>(options), with_notes))
-        co_return plain(500, "No cluster leader");
+        co_return plain(500, ApiError::no_leader);
     const auto index = std::get<ReadOptions>(options).index;
     const auto wait = api.queries.jittered(std::get<ReadOptions>(options).wait);
     const auto end = std::chrono::steady_clock::now() + wait;

@@ -2,6 +2,7 @@
 
 #include "agent/discovery/following/following.hpp"
 #include "agent/status/overview/advice.hpp"
+#include "agent/status/overview/headline.hpp"
 #include "agent/status/overview/host_watch.hpp"
 #include "agent/status/overview/majority.hpp"
 #include "agent/status/overview/picture.hpp"
@@ -129,9 +130,8 @@ overview::Overview look(Api& api, const Who& who) {
     if (api.stores.following != nullptr)
         reader = within(api.stores.following->coverage(), std::move(reader));
     auto known = api.picture.look(reader);
-    constexpr std::string_view none = "No service is registered.";
-    if (known.text.starts_with(none) && who->is_hidden(agent::rights::Resource::service, ""))
-        known.text.replace(0, none.size(), "There is no service that you may read.");
+    if (known.services == 0 && who->is_hidden(agent::rights::Resource::service, ""))
+        known.text = overview::headline(known, true);
     if (!api.catalog.synced()) known.text = "This agent has not read the catalog yet.";
     if (api.catalog.directory() != nullptr) admit_partial_sight(api, known);
     // Says how old the picture is.

@@ -9,6 +9,7 @@
 #include <charconv>
 #include <map>
 #include <optional>
+#include <system_error>
 
 namespace http {
 namespace {
@@ -86,7 +87,7 @@ coord::Task<Response> get_sink_rendering(SinkApi& api, const Request& request) {
         if (!sink) co_return plain(404, "No sink \"" + name + "\" is configured");
         auto rendered = co_await sink->render(counts);
         if (rendered.value) co_return plain(200, std::move(*rendered.value));
-        const int status = rendered.error.starts_with("No such service") ? 404 : 500;
+        const int status = rendered.code == std::errc::invalid_argument ? 404 : 500;
         co_return plain(status, std::move(rendered.error));
     };
     co_return co_await on_agent(api, std::move(work));

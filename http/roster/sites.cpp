@@ -131,7 +131,7 @@ Response refuse_site_write(const coord::Error& error) {
     if (error == coord::Errc::no_auth)
         return plain(403, "Only a server of the core may write this: run it on one");
     if (error == coord::Errc::no_node) return plain(404, "The site has just been removed");
-    return plain(503, "No cluster leader: " + error.message());
+    return plain(503, ApiError::no_leader, error.message());
 }
 
 // Returns `done` once this agent's catalog has the change.
@@ -315,7 +315,7 @@ void add_drained_services(const Api& api,
 
 coord::Task<Response> get_sites(Api& api, const Request& request) {
     if (!api.catalog.synced())
-        co_return plain(503, "No cluster leader: this agent has not read the catalog yet");
+        co_return plain(503, ApiError::no_leader, "this agent has not read the catalog yet");
     auto sizes = measure_sites(api, request);
     json::array all;
     for (const auto& site : known_sites(api).all)
@@ -334,7 +334,7 @@ coord::Task<Response> get_sites(Api& api, const Request& request) {
 
 coord::Task<Response> get_failover(Api& api, const Request& request) {
     if (!api.catalog.synced())
-        co_return plain(503, "No cluster leader: this agent has not read the catalog yet");
+        co_return plain(503, ApiError::no_leader, "this agent has not read the catalog yet");
     const auto* const own = known_sites(api).own();
     const auto here = own == nullptr ? api.options.datacenter : own->name;
     json::array all;

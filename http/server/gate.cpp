@@ -47,11 +47,11 @@ bool is_key_list(const Request& request, const Need& need) {
 
 // The Router moves the explanation into a header.
 constexpr std::string_view unknown_token =
-    "ACL not found: no token of this cluster has the secret in this request. It may be mistyped, "
+    "no token of this cluster has the secret in this request. It may be mistyped, "
     "deleted or expired. Without a token, you have the rights of your user or host";
 
 Response refuse_unread() {
-    return plain(500, "No cluster leader: this agent has not read the tokens yet");
+    return plain(500, ApiError::no_leader, "this agent has not read the tokens yet");
 }
 
 // Owners of services and the callers named in the journal include where the process runs.
@@ -179,7 +179,8 @@ std::optional<Response> Gate::take_token(Request& request) {
         const bool is_on = permissions_->access_control() == agent::config::AccessControl::on;
         if (is_on && !tokens_->is_current) return refuse_unread();
         denials_.count(is_on);
-        return is_on ? std::optional(plain(403, std::string(unknown_token))) : std::nullopt;
+        return is_on ? std::optional(plain(403, ApiError::unknown_token, unknown_token))
+                     : std::nullopt;
     }
     Principal who{request.principal->caller, token->rules, permissions_, token->accessor};
     request.principal = std::make_shared<const Principal>(std::move(who));
@@ -280,7 +281,8 @@ Gate::forbid(const Principal& who, const Need& need, std::string_view name) {
                   right,
                   grant);
     if (!is_on) return std::nullopt;
-    auto sentence = "Permission denied: " + who.describe() + " lacks the right \"" + right + "\". ";
+    auto sentence = describe(ApiError::permission_denied, who.describe()) + " lacks the right \"" +
+                    right + "\". ";
     if (who.caller.is_nobody) return sentence + "Use a token that has this right";
     return sentence + name_variable(who.caller, right) +
            "To grant it, add a file to /etc/roster/roster.d and reload: " + grant;
@@ -290,7 +292,7 @@ Gate::forbid(const Principal& who, const Need& need, std::string_view name) {
 std::optional<std::string>
 Gate::forbid_token(const Principal& who, const Need& need, std::string_view name) {
     const auto access = need.access <= Access::read ? ":read'" : ":write'";
-    auto sentence = "Permission denied: token with AccessorID '" + who.token +
+    auto sentence = describe(ApiError::permission_denied, "token with AccessorID '") + who.token +
                     "' lacks permission '" + std::string(agent::rights::format(need.resource)) +
                     access;
     if (!name.empty()) sentence += " on \"" + shown(name) + "\"";

@@ -38,7 +38,8 @@ learn(Api& api, SubjectKind kind, std::string name, following::Keep keep) {
                         "This agent follows as many services as catalog.follow_max allows, so it "
                         "cannot wait for changes of another");
     co_return plain(503,
-                    "No cluster leader: this agent does not follow \"" + shown(name) +
+                    ApiError::no_leader,
+                    "this agent does not follow \"" + shown(name) +
                         "\" yet, and no server answers");
 }
 

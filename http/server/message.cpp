@@ -106,4 +106,12 @@ Response plain(int status, std::string sentence) {
     return response;
 }
 
+std::string describe(ApiError error, std::string_view detail) {
+    return std::string(words_of(error)).append(detail.empty() ? "" : ": ").append(detail);
+}
+
+Response plain(int status, ApiError error, std::string_view detail) {
+    return plain(status, describe(error, detail));
+}
+
 }  // namespace http

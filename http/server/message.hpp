@@ -6,6 +6,7 @@
 // Thread:  http; these are values.
 // Fails:   parse_target returns nothing for a malformed target.
 
+#include "agent/base/net/api_error.hpp"
 #include "coord/base/async.hpp"
 #include "http/server/body.hpp"
 
@@ -21,6 +22,7 @@
 
 namespace http {
 
+using agent::net::ApiError;
 using Fields = std::vector<std::pair<std::string, std::string>>;
 
 struct Target {
@@ -99,5 +101,8 @@ bool equal_ignoring_case(std::string_view a, std::string_view b);
 
 // An error as Consul sends it: plain text, with the sentence as the whole body.
 Response plain(int status, std::string sentence);
+// Returns "No cluster leader: " and the detail, or the error's words alone.
+std::string describe(ApiError error, std::string_view detail);
+Response plain(int status, ApiError error, std::string_view detail = {});
 
 }  // namespace http

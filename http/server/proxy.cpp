@@ -32,7 +32,8 @@ bool is_passed_back(std::string_view name) {
 
 // Another server may do better.
 bool is_unable(const agent::net::HttpReply& reply) {
-    return reply.status == 503 || (reply.status == 500 && reply.body.starts_with("No cluster"));
+    return reply.status == 503 ||
+           (reply.status == 500 && agent::net::read_api_error(reply.body) == ApiError::no_leader);
 }
 
 const char* whose_rights(const Api& api, const Principal& who) {
@@ -172,7 +173,8 @@ coord::Task<Response> Proxy::send(agent::net::HttpRequest request) {
         co_return as_response(std::move(*reply));
     failures_.add();
     co_return plain(503,
-                    "No cluster leader: this agent follows only what its host asks for, and no "
+                    ApiError::no_leader,
+                    "this agent follows only what its host asks for, and no "
                     "server answers: " +
                         std::get<agent::net::HttpFailure>(answer).message);
 }

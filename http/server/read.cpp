@@ -190,9 +190,9 @@ coord::Task<bool> verified(Api& api, const ReadOptions& options, CatchUp more) {
 }
 
 coord::Task<Response> read(Api& api, const Request& request, ReadOptions options, Query query) {
-    if (!co_await verified(api, options, nothing_more)) co_return plain(500, "No cluster leader");
+    if (!co_await verified(api, options, nothing_more)) co_return plain(500, ApiError::no_leader);
     if (!synced_for(api, query)) {
-        co_return plain(500, "No cluster leader: this agent has not read the catalog yet");
+        co_return plain(500, ApiError::no_leader, "this agent has not read the catalog yet");
     }
     const auto name = name_of_query(request, request.principal ? request.principal->view() : "");
     auto answer = co_await find_answer(query);
@@ -215,7 +215,7 @@ coord::Task<Response> read(Api& api, const Request& request, ReadOptions options
             answer = {changed->index, share(*changed), false, changed->silent_since_ms};
         } else {
             if (!co_await verified(api, options, nothing_more))
-                co_return plain(500, "No cluster leader");
+                co_return plain(500, ApiError::no_leader);
             answer = co_await find_answer(query);
             const auto now = api.queries.settle(name, answer, newest_of(api, query));
             if (now == seen) {

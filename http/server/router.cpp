@@ -38,7 +38,7 @@ bool is_printable(std::string_view path) {
 }
 
 Response refuse_unprintable() {
-    auto response = plain(400, "Invalid URL path: it contains unprintable characters");
+    auto response = plain(400, ApiError::unknown_route, "it contains unprintable characters");
     response.header.emplace_back("X-Roster-Explanation",
                                  "a name has a control character, such as the CR at the end of a "
                                  "line from Windows");
@@ -46,11 +46,11 @@ Response refuse_unprintable() {
 }
 
 Response unknown_path(std::string_view path) {
-    std::string sentence = "Invalid URL path: ";
-    sentence += path.starts_with("/v1/") ? "not a recognized HTTP API endpoint"
-                                         : "if attempting to use the HTTP API, ensure the path "
-                                           "starts with '/v1/'";
-    return plain(404, std::move(sentence));
+    return plain(404,
+                 ApiError::unknown_route,
+                 path.starts_with("/v1/")
+                     ? "not a recognized HTTP API endpoint"
+                     : "if attempting to use the HTTP API, ensure the path starts with '/v1/'");
 }
 
 // Refuses a request of which the handler would ignore a part.
@@ -78,12 +78,13 @@ std::optional<Response> refuse_input(const Api& api,
 // Clients compare these texts of Consul. So what a handler adds to them moves into a header.
 void move_explanation(Response& response) {
     if (response.status < 400) return;
-    for (const std::string_view text : {"ACL not found: ", "No cluster leader: "}) {
-        if (!response.body.starts_with(text)) continue;
-        response.header.emplace_back("X-Roster-Explanation",
-                                     shown(std::string_view(response.body).substr(text.size())));
-        response.body.resize(text.find(':'));
-    }
+    const auto error = agent::net::read_api_error(response.body);
+    if (error != ApiError::unknown_token && error != ApiError::no_leader) return;
+    const auto words = words_of(error);
+    const auto rest = std::string_view(response.body).substr(words.size());
+    if (!rest.starts_with(": ")) return;
+    response.header.emplace_back("X-Roster-Explanation", shown(rest.substr(2)));
+    response.body = words;
 }
 
 // For an agent that follows only a part of the catalog. Returns nothing once the handler has what it

@@ -42,7 +42,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     const auto filled =
         agent::sinks::fill_in("{{#services}}{{name}}\n{{#instances}}{{id}} {{address}} "
                               "{{zone}}\n{{/instances}}{{/services}}",
-                              agent::sinks::to_json(*request->set));
+                              agent::sinks::to_json(*request->set))
+            .text;
     const auto lines = request->set->size() + instances;
     fuzz::expect(filled.value && count(*filled.value, "\n") <= static_cast<long>(lines));
     fuzz::expect(count(*filled.value, " ") <= static_cast<long>(2 * instances));

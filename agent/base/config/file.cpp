@@ -369,8 +369,7 @@ void word_for_variable(ConfigError& error, const std::vector<ConfigText>& texts)
     const auto text = std::ranges::find(texts, error.file, &ConfigText::file);
     if (text == texts.end() || !text->is_variable) return;
     error.line = 0;
-    if (error.file.ends_with("_FILE"))
-        error.message = error.message.substr(0, error.message.find(", found "));
+    if (error.file.ends_with("_FILE")) error.message = error.without_value();
 }
 
 // Returns the first character after spaces and lines of comment; 0 if there is none.

@@ -43,9 +43,8 @@ void take_text(TableReader& in, std::string_view key, const TextRule& rule, std:
     out = std::move(*given);
     const auto why = rule.find_fault == nullptr ? std::nullopt : rule.find_fault(out);
     if (!why) return;
-    in.report("\"" + std::string(key) + "\" must be " + std::string(rule.expected) + ", found " +
-                  describe(toml::value(out)) + (why->empty() ? "" : ": " + *why),
-              key);
+    in.report_value(
+        key, rule.expected, describe(toml::value(out)) + (why->empty() ? "" : ": " + *why));
 }
 
 // A number may also be in quotes, or written as 8080.0.

@@ -212,6 +212,11 @@ public:
         add_error(node != nullptr ? place_of(*node) : place(), std::move(message));
     }
 
+    // Reports that the value of `key` is not as expected. `found` describes that value.
+    void report_value(std::string_view key, std::string_view expected, const std::string& found) {
+        add_wrong_value(has(key) ? place_of(*get(key)) : place(), key, expected, found);
+    }
+
     void finish() {
         for (const auto* part : parts_) {
             for (const auto& [key, node] : *part) {
@@ -221,7 +226,8 @@ public:
                 const bool has_place = key.source().begin.line != 0;
                 add_error(has_place ? key.source() : place_of(node),
                           "unknown key \"" + std::string(word) + "\"" + where +
-                              suggestion(word, known_));
+                              suggestion(word, known_))
+                    .is_unknown_key = true;
             }
         }
     }
@@ -281,13 +287,22 @@ private:
     void mistyped(std::string_view key, const toml::node& node, const std::string& expected) {
         const bool is_hidden = may_hold_secret(key) && (node.is_string() || node.is_integer());
         const auto* const type = node.is_string() ? "a string" : "an integer";
-        add_error(place_of(node),
-                  "\"" + std::string(key) + "\" must be " + expected + ", found " +
-                      (is_hidden ? type : describe(node)));
+        add_wrong_value(place_of(node), key, expected, is_hidden ? type : describe(node));
     }
 
-    void add_error(const toml::source_region& place, std::string message) {
+    void add_wrong_value(const toml::source_region& place,
+                         std::string_view key,
+                         std::string_view expected,
+                         const std::string& found) {
+        auto& error =
+            add_error(place, "\"" + std::string(key) + "\" must be " + std::string(expected));
+        error.value_at = error.message.size();
+        error.message += ", found " + found;
+    }
+
+    ConfigError& add_error(const toml::source_region& place, std::string message) {
         errors_.push_back({*place.path, place.begin.line, std::move(message)});
+        return errors_.back();
     }
 
     template <class T>

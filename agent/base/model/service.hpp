@@ -284,6 +284,8 @@ inline bool is_of_closed_port(const CheckDefinition& check) {
 inline bool is_port_just_closed(const Check& check) {
     return check.definition.name == just_closed_name && is_of_closed_port(check.definition);
 }
+// Its output begins so if no socket has the port. Hosts of all releases compare these words.
+inline constexpr std::string_view no_listener_output = "nothing listens on port";
 // The worst health of these checks, without that of a port that has just closed.
 Health lasting_health(const std::vector<Check>& checks);
 

@@ -14,6 +14,7 @@
 namespace agent {
 namespace {
 
+// A znode has the verdict only in these words, which hosts of all releases compare.
 constexpr std::string_view tag_is_given = "Has the tag";
 constexpr std::string_view tag_is_withheld = "Lacks the tag";
 

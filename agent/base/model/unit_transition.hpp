@@ -16,6 +16,11 @@ namespace agent {
 // With the service's id, the check that has the state of its container. Znodes call it a TTL check.
 inline constexpr std::string_view container_check_prefix = "container:";
 
+// Outputs that hosts of all releases compare. Those of a unit are otherwise systemd's states.
+inline constexpr const char* stopping_output = "stopping";
+inline constexpr const char* starting_output = "starting";  // may have more after ": "
+inline constexpr const char* queued_output = "waiting to start";
+
 inline bool is_of_container(const CheckDefinition& check) {
     return check.id.starts_with(container_check_prefix) && !is_polled(check.kind) &&
            check.ttl.count() == 0;
@@ -23,10 +28,10 @@ inline bool is_of_container(const CheckDefinition& check) {
 
 inline bool is_unit_in_transition(const CheckDefinition& check, const CheckStatus& status) {
     if (is_of_container(check))
-        return status.output == "stopping" || status.output.starts_with("starting");
+        return status.output == stopping_output || status.output.starts_with(starting_output);
     return check.kind == CheckKind::systemd &&
            (status.output == "deactivating" || status.output == "activating" ||
-            status.output == "waiting to start");
+            status.output == queued_output);
 }
 
 // "activating: exit-code 3"

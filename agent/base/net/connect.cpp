@@ -1,5 +1,7 @@
 #include "agent/base/net/connect.hpp"
 
+#include "coord/base/fallible.hpp"
+
 #include <boost/asio/error.hpp>
 
 #include <algorithm>
@@ -7,6 +9,7 @@
 #include <cerrno>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <system_error>
 #include <tuple>
 #include <vector>
 
@@ -99,23 +102,26 @@ coord::Task<coord::Parsed<std::vector<std::string>>> resolve_host(asio::io_conte
     co_return found;
 }
 
-coord::Task<std::string> connect(tcp::socket& socket, HostPort to, Reach reach) {
+coord::Task<coord::Fallible> connect(tcp::socket& socket, HostPort to, Reach reach) {
     const auto resolved = co_await resolve(socket.get_executor(), to);
-    if (!resolved.error.empty()) co_return resolved.error;
-    std::string why = "it has no address";
+    if (!resolved.error.empty()) co_return coord::failure(resolved.error);
+    auto last = coord::failure("it has no address");
     for (const auto& endpoint : resolved.endpoints) {
         if (reach == Reach::outsiders && trusts_this_host(endpoint.address())) {
-            why = endpoint.address().to_string() + " is only for checks in this host's files";
+            last = coord::failure(endpoint.address().to_string() +
+                                  " is only for checks in this host's files");
             continue;
         }
         boost::system::error_code failed;
         reopen(socket, endpoint.protocol(), reach, failed);
         if (!failed) std::tie(failed) = co_await socket.async_connect(endpoint, coord::use_tuple);
-        if (!failed) co_return std::string();
-        why = sentence(failed);
+        if (!failed) co_return coord::Fallible();
+        const bool is_errno = failed.category() == boost::system::system_category();
+        last =
+            coord::failure(sentence(failed), static_cast<std::errc>(is_errno ? failed.value() : 0));
         if (failed == asio::error::operation_aborted) break;  // The caller has given up.
     }
-    co_return why;
+    co_return last;
 }
 
 }  // namespace agent::net

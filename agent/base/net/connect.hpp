@@ -9,10 +9,12 @@
 //          behalf of others has the socket option IP_FREEBIND, which has no other effect on it. By
 //          this option, an agent sees that a connection comes from a check, and not from the
 //          agent's user.
-// Fails:   an error message: "connection refused", "cannot resolve web.local: …".
+// Fails:   "connection refused", "cannot resolve web.local: …". The code is the kernel's, if it
+//          was asked.
 
 #include "agent/base/net/endpoint.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -42,8 +44,8 @@ std::string plain_address(const boost::asio::ip::address& address);
 coord::Task<coord::Parsed<std::vector<std::string>>> resolve_host(boost::asio::io_context& io,
                                                                   std::string host);
 
-// Returns an error message; empty if connected. Closing the socket ends the attempt.
-coord::Task<std::string>
+// Closing the socket ends the attempt.
+coord::Task<coord::Fallible>
 connect(boost::asio::ip::tcp::socket& socket, HostPort to, Reach reach = Reach::all);
 
 }  // namespace agent::net

@@ -26,8 +26,8 @@ constexpr std::size_t answer_bytes_max = 4096;  // "srvr" takes some hundred
 // Returns the server's response to "srvr", or the part that arrived before the connection ended.
 coord::Task<std::string> ask(std::shared_ptr<tcp::socket> socket, HostPort server) {
     std::string answer;
-    const auto failed = co_await connect(*socket, server);
-    if (!failed.empty()) co_return answer;
+    const auto connected = co_await connect(*socket, server);
+    if (connected.failed()) co_return answer;
     const std::string word = "srvr";
     co_await asio::async_write(*socket, asio::buffer(word), coord::use_tuple);
     std::array<char, 1024> part{};

@@ -105,7 +105,8 @@ public:
             if (is_silent_) {
                 co_return HttpFailure{.message =
                                           "silent for " + short_duration(request_.silence_max),
-                                      .timed_out = true};
+                                      .timed_out = true,
+                                      .is_silent = true};
             }
             const auto* reply = std::get_if<HttpReply>(&answer);
             if (reply == nullptr || !request_.follow_redirects || !redirect(*reply, *url)) {
@@ -175,8 +176,9 @@ private:
             co_return co_await converse(local_, url);
         }
         const HostPort to{url.host, url.port};
-        auto why = co_await connect(tcp_->socket, to, request_.reach);
-        if (!why.empty()) co_return HttpFailure{.message = std::move(why), .unreachable = true};
+        const auto connected = co_await connect(tcp_->socket, to, request_.reach);
+        if (connected.failed())
+            co_return HttpFailure{.message = connected.why(), .unreachable = true};
         boost::system::error_code ignored;
         tcp_->socket.set_option(tcp::no_delay(true), ignored);
         if (url.scheme == Url::Scheme::https) co_return co_await converse_over_tls(url);

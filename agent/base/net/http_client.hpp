@@ -66,6 +66,7 @@ struct HttpFailure {
     std::string message;
     bool timed_out = false;
     bool unreachable = false;  // it could not connect
+    bool is_silent = false;    // it has timed out by `silence_max`
 };
 
 class IdleConnections;

@@ -84,7 +84,7 @@ void KeyCopier::copy(std::span<const ListedKey> keys) {
     if (!failure) return;
     // An unknown token gets 403 too.
     const bool is_forbidden =
-        failure->status == 403 && failure->message.find("Permission denied") != std::string::npos;
+        failure->status == 403 && failure->error == net::ApiError::permission_denied;
     if (!is_forbidden && !is_about_item(*failure)) {
         failure_ = std::move(failure);
     } else if (keys.size() > 1) {

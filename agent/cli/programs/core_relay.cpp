@@ -25,7 +25,7 @@ std::string relay_path(const coord::EnsembleHost& server) {
 coord::Task<bool> connect_to_agent(RelaySocket& socket, net::Url url) {
     if (url.scheme != net::Url::Scheme::unix_socket) {
         net::HostPort to{url.host, url.port};
-        co_return (co_await net::connect(socket, std::move(to))).empty();
+        co_return !(co_await net::connect(socket, std::move(to))).failed();
     }
     if (url.host.size() >= sizeof(sockaddr_un::sun_path)) co_return false;
     boost::asio::local::stream_protocol::socket local(socket.get_executor());

@@ -84,8 +84,8 @@ coord::Task<Parsed<DnsAnswer>> over_udp(std::shared_ptr<Exchange> it) {
 }
 
 coord::Task<Parsed<DnsAnswer>> over_tcp(std::shared_ptr<Exchange> it) {
-    auto why = co_await net::connect(it->tcp, it->server);
-    if (!why.empty()) co_return failure(std::move(why));
+    const auto connected = co_await net::connect(it->tcp, it->server);
+    if (connected.failed()) co_return failure(connected.why());
     const auto size = it->question.size();
     const std::string framed =
         std::string{static_cast<char>(size >> 8U), static_cast<char>(size & 255U)} + it->question;

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <stdexcept>
 #include <sys/file.h>
+#include <system_error>
 #include <utility>
 
 namespace agent::cli {
@@ -128,18 +129,19 @@ void tell_commands(const Console& console, const std::vector<Command>& commands)
 int with_files(const Console& console, const char* verb, const std::function<int()>& work) {
     try {
         return work();
-    } catch (const std::exception& error) {
-        const std::string text = error.what();
-        const auto says = [&](const char* part) { return text.find(part) != std::string::npos; };
+    } catch (const std::system_error& error) {
+        const auto code = error.code();
         const char* advice = "";
-        if (says("Permission denied") || says("Operation not permitted")) {
+        if (code == std::errc::permission_denied || code == std::errc::operation_not_permitted) {
             advice = ": run it as root, or with --print";
-        } else if (says("Read-only file system")) {
+        } else if (code == std::errc::read_only_file_system) {
             advice =
                 ": run this with --root DIR where this system's image is built, or add the files "
                 "that --print shows there";
         }
-        return fail_resolver(console, verb, text + advice);
+        return fail_resolver(console, verb, error.what() + std::string(advice));
+    } catch (const std::exception& error) {
+        return fail_resolver(console, verb, error.what());
     }
 }
 

@@ -13,10 +13,10 @@ namespace agent::cli {
 namespace {
 
 bool has_come(const ChangeEntry& entry) {
-    return entry.change == "registered" || entry.change == "held";
+    return entry.change == journal::registered || entry.change == journal::held;
 }
 bool has_gone(const ChangeEntry& entry) {
-    return entry.change == "gone" || entry.change == "no longer held";
+    return entry.change == journal::gone || entry.change == journal::no_longer_held;
 }
 
 std::string paint_state(const Console& console, const std::string& state) {

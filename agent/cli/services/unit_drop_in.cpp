@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <sstream>
 #include <stdexcept>
+#include <system_error>
 
 namespace agent::cli {
 namespace {
@@ -106,8 +107,8 @@ int await_registered(const Console& console, const ApiClient& api, const std::st
     return exit_ok;
 }
 
-int say_refusal(const Console& console, const char* verb, std::string why) {
-    if (why.find("Permission denied") != std::string::npos) why += ": run it as root";
+int say_refusal(const Console& console, const char* verb, std::error_code error, std::string why) {
+    if (error == std::errc::permission_denied) why += ": run it as root";
     return complain(console, verb, {exit_failed, std::move(why)});
 }
 
@@ -140,8 +141,8 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
         fs::create_directories(path.parent_path());
         const auto others = stop_commands(unit.output, path);
         coord::replace_file(path, drop_in_mark + section + write_service(others), 0644);
-    } catch (const std::runtime_error& error) {
-        return say_refusal(console, "register", error.what());
+    } catch (const std::system_error& error) {
+        return say_refusal(console, "register", error.code(), error.what());
     }
     console.out << "wrote " << path.string() << "\n" << std::flush;
     const auto reloaded = run_to_end({"systemctl", "daemon-reload"});
@@ -161,7 +162,8 @@ int remove_drop_in(const Console& console, const ApiClient& api, const std::stri
     std::error_code error;
     if (!fs::remove(path, error) && !error)
         return complain(console, "deregister", {exit_not_found, "there is no " + path.string()});
-    if (error) return say_refusal(console, "deregister", path.string() + ": " + error.message());
+    if (error)
+        return say_refusal(console, "deregister", error, path.string() + ": " + error.message());
     fs::remove(path.parent_path(), error);  // If nothing else is in it.
     console.out << "removed " << path.string() << "\n" << std::flush;
     const auto reloaded = run_to_end({"systemctl", "daemon-reload"});

@@ -119,11 +119,11 @@ coord::Task<JoinAnswer> converse(std::shared_ptr<Exchange> with, JoinRequest req
 
 coord::Task<JoinAnswer> exchange(std::shared_ptr<Exchange> with, JoinRequest request) {
     const auto place = net::parse_host_port(with->server).value_or(net::HostPort());
-    const auto unreached = co_await net::connect(with->socket, place);
-    if (!unreached.empty() || with->is_late) {
-        co_return defer_host("cannot reach the cluster at " + with->server + ": " + unreached +
-                             "; check that TCP port " + std::to_string(place.port) +
-                             " is open between the hosts");
+    const auto connected = co_await net::connect(with->socket, place);
+    if (connected.failed() || with->is_late) {
+        co_return defer_host("cannot reach the cluster at " + with->server + ": " +
+                             connected.why() + "; check that TCP port " +
+                             std::to_string(place.port) + " is open between the hosts");
     }
     if (!with->shared_secret.empty()) with->stream.set_verify_mode(ssl::verify_none);
     const auto [unsafe] =

@@ -194,8 +194,8 @@ std::string grant_for(const host::Caller& caller, std::string_view right) {
             text.begin(), text.end(), [](char c) { return c == '"' || c == '\\'; }, '?');
         return text;
     };
-    return "grant = [{ " + kind + " = \"" + plain(whom) + "\", may = [\"" +
-           plain(std::string(right)) + "\"] }]";
+    return grant_line + kind + " = \"" + plain(whom) + "\", may = [\"" + plain(std::string(right)) +
+           "\"] }]";
 }
 
 }  // namespace agent::rights

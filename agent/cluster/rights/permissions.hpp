@@ -59,6 +59,8 @@ private:
         std::make_shared<coord::Fault>("agent.rights", "grant_ignored", coord::Severity::notice);
 };
 
+// A refusal that a grant would lift ends with such a line, in all releases.
+inline constexpr const char* grant_line = "grant = [{ ";
 // Returns the line of the configuration that grants a right to the caller: `grant = [{ user =
 // "deploy", may = ["read"] }]`.
 std::string grant_for(const host::Caller& caller, std::string_view right);

@@ -3,6 +3,7 @@
 
 #include "agent/base/net/connect.hpp"
 #include "agent/base/net/within.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/result.hpp"
 
 #include <boost/asio/post.hpp>
@@ -30,7 +31,8 @@ void append_frame(std::string& out, const std::string& text, std::uint32_t flag)
     out.append(length.begin(), length.end()).append(text);
 }
 
-coord::Task<std::string> connect_to_site(std::shared_ptr<tcp::socket> socket, std::string address) {
+coord::Task<coord::Fallible> connect_to_site(std::shared_ptr<tcp::socket> socket,
+                                             std::string address) {
     const auto place = net::parse_host_port(address).value_or(net::HostPort());
     co_return co_await net::connect(*socket, place, net::Reach::outsiders);
 }
@@ -65,12 +67,13 @@ coord::Task<coord::Parsed<std::shared_ptr<TlsLink>>>
 TlsLink::dial(asio::io_context& io, std::string address, authority::Credentials own) {
     using Dialled = coord::Parsed<std::shared_ptr<TlsLink>>;
     const auto socket = std::make_shared<tcp::socket>(io);
-    const auto unreached =
+    const auto tried =
         co_await net::within(io, dial_patience, "dial site", connect_to_site(socket, address));
     coord::Error ignored;
-    if (!unreached || !unreached->empty()) {
+    if (!tried || tried->failed()) {
         socket->close(ignored);
-        co_return Dialled{{}, "cannot reach " + address + ": " + unreached.value_or("no answer")};
+        co_return Dialled{{},
+                          "cannot reach " + address + ": " + (tried ? tried->why() : "no answer")};
     }
     socket->set_option(tcp::no_delay(true), ignored);
     socket->non_blocking(true, ignored);

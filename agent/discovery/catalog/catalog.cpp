@@ -5,6 +5,7 @@
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/chosen_part.hpp"
 #include "agent/discovery/catalog/site_caches.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/container.hpp"
@@ -32,7 +33,7 @@ constexpr auto lasting_within = 500ms;
 constexpr auto half_patience = 1000ms;
 
 // Owns the socket, which may outlive the deadline for a moment.
-coord::Task<std::string> connect_with(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
+coord::Task<coord::Fallible> connect_with(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
     co_return co_await net::connect(*socket, std::move(to), net::Reach::outsiders);
 }
 
@@ -206,13 +207,13 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     }
     static coord::Task<void> try_connection(std::shared_ptr<State> self, Guard::Probe probe) {
         const auto socket = std::make_shared<tcp::socket>(self->io);
-        const auto why = co_await net::within(
+        const auto tried = co_await net::within(
             self->io, Guard::probe_timeout, "guard connection", connect_with(socket, probe.to));
         boost::system::error_code ignored;
         socket->close(ignored);
         if (self->is_stopped) co_return;
         auto& guard = self->tree.guard();
-        guard.report(probe, why && why->empty(), Clock::now());
+        guard.report(probe, tried && !tried->failed(), Clock::now());
         if (guard.has_changed()) self->settled(self->told);
     }
 

@@ -349,11 +349,14 @@ std::int64_t end_of(const Choice& choice) {
     return is_out ? find_drain(choice).drain.until_ms : 0;
 }
 
+std::string_view quote_output(const Check& check) {
+    const std::string_view output = check.status.output;
+    return output.substr(0, output.find_first_of("\r\n")).substr(0, quoted_output_bytes_max);
+}
+
 std::string describe(const Check& check) {
     const auto owner = check.definition.service_id.empty() ? "check of the node " : "check ";
-    const std::string_view output = check.status.output;
-    const auto line =
-        output.substr(0, output.find_first_of("\r\n")).substr(0, quoted_output_bytes_max);
+    const auto line = quote_output(check);
     return (owner + check.definition.id).append(line.empty() ? "" : ": ").append(line);
 }
 

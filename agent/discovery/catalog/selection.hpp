@@ -131,6 +131,8 @@ std::chrono::seconds longest_ttl(const config::DnsConfig& config, const ServiceV
 std::string explain(const Choice& choice);
 // When its drain ends, in milliseconds since 1970; 0: unknown.
 std::int64_t end_of(const Choice& choice);
+// Returns the first line of the output, shortened.
+std::string_view quote_output(const Check& check);
 // "check tcp:8080: connection refused"
 std::string describe(const Check& check);
 

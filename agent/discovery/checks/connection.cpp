@@ -67,9 +67,9 @@ coord::Task<CheckStatus> Connection::open_and_talk(std::shared_ptr<Connection> s
 coord::Task<std::string> Connection::open(std::string target, Tls tls) {
     const auto to = net::parse_target(target);
     if (!to) co_return "not an address of the form host:port";
-    auto why = co_await net::connect(socket_, *to, reach_of(check_));
+    const auto connected = co_await net::connect(socket_, *to, reach_of(check_));
     if (is_closed_) co_return "too late";
-    if (!why.empty() || tls == Tls::off) co_return why;
+    if (connected.failed() || tls == Tls::off) co_return connected.why();
     auto& stream = stream_.emplace(socket_, context_.emplace(net::client_tls()));
     constexpr std::array<unsigned char, 3> h2{2, 'h', '2'};  // RFC 9113 §3.2
     if (tls == Tls::for_http2) ::SSL_set_alpn_protos(stream.native_handle(), h2.data(), h2.size());

@@ -68,7 +68,7 @@ Reach judge_reach(const ServiceDefinition& service,
         return {may_be_forwarded_here(at, network) ? Listening::there : Listening::unknown};
     const auto listeners = network.listeners.find(at.port);
     if (listeners == network.listeners.end())
-        return {Listening::nowhere, fmt::format("nothing listens on port {}", at.port)};
+        return {Listening::nowhere, fmt::format("{} {}", no_listener_output, at.port)};
 
     const auto& routed = network.routed_to_loopback;
     const bool reaches_loopback =

@@ -36,7 +36,9 @@ std::string name_this_boot() {
 
 std::optional<Problem> find_hook_problem(const coord::Parsed<HookReport>& reply) {
     if (!reply.value)
-        return Problem{"hook_failing", "cannot update virtual addresses: " + reply.error};
+        return Problem{.name = "hook_failing",
+                       .text = "cannot update virtual addresses: " + reply.error,
+                       .next_here = reply.code == needs_setup ? setup_command : ""};
     const auto& [map, trouble] = *reply.value;
     if (map == 0) return Problem{"hook_failing", "virtual addresses are off: " + trouble};
     if (trouble.empty()) return std::nullopt;
@@ -85,8 +87,7 @@ void Redirector::wake() {
 Problems Redirector::problems() const { return problem_ ? Problems{*problem_} : Problems(); }
 
 void Redirector::set_problem(std::optional<Problem> problem) {
-    if (problem && problem->text.find(setup_command) != std::string::npos)
-        problem->next_here = setup_command;
+
     if (problem && problem != problem_)
         coord::logger("agent.connections").warn("{}", problem->text);
     problem_ = std::move(problem);
@@ -95,7 +96,7 @@ void Redirector::set_problem(std::optional<Problem> problem) {
 coord::Task<coord::Parsed<HookReport>> Redirector::send(const RedirectionBook::Batch& batch) {
     auto data = static_cast<char>(batch.how) + encode(batch.redirections);
     auto reply = co_await root_.ask(redirect_verb, std::move(data));
-    coord::Parsed<HookReport> report{std::nullopt, std::move(reply.error)};
+    coord::Parsed<HookReport> report{std::nullopt, std::move(reply.error), reply.code};
     if (reply.value) report = {parse_hook_report(*reply.value), host::invalid_helper_reply};
     co_return report;
 }
@@ -148,7 +149,8 @@ coord::Task<void> Redirector::remove_old_hook() {
         if (reply.value || is_stopped_) break;
         const Problem left{.name = "hook_failing",
                            .text = "cannot remove the virtual addresses: " + reply.error,
-                           .next_here = "roster resolver remove"};
+                           .next_here = reply.code == needs_setup ? setup_command
+                                                                  : "roster resolver remove"};
         set_problem(left);
         pause_.expires_after(hook_check_interval);
         co_await pause_.async_wait(coord::use_tuple);

@@ -24,6 +24,9 @@ namespace {
 using DutyReply = coord::Parsed<std::string>;
 
 constexpr std::chrono::seconds duty_patience{10};
+// The helper and the agent may be of different releases, so the words of this reply are its code.
+constexpr const char* unprivileged_reply =
+    "the root helper lacks the privileges; run 'roster resolver setup --virtual' as root";
 
 struct DutyState {
     explicit DutyState(DutySettings given)
@@ -82,7 +85,9 @@ std::string take_request_word(std::string& line) {
     return word;
 }
 
-std::string advise_setup() { return std::string("; run '") + setup_command + "' as root"; }
+DutyReply advise_setup(const std::string& why) {
+    return {{}, why + "; run '" + setup_command + "' as root", needs_setup};
+}
 
 }  // namespace
 
@@ -122,8 +127,7 @@ private:
         if (line.ends_with('\n')) line.pop_back();
         const auto settings = take_request_word(line);
         auto verb = take_request_word(line);
-        if (!is_entitled_ && verb != unhook_verb)
-            co_return DutyReply{{}, "the root helper lacks the privileges" + advise_setup()};
+        if (!is_entitled_ && verb != unhook_verb) co_return DutyReply{{}, unprivileged_reply};
         if (!duty_) duty_.emplace();
         if (!duty_->state || describe_settings(duty_->state->settings) != settings) {
             const auto read = [this] { return host::read_trusted_config(config_); };
@@ -166,11 +170,11 @@ coord::Task<coord::Parsed<std::string>> RootWork::ask(std::string verb, std::str
     const host::LocalSocket helper{host::root_helper_socket, duty_patience};
     auto line = root_duty_name + (" " + describe_settings(settings_) + " " + verb + " " + data);
     const auto reply = co_await host::exchange_line(io_, helper, std::move(line));
-    if (!reply.value)
-        co_return DutyReply{{}, "the root helper does not answer: " + reply.error + advise_setup()};
+    if (!reply.value) co_return advise_setup("the root helper does not answer: " + reply.error);
     if (reply.value->starts_with('+')) co_return DutyReply{reply.value->substr(1), {}};
-    if (reply.value->starts_with('-')) co_return DutyReply{{}, reply.value->substr(1)};
-    co_return DutyReply{{}, host::invalid_helper_reply + advise_setup()};
+    if (!reply.value->starts_with('-')) co_return advise_setup(host::invalid_helper_reply);
+    const auto why = reply.value->substr(1);
+    co_return DutyReply{{}, why, why == unprivileged_reply ? needs_setup : std::errc()};
 }
 
 host::RootDuty make_root_duty(const std::filesystem::path& config) {

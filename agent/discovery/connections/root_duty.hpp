@@ -7,7 +7,7 @@
 // Holds:   a request has a verb and data. The root helper takes the range, the control group and
 //          the switches from root's configuration file. To add a request, add a row to `verbs` in
 //          root_duty.cpp.
-// Fails:   with a message that says what to do.
+// Fails:   with a message that says what to do. The code is `needs_setup` if that is `setup_command`.
 //
 // roster-host.socket must be enabled, and roster-host.service needs this drop-in, and a restart:
 //
@@ -31,11 +31,13 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <system_error>
 
 namespace agent::connections {
 
 inline constexpr const char* root_duty_name = "connections";
 inline constexpr const char* setup_command = "roster resolver setup --virtual";
+inline constexpr std::errc needs_setup = std::errc::operation_not_permitted;
 
 struct DutySettings {
     config::ConnectionsConfig connections;

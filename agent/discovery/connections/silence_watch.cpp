@@ -10,6 +10,7 @@
 #include <ctime>
 #include <deque>
 #include <net/if.h>
+#include <system_error>
 #include <unistd.h>
 #include <utility>
 
@@ -58,23 +59,22 @@ std::chrono::microseconds microseconds_since(std::chrono::steady_clock::time_poi
 }
 
 coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test, net::HostPort to) {
-    namespace error = boost::asio::error;
     if (test->has_ended) co_return;
     const auto began = std::chrono::steady_clock::now();
     auto& socket = test->sockets.emplace_back(test->pause.get_executor());
-    const auto why = co_await net::connect(socket, to, net::Reach::outsiders);
+    const auto tried = co_await net::connect(socket, to, net::Reach::outsiders);
     // "No route to host" is the timeout of ARP.
     const bool is_silence =
-        why == net::sentence(error::host_unreachable) || why == net::sentence(error::timed_out);
+        tried.code() == std::errc::host_unreachable || tried.code() == std::errc::timed_out;
     if (is_silence || test->has_ended || test->outcome != Silence::Outcome::timed_out) co_return;
-    test->outcome = why.empty() ? Silence::Outcome::accepted : Silence::Outcome::failed;
+    test->outcome = tried.failed() ? Silence::Outcome::failed : Silence::Outcome::accepted;
     test->round_trip = microseconds_since(began);
     // The first connection after an outage includes the wait for ARP or for a retransmission.
-    if (why.empty() && test->round_trip > Silence::timeout_min / 3) {
+    if (!tried.failed() && test->round_trip > Silence::timeout_min / 3) {
         const auto again = std::chrono::steady_clock::now();
         auto& second = test->sockets.emplace_back(test->pause.get_executor());
-        const auto failure = co_await net::connect(second, to, net::Reach::outsiders);
-        if (failure.empty())
+        const auto retried = co_await net::connect(second, to, net::Reach::outsiders);
+        if (!retried.failed())
             test->round_trip = std::min(test->round_trip, microseconds_since(again));
     }
     test->has_ended = true;

@@ -36,8 +36,8 @@ struct ProbeRound {
 
 coord::Task<void>
 try_port(std::shared_ptr<ProbeRound> round, std::size_t number, net::HostPort to) {
-    const auto why = co_await net::connect(round->sockets[number], to, net::Reach::outsiders);
-    if (why.empty()) round->accepted.set(std::move(to));
+    const auto tried = co_await net::connect(round->sockets[number], to, net::Reach::outsiders);
+    if (!tried.failed()) round->accepted.set(std::move(to));
 }
 
 }  // namespace

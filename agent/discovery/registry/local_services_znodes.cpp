@@ -37,7 +37,8 @@ Check closed_port_check(const ServiceDefinition& service, const SeenPort& seen) 
     return failed_check(reach_check_prefix,
                         seen.has_just_closed ? just_closed_name : closed_name,
                         service.id,
-                        fmt::format("nothing listens on port {} since {:%F %T} UTC",
+                        fmt::format("{} {} since {:%F %T} UTC",
+                                    no_listener_output,
                                     service.port,
                                     fmt::gmtime(seen.closed_ms / 1000)));
 }

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <system_error>
 #include <utility>
 
 namespace agent::sinks {
@@ -442,7 +443,9 @@ coord::Task<Parsed<std::string>> Follower::render(std::map<std::string, std::siz
         counts.erase(count);
     }
     if (!counts.empty())
-        co_return Parsed<std::string>{{}, "No such service in this sink: " + counts.begin()->first};
+        co_return Parsed<std::string>{{},
+                                      "No such service in this sink: " + counts.begin()->first,
+                                      std::errc::invalid_argument};
     co_return co_await sink_->render(std::move(set));
 }
 

@@ -80,6 +80,7 @@ public:
     [[nodiscard]] SinkStatus status();
     [[nodiscard]] Problems problems();
     // Returns what would be written if the services had these numbers of instances.
+    // Fails with `invalid_argument` if the sink does not follow one of these services.
     coord::Task<Parsed<std::string>> render(std::map<std::string, std::size_t> counts);
 
 private:

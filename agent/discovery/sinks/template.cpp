@@ -20,8 +20,6 @@ namespace {
 namespace json = boost::json;
 namespace mustache = kainjow::mustache;
 
-constexpr const char* malformed_template = "the template is malformed: ";
-
 mustache::data to_mustache(const json::value& value);
 
 mustache::data to_mustache(const json::object& object) {
@@ -103,7 +101,7 @@ void collect_kinds(const json::object& object, NameKinds& kinds) {
 
 // Mustache can only print strings. So `{{draining}}` becomes a section that prints true or false,
 // and printing a list is an error.
-Parsed<std::string> spell_out(const std::string& text, const json::object& data) {
+Filled spell_out(const std::string& text, const json::object& data) {
     NameKinds kinds;
     collect_kinds(data, kinds);
     std::string whole;
@@ -112,15 +110,16 @@ Parsed<std::string> spell_out(const std::string& text, const json::object& data)
         if (tag.kind != 0 && tag.kind != '&' && tag.kind != '{') continue;
         const std::string name(tag.name);
         if (kinds.lists.contains(name))
-            return {{},
-                    "the template prints \"" + name + "\", which is not a string: use {{#" + name +
-                        "}}…{{/" + name + "}}"};
+            return {{{},
+                     "the template prints \"" + name + "\", which is not a string: use {{#" + name +
+                         "}}…{{/" + name + "}}"},
+                    name};
         if (!kinds.switches.contains(name)) continue;
         whole.append(text, done, tag.begin - done);
         whole += "{{#" + name + "}}true{{/" + name + "}}{{^" + name + "}}false{{/" + name + "}}";
         done = tag.end;
     }
-    return {whole.append(text, done), {}};
+    return {{whole.append(text, done), {}}};
 }
 
 std::string complain_of(const std::string& name, const json::object& data) {
@@ -136,39 +135,38 @@ bool is_harmless(char c) {
 
 }  // namespace
 
-Parsed<std::string> fill_in(const std::string& text, const json::object& data) {
+Filled fill_in(const std::string& text, const json::object& data) {
     auto spelled = spell_out(text, data);
-    if (!spelled.value) return spelled;
-    mustache::mustache parsed(*spelled.value);
-    if (!parsed.is_valid()) return {{}, malformed_template + parsed.error_message()};
+    if (!spelled.text.value) return spelled;
+    mustache::mustache parsed(*spelled.text.value);
+    if (!parsed.is_valid()) return {{{}, "the template is malformed: " + parsed.error_message()}};
     parsed.set_custom_escape(
         [](const std::string& value) { return coord::percent_encode(value, is_harmless); });
     const auto values = to_mustache(data);
     Names names(&values);
     auto filled = parsed.render(names);
     if (!names.not_included().empty())
-        return {{},
-                "the template includes \"" + names.not_included() +
-                    "\" after changing the delimiters: include it before that"};
-    if (!names.unknown().empty()) return {{}, complain_of(names.unknown(), data)};
-    return {std::move(filled), {}};
+        return {{{},
+                 "the template includes \"" + names.not_included() +
+                     "\" after changing the delimiters: include it before that"},
+                names.not_included()};
+    if (!names.unknown().empty())
+        return {{{}, complain_of(names.unknown(), data)}, names.unknown()};
+    return {{std::move(filled), {}}};
 }
 
-std::optional<std::size_t> find_error_line(const std::string& text, const std::string& error) {
+std::optional<std::size_t> find_error_line(const std::string& text, const Filled& failed) {
     const auto line_at = [&text](std::size_t offset) {
         return 1 + static_cast<std::size_t>(std::ranges::count(text.substr(0, offset), '\n'));
     };
-    if (error.starts_with(malformed_template)) {
+    if (failed.tag.empty()) {
         const auto why = mustache::mustache(text).error_message();  // "Unclosed tag at 17"
         const auto offset = net::parse_decimal(why.substr(why.rfind(' ') + 1));
         if (!offset) return std::nullopt;
         return line_at(static_cast<std::size_t>(*offset));
     }
-    // The other errors begin by quoting the name of a tag.
-    const auto begin = error.find('"') + 1;
-    const auto name = error.substr(begin, error.find('"', begin) - begin);
     for (const auto& tag : find_tags(text))
-        if (tag.name == name) return line_at(tag.begin);
+        if (tag.name == failed.tag) return line_at(tag.begin);
     return std::nullopt;
 }
 

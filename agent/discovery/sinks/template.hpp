@@ -17,10 +17,15 @@
 
 namespace agent::sinks {
 
+struct Filled {
+    Parsed<std::string> text;
+    std::string tag = {};  // the name that an error is about; empty: the template is malformed
+};
+
 // Each object in a list also has the name `last`, which is true for the last one.
-Parsed<std::string> fill_in(const std::string& text, const boost::json::object& data);
+Filled fill_in(const std::string& text, const boost::json::object& data);
 
 // Returns the first line that an error of fill_in() can mean. `text` may be one of the included files.
-std::optional<std::size_t> find_error_line(const std::string& text, const std::string& error);
+std::optional<std::size_t> find_error_line(const std::string& text, const Filled& failed);
 
 }  // namespace agent::sinks

@@ -26,9 +26,9 @@ DesiredSet example_set() {
 Parsed<std::string> fill_in_file(const std::filesystem::path& source, const DesiredSet& set) {
     const auto read = read_template(source);
     if (!read.value) return read;
-    auto checked = fill_in(*read.value, to_json(example_set()));
+    auto checked = fill_in(*read.value, to_json(example_set())).text;
     if (!checked.value) return checked;
-    return fill_in(*read.value, to_json(set));
+    return fill_in(*read.value, to_json(set)).text;
 }
 
 }  // namespace
@@ -51,16 +51,16 @@ std::optional<TemplateFault> find_template_fault(const config::SinkConfig& sink)
         return fault(error == ENOENT && files.size() == 1 ? Kind::missing : Kind::wrong, why);
     }
     const auto filled = fill_in(*read.value, to_json(example_set()));
-    if (filled.value) return std::nullopt;
+    if (filled.text.value) return std::nullopt;
     for (const auto& file : files) {
         const auto alone = config::read_text(file);
         const auto* found = std::get_if<config::ConfigText>(&alone);
         if (found == nullptr) continue;
-        if (const auto line = find_error_line(found->text, filled.error))
+        if (const auto line = find_error_line(found->text, filled))
             return fault(Kind::wrong,
-                         file.string() + ":" + std::to_string(*line) + ": " + filled.error);
+                         file.string() + ":" + std::to_string(*line) + ": " + filled.text.error);
     }
-    return fault(Kind::wrong, sink.source.string() + ": " + filled.error);
+    return fault(Kind::wrong, sink.source.string() + ": " + filled.text.error);
 }
 
 TemplateSink::TemplateSink(boost::asio::io_context& io,

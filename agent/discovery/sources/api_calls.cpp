@@ -60,6 +60,7 @@ coord::Task<ApiReply> call_api(boost::asio::io_context& io, net::HttpRequest req
     ApiReply reply;
     if (const auto* failure = std::get_if<net::HttpFailure>(&answer)) {
         reply.fault = failure->message;
+        reply.is_silent = failure->is_silent;
         co_return reply;
     }
     reply.http = std::get<net::HttpReply>(std::move(answer));

@@ -21,6 +21,7 @@ namespace agent::sources {
 struct ApiReply {
     net::HttpReply http = {};  // its status is 0 if there was no reply
     std::string fault = {};    // "403 Forbidden: …", "connection refused"; empty for status 200
+    bool is_silent = false;    // see HttpFailure
 };
 
 coord::Task<ApiReply> call_api(boost::asio::io_context& io, net::HttpRequest request);

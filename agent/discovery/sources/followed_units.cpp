@@ -1,6 +1,7 @@
 #include "agent/discovery/sources/followed_units.hpp"
 
 #include "agent/base/model/shell_word.hpp"
+#include "agent/base/model/unit_transition.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -24,8 +25,7 @@ bool has_failed(const host::Unit& unit) { return !unit.result.empty() && unit.re
 
 // "failed: exit-code 3", "activating: signal 9", in systemd's words.
 std::string describe(const host::Unit& unit) {
-    if (unit.active_state == "inactive" && unit.has_job && !has_failed(unit))
-        return "waiting to start";
+    if (unit.active_state == "inactive" && unit.has_job && !has_failed(unit)) return queued_output;
     auto text = unit.active_state;
     if (has_failed(unit))
         text += ": " + unit.result;

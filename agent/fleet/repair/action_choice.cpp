@@ -1,7 +1,5 @@
 #include "agent/fleet/repair/action_choice.hpp"
 
-#include "agent/discovery/catalog/selection.hpp"
-
 #include <algorithm>
 
 namespace agent::repair {
@@ -45,7 +43,7 @@ Assessment assess(const config::Repairable& repairable, const Observations& obse
         if (check.status.health != Health::critical) continue;
         has_run = has_run && !check.status.output.empty();
         if (check.status.output.empty()) continue;
-        if (found.first_failure.empty()) found.first_failure = catalog::describe(check);
+        if (found.failed_checks.empty()) found.first_failure = diagnosis::read_complaint(check);
         found.failed_checks.push_back(check.definition.id);
     }
     const auto of_unit = repairable.unit.empty() ? Condition::well : condition_of(observed.unit);

@@ -36,7 +36,7 @@ struct Observations {
 struct Assessment {
     Condition condition{};
     std::vector<std::string> failed_checks = {};
-    std::string first_failure = {};  // describes the first of them
+    diagnosis::Complaint first_failure = {};
     bool has_unit_failed = false;
     std::chrono::milliseconds interval{};  // of the slowest check
 };

@@ -5,6 +5,7 @@
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/url.hpp"
+#include "agent/discovery/catalog/selection.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -43,16 +44,14 @@ std::string describe_port(const Sighting& saw) {
 }
 
 // For a process that is not known to have ended. The check's own words stay, unless it only waited.
-Cause diagnose_reach(const Sighting& own, const Outside& outside, const std::string& check) {
+Cause diagnose_reach(const Sighting& own, const Outside& outside, const Complaint& complaint) {
     using enum bulletins::FindingKind;
+    const auto& check = complaint.text;
     const auto saw = [&](const std::string& more) { return join_texts(check, "; ", more); };
-    // The instance's own agent has seen where it listens.
-    const auto of_reach = "check " + std::string(reach_check_prefix) + own.instance + ": ";
     const bool runs = own.process == Process::runs;
-    if (check.starts_with(of_reach)) {
-        auto why = check.substr(of_reach.size());
-        const bool may_have_ended = !runs && why.starts_with("nothing listens");
-        return {may_have_ended ? check_failed : port_blocked, std::move(why)};
+    if (complaint.code != Complaint::Code::other) {
+        const bool may_have_ended = !runs && complaint.code == Complaint::Code::no_listener;
+        return {may_have_ended ? check_failed : port_blocked, complaint.output};
     }
     if (own.port == Port::refused && runs)
         return {port_blocked, saw("its process runs, but " + describe_port(own))};
@@ -160,8 +159,18 @@ void look_at(const CheckDefinition& failed, std::uint16_t port, Sighting& saw) {
     saw.is_port_checked = saw.is_port_checked || (port != 0 && port_of_check(failed) == port);
 }
 
+Complaint read_complaint(const Check& failed) {
+    using enum Complaint::Code;
+    const auto& check = failed.definition;
+    const auto output = catalog::quote_output(failed);
+    auto code = other;
+    if (check.id == std::string(reach_check_prefix) + check.service_id)
+        code = output.starts_with(no_listener_output) ? no_listener : unreachable;
+    return {catalog::describe(failed), code, std::string(output)};
+}
+
 Cause diagnose(const IllCase& ill) {
-    if (ill.own == nullptr) return {bulletins::FindingKind::check_failed, ill.check};
+    if (ill.own == nullptr) return {bulletins::FindingKind::check_failed, ill.check.text};
     auto cause = diagnose_fault(ill);
     if (ill.own->tried.empty()) return cause;
     // A host's report is a whole sentence, which is one of its conditions as well.

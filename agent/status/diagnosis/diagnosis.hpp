@@ -104,8 +104,21 @@ struct Cause {
     bool operator==(const Cause&) const = default;
 };
 
+// What a failed check says.
+struct Complaint {
+    // The last two are what the instance's own agent has seen of its listeners.
+    enum class Code : std::uint8_t { other, unreachable, no_listener };
+
+    std::string text = {};  // "check tcp: connection refused"; empty: no check has failed
+    Code code = Code::other;
+    std::string output = {};  // without the name of the check
+
+    bool operator==(const Complaint&) const = default;
+};
+Complaint read_complaint(const Check& failed);
+
 struct IllCase {
-    std::string check = {};         // the failed one, in its own words
+    Complaint check = {};
     const Sighting* own = nullptr;  // of the host's agent; null: it has said nothing
     std::vector<Testimony> others = {};
 };

@@ -1,6 +1,5 @@
 #include "agent/status/diagnosis/ill_list.hpp"
 
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/status/overview/conditions.hpp"
 
 #include <algorithm>
@@ -19,10 +18,10 @@ net::HostPort place_of(const InstanceView& instance) {
 }
 
 // The first failed check; empty if none has said anything yet.
-std::string complaint_of(const std::vector<Check>& checks) {
+Complaint complaint_of(const std::vector<Check>& checks) {
     for (const auto& check : checks)
         if (check.status.health == Health::critical && !check.status.output.empty())
-            return catalog::describe(check);
+            return read_complaint(check);
     return {};
 }
 
@@ -38,7 +37,7 @@ std::optional<Illness> find_illness(const InstanceView& instance) {
         return std::nullopt;
     const auto checks = record.checks();
     auto complaint = complaint_of(checks);
-    if (complaint.empty() || lasting_health(checks) != Health::critical) return std::nullopt;
+    if (complaint.text.empty() || lasting_health(checks) != Health::critical) return std::nullopt;
     return Illness{place_of(instance), std::move(complaint), instance.since_ms};
 }
 
@@ -47,9 +46,10 @@ std::optional<Illness> find_illness(const catalog::NodeView& host) {
     auto complaint = complaint_of(record.checks);
     for (const auto condition : {overview::disk_is_full, overview::repair_has_failed}) {
         const auto found = record.conditions.find(std::string(condition));
-        if (complaint.empty() && found != record.conditions.end()) complaint = found->second;
+        if (complaint.text.empty() && found != record.conditions.end())
+            complaint.text = found->second;
     }
-    if (complaint.empty() || record.drain) return std::nullopt;
+    if (complaint.text.empty() || record.drain) return std::nullopt;
     return Illness{{}, std::move(complaint), host.modified_ms};
 }
 

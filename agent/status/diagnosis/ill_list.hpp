@@ -12,6 +12,7 @@
 
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/status/diagnosis/diagnosis.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -35,8 +36,8 @@ struct Patient {
 };
 
 struct Illness {
-    net::HostPort at = {};   // port 0: none is registered
-    std::string check = {};  // what the failed check says
+    net::HostPort at = {};  // port 0: none is registered
+    Complaint check = {};
     std::int64_t since_ms = 0;
 
     bool operator==(const Illness&) const = default;

@@ -4,11 +4,13 @@
 #include "agent/base/net/connect.hpp"
 #include "agent/base/net/within.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <optional>
 #include <set>
+#include <system_error>
 #include <utility>
 
 namespace agent::diagnosis {
@@ -33,8 +35,19 @@ bool is_loopback(const std::string& host) {
 }
 
 // Owns what it uses: the resolver may take longer than the caller waits.
-coord::Task<std::string> open(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
+coord::Task<coord::Fallible> open(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
     co_return co_await net::connect(*socket, std::move(to), net::Reach::outsiders);
+}
+
+Port judge_connection(const coord::Fallible& opened) {
+    if (!opened.failed()) return Port::open;
+    switch (opened.code()) {
+        case std::errc::connection_refused: return Port::refused;
+        case std::errc::network_unreachable:
+        case std::errc::host_unreachable:
+        case std::errc::timed_out: return Port::silent;
+        default: return Port::untried;
+    }
 }
 
 struct Tried {
@@ -45,18 +58,12 @@ struct Tried {
 coord::Task<Tried> connect(asio::io_context& io, net::HostPort to) {
     if (to.port == 0 || to.host.empty()) co_return Tried{};
     auto socket = std::make_shared<tcp::socket>(io);
-    const auto failure = co_await net::within(io, patience, "witness", open(socket, to));
+    const auto opened = co_await net::within(io, patience, "witness", open(socket, to));
+    const auto port = opened ? judge_connection(*opened) : Port::silent;
+    if (port == Port::open) co_return Tried{port, std::move(socket)};
     boost::system::error_code ignored;
-    if (!failure) {
-        socket->close(ignored);
-        co_return Tried{Port::silent, {}};
-    }
-    if (failure->empty()) co_return Tried{Port::open, std::move(socket)};
-    const bool is_refused = failure->find("refused") != std::string::npos;
-    const bool is_silent = failure->find("unreachable") != std::string::npos ||
-                           failure->find("no route") != std::string::npos ||
-                           failure->find("timed out") != std::string::npos;
-    co_return Tried{is_refused ? Port::refused : is_silent ? Port::silent : Port::untried, {}};
+    socket->close(ignored);
+    co_return Tried{port, {}};
 }
 
 coord::Task<void> deliver(std::shared_ptr<coord::Awaited<Port>> to, coord::Task<Port> trying) {
@@ -77,7 +84,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
         bool is_running = false;
         Clock::time_point next{};
         Clock::time_point last{};
-        std::string check;  // the complaint about a patient of this host
+        Complaint check;  // about a patient of this host
     };
 
     State(coord::Client& client, const IllList& all_ill, WitnessOptions given)

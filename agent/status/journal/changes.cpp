@@ -18,8 +18,6 @@ using catalog::Publication;
 using catalog::ServiceView;
 
 constexpr std::string_view deregistered = "deregistered";
-constexpr std::string_view held = "held";
-constexpr std::string_view no_longer_held = "no longer held";
 constexpr std::string_view while_away = "while this agent was away";
 constexpr std::size_t version_bytes_max = 64;
 

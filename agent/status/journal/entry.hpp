@@ -38,6 +38,8 @@ constexpr std::array<std::string_view, 9> words(Subject) {
 // Words for `what`. People's actions have others.
 inline constexpr std::string_view registered = "registered";
 inline constexpr std::string_view gone = "gone";
+inline constexpr std::string_view held = "held";
+inline constexpr std::string_view no_longer_held = "no longer held";
 inline constexpr std::string_view new_state =
     "state";  // of an instance or a host, from one to another
 inline constexpr std::string_view changed = "changed";

@@ -43,7 +43,7 @@ std::string some_have(const std::vector<std::string>& names) {
     return name_some(names) + (names.size() == 1 ? " has" : " have");
 }
 
-std::string of_services(const Overview& overview) {
+std::string of_services(const Overview& overview, bool hides_services) {
     const auto down = names_of(overview, Subject::service, Level::down);
     if (!down.empty())
         return name_some(down, overview.down) +
@@ -78,7 +78,9 @@ std::string of_services(const Overview& overview) {
     if (ill > 0)
         return std::to_string(ill) + " of " + std::to_string(overview.services) +
                " services work, but not with all of their instances.";
-    if (overview.services == 0) return "No service is registered.";
+    if (overview.services == 0)
+        return hides_services ? "There is no service that you may read."
+                              : "No service is registered.";
     if (overview.services == 1) return "The only service works.";
     return "All " + std::to_string(overview.services) + " services work.";
 }
@@ -125,8 +127,9 @@ std::string of_core(const Core& core) {
 
 }  // namespace
 
-std::string headline(const Overview& overview) {
-    return of_services(overview) + of_hosts(overview) + of_sites(overview) + of_core(overview.core);
+std::string headline(const Overview& overview, bool hides_services) {
+    return of_services(overview, hides_services) + of_hosts(overview) + of_sites(overview) +
+           of_core(overview.core);
 }
 
 }  // namespace agent::overview

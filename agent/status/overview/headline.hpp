@@ -11,6 +11,7 @@
 namespace agent::overview {
 
 // "ledger and payments have no instance in service. The core can lose one more server."
-std::string headline(const Overview& overview);
+// `hides_services`: there may be services that the reader does not see.
+std::string headline(const Overview& overview, bool hides_services = false);
 
 }  // namespace agent::overview

@@ -2,6 +2,7 @@
 #include "modules/consul_move/bridge/bridge.hpp"
 
 #include "agent/base/model/problem.hpp"
+#include "agent/base/net/api_error.hpp"
 #include "agent/base/net/http_client.hpp"
 #include "agent/base/net/url.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
@@ -47,12 +48,10 @@ constexpr std::size_t consul_writers_max = 8;
 constexpr std::size_t refused_writes_max = 16;  // Then the others wait, too.
 
 std::string explain_read(const sources::ApiReply& reply) {
-    if (reply.http.status == 501 && reply.http.body.starts_with("Not implemented: this agent"))
+    if (net::read_api_error(reply.http.body) == net::ApiError::not_served)
         return "it is a Roster agent, and consul.url must be one of Consul";
     // Without a leader, Consul holds a query back.
-    const bool is_silent =
-        reply.http.status == 0 && reply.fault.find("silent for") != std::string::npos;
-    return is_silent ? reply.fault + ", or has no leader" : reply.fault;
+    return reply.is_silent ? reply.fault + ", or has no leader" : reply.fault;
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ std::variant<json::value, ApiFailure> read_own_token(ConsulClient& consul) {
         return ApiFailure{exit_failed, "the program at this address does not answer like Consul"};
     }
     auto failure = std::get<ApiFailure>(result);
-    if (failure.message.ends_with("ACL support disabled")) return json::value();
+    if (failure.error == net::ApiError::tokens_disabled) return json::value();
     if (failure.status == 403 && !consul.has_token()) return json::value(json::object());
     if (failure.status == 403)
         failure.message += "\nIt refuses the token of CONSUL_HTTP_TOKEN or --token-file.";
@@ -144,7 +144,8 @@ ApiResult write_query(const ImportRun& run, json::object body, const std::string
     // As in Consul, an invalid query gets 500.
     auto* failure = std::get_if<ApiFailure>(&result);
     if (failure != nullptr && failure->status == 500 &&
-        (failure->message.starts_with("Invalid ") || failure->message.starts_with("name '")))
+        (failure->error == net::ApiError::invalid_query ||
+         failure->error == net::ApiError::query_name_taken))
         failure->status = 400;
     return result;
 }

@@ -210,11 +210,16 @@ ApiResult ConsulClient::send(net::HttpRequest request, const std::string& path) 
     if (reply.truncated)
         return ApiFailure{exit_failed, "Consul's response to " + route + " exceeds 64 MiB"};
     if (reply.status == 200) return std::move(reply);
+    const auto said = without_blanks(reply.body.substr(0, consul_error_bytes_max));
+    // Consul's agent puts words of its own before an error of its servers.
+    const auto disabled = net::ApiError::tokens_disabled;
     return ApiFailure{exit_failed,
                       "Consul answers " + route + " with " + std::to_string(reply.status) + ": " +
-                          without_blanks(reply.body.substr(0, consul_error_bytes_max)),
+                          said,
                       reply.status,
-                      std::string(reply.find("X-Consul-Index"))};
+                      std::string(reply.find("X-Consul-Index")),
+                      {},
+                      said.ends_with(words_of(disabled)) ? disabled : net::read_api_error(said)};
 }
 
 }  // namespace agent::cli::consul_move

@@ -123,9 +123,8 @@ void ConsulDefinitions::keep(std::vector<DraftLine> lines) {
         for (const auto& error : *errors) {
             auto& line = line_of(error);
             // With a kind, the service is a proxy or a gateway of the mesh.
-            const bool is_unknown = error.message.find("unknown key ") != std::string::npos;
-            if (!is_unknown || fold_case(line.origin.key) == "service.kind") continue;
-            out_.note(line.origin, without_value(error));
+            if (!error.is_unknown_key || fold_case(line.origin.key) == "service.kind") continue;
+            out_.note(line.origin, error.without_value());
             line.text.insert(0, "# ");
         }
         declared = read();
@@ -133,7 +132,7 @@ void ConsulDefinitions::keep(std::vector<DraftLine> lines) {
     if (const auto* errors = std::get_if<Errors>(&declared)) {
         for (const auto& error : *errors)
             out_.lose(line_of(error).origin,
-                      "the whole " + origin.key + " is left out: " + without_value(error));
+                      "the whole " + origin.key + " is left out: " + error.without_value());
         return;
     }
     const auto& file = std::get<config::ServicesFile>(declared);

@@ -150,7 +150,7 @@ int import_consul_files(const Choice& choice, const fs::path& source, const fs::
     const auto faults = find_import_faults(choice, conversion);
     for (const auto& fault : faults)
         console.err << config::format(
-                           {fault.file, fault.line, "NOT VALID: " + without_value(fault)})
+                           {fault.file, fault.line, "NOT VALID: " + fault.without_value()})
                     << "\n";
     if (conversion.losses == 0 && faults.empty()) return exit_ok;
     console.err << "roster import: the files are not complete: see the lines with NOT\n";

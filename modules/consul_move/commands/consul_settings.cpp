@@ -406,7 +406,7 @@ private:
                 if (error.line == 0 || error.line > lines.size()) continue;
                 auto& line = lines[error.line - 1];
                 if (line.origin.file.empty()) continue;
-                out_.lose(line.origin, without_value(error));
+                out_.lose(line.origin, error.without_value());
                 line = {"# not converted: " + line.text};
             }
         }

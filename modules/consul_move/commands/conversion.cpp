@@ -66,8 +66,4 @@ std::string join_draft(const std::vector<DraftLine>& lines) {
     return text;
 }
 
-std::string without_value(const config::ConfigError& error) {
-    return error.message.substr(0, error.message.find(", found "));
-}
-
 }  // namespace agent::cli::consul_move

@@ -42,7 +42,5 @@ std::string write_toml_key(std::string_view key);
 // On one line.
 std::string write_toml_value(const config::WrittenValue& value);
 std::string join_draft(const std::vector<DraftLine>& lines);
-// Returns the message of one of our readers without the value that it quotes.
-std::string without_value(const config::ConfigError& error);
 
 }  // namespace agent::cli::consul_move

@@ -6,24 +6,25 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <system_error>
 
 namespace {
 
 namespace asio = boost::asio;
 using asio::ip::tcp;
 
-std::string try_to_connect(const std::string& host,
-                           std::uint16_t port,
-                           agent::net::Reach reach = agent::net::Reach::all) {
+coord::Fallible try_to_connect(const std::string& host,
+                               std::uint16_t port,
+                               agent::net::Reach reach = agent::net::Reach::all) {
     asio::io_context io;
     tcp::socket socket(io);
-    std::string why = "never finished";
+    auto tried = coord::failure("never finished");
     coord::spawn(io, "test", [&]() -> coord::Task<void> {
         const agent::net::HostPort to{host, port};
-        why = co_await agent::net::connect(socket, to, reach);
+        tried = co_await agent::net::connect(socket, to, reach);
     });
     io.run_for(coord::test_patience);
-    return why;
+    return tried;
 }
 
 TEST(Connect, an_address_and_localhost_need_no_resolver) {
@@ -31,25 +32,32 @@ TEST(Connect, an_address_and_localhost_need_no_resolver) {
     const tcp::acceptor acceptor(io, {asio::ip::address_v4::loopback(), 0});
     const auto port = acceptor.local_endpoint().port();
 
-    EXPECT_EQ(try_to_connect("127.0.0.1", port), "");
-    EXPECT_EQ(try_to_connect("localhost", port), "");
+    EXPECT_FALSE(try_to_connect("127.0.0.1", port).failed());
+    EXPECT_FALSE(try_to_connect("localhost", port).failed());
 }
 
 TEST(Connect, localhost_is_also_the_ipv6_loopback) {
     asio::io_context io;
     const tcp::acceptor acceptor(io, {asio::ip::address_v6::loopback(), 0});
 
-    EXPECT_EQ(try_to_connect("localhost", acceptor.local_endpoint().port()), "");
+    EXPECT_FALSE(try_to_connect("localhost", acceptor.local_endpoint().port()).failed());
 }
 
-TEST(Connect, a_failure_is_a_sentence) {
+TEST(Connect, a_refusal_has_its_code_and_a_sentence) {
     asio::io_context io;
     tcp::acceptor acceptor(io, {asio::ip::address_v4::loopback(), 0});
     const auto port = acceptor.local_endpoint().port();
     acceptor.close();
 
-    EXPECT_EQ(try_to_connect("127.0.0.1", port), "connection refused");
+    const auto refused = try_to_connect("127.0.0.1", port);
+
+    EXPECT_EQ(refused.code(), std::errc::connection_refused);
+    EXPECT_EQ(refused.why(), "connection refused");
+}
+
+TEST(Connect, a_name_without_an_address_is_named_in_the_failure) {
     EXPECT_TRUE(try_to_connect("no-such-host.invalid", 80)
+                    .why()
                     .starts_with("cannot resolve no-such-host.invalid: "));
 }
 
@@ -69,13 +77,14 @@ TEST(Connect, knows_what_trusts_this_host) {
 }
 
 TEST(Connect, outsiders_do_not_reach_what_trusts_this_host) {
-    EXPECT_NE(
-        try_to_connect("fe80::1%lo", 80, agent::net::Reach::outsiders).find("this host's files"),
-        std::string::npos);
+    EXPECT_NE(try_to_connect("fe80::1%lo", 80, agent::net::Reach::outsiders)
+                  .why()
+                  .find("this host's files"),
+              std::string::npos);
     asio::io_context io;
     const tcp::acceptor acceptor(io, {asio::ip::address_v4::loopback(), 0});
     const auto port = acceptor.local_endpoint().port();
-    EXPECT_EQ(try_to_connect("127.0.0.1", port, agent::net::Reach::outsiders), "");
+    EXPECT_FALSE(try_to_connect("127.0.0.1", port, agent::net::Reach::outsiders).failed());
 }
 
 TEST(Connect, the_name_of_an_error_loses_its_capital_but_not_its_meaning) {

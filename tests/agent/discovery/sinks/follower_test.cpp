@@ -237,6 +237,8 @@ TEST_F(FollowerTest, a_rendering_can_suppose_other_numbers_of_instances) {
 
     EXPECT_EQ(coord::run_task(io_, follower_->render({})).value, "1");
     EXPECT_EQ(coord::run_task(io_, follower_->render({{"web", 5}})).value, "5");
+    EXPECT_EQ(coord::run_task(io_, follower_->render({{"unknown", 5}})).code,
+              std::errc::invalid_argument);
 }
 
 TEST_F(FollowerTest, the_target_gets_the_set_of_the_newest_view_after_random_changes) {

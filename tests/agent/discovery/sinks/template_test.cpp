@@ -11,7 +11,7 @@ namespace {
 using testing::HasSubstr;
 
 std::string filled(const std::string& text, std::string_view data) {
-    const auto result = agent::sinks::fill_in(text, boost::json::parse(data).as_object());
+    const auto result = agent::sinks::fill_in(text, boost::json::parse(data).as_object()).text;
     return result.value ? *result.value : "error: " + result.error;
 }
 

@@ -21,7 +21,7 @@ std::vector<Testimony> heard(std::vector<Port> ports_seen) {
 
 bulletins::FindingKind kind_of(Sighting own, std::vector<Port> others, std::string disk = {}) {
     own.full_disk = std::move(disk);
-    return diagnose({"HTTP 500", &own, heard(std::move(others))}).kind;
+    return diagnose({{"HTTP 500"}, &own, heard(std::move(others))}).kind;
 }
 
 TEST(Diagnosis, names_each_cause) {
@@ -88,7 +88,7 @@ TEST(Diagnosis, follows_its_rules_for_every_combination) {
 }
 
 TEST(Diagnosis, keeps_the_checks_words_if_the_hosts_agent_says_nothing) {
-    EXPECT_EQ(diagnose({.check = "HTTP 500", .others = heard({Port::refused})}),
+    EXPECT_EQ(diagnose({.check = {"HTTP 500"}, .others = heard({Port::refused})}),
               (Cause{check_failed, "HTTP 500"}));
 }
 
@@ -97,7 +97,7 @@ TEST(Diagnosis, keeps_the_checks_words_beside_what_was_seen_of_the_port_or_the_d
     for (const auto port : ports) {
         for (const auto* disk : {"", "full"}) {
             const Sighting own{.service = "db", .port = port, .full_disk = disk, .asked = 80};
-            EXPECT_NE(diagnose({check, &own, heard({Port::silent})}).text.find(check),
+            EXPECT_NE(diagnose({{check}, &own, heard({Port::silent})}).text.find(check),
                       std::string::npos);
         }
     }
@@ -174,10 +174,29 @@ TEST(Diagnosis, says_what_repair_has_tried_in_vain) {
     EXPECT_NE(cause.text.find(own.tried), std::string::npos);
 }
 
+Complaint reach_says(std::string output) {
+    Check check;
+    check.definition.id = "_service_reachable:web-1";
+    check.definition.service_id = "web-1";
+    check.status = {Health::critical, std::move(output)};
+    return read_complaint(check);
+}
+
+// The outputs are those of release 0.4.0.
+TEST(Diagnosis, blames_the_port_for_a_missing_listener_only_if_the_process_runs) {
+    for (const auto* output : {"nothing listens on port 80",
+                               "nothing listens on port 80 since 2026-01-30 10:15:02 UTC"}) {
+        Sighting own{.service = "web", .instance = "web-1"};
+        EXPECT_EQ(diagnose({reach_says(output), &own}).kind, bulletins::FindingKind::check_failed);
+        own.process = Process::runs;
+        EXPECT_EQ(diagnose({reach_says(output), &own}).kind, bulletins::FindingKind::port_blocked);
+    }
+}
+
 TEST(Diagnosis, repeats_where_an_instance_listens) {
     const Sighting own{.service = "web", .instance = "web-1"};
 
-    const auto cause = diagnose({.check = "check _service_reachable:web-1: there", .own = &own});
+    const auto cause = diagnose({.check = reach_says("there"), .own = &own});
 
     EXPECT_EQ(cause.kind, bulletins::FindingKind::port_blocked);
     EXPECT_EQ(cause.text, "there");

@@ -40,7 +40,7 @@ TEST(IllList, lists_instances_with_a_failed_check) {
     const auto& [patient, illness] = *list.all().begin();
     EXPECT_EQ(patient, (Patient{"web", "web-1", "host1"}));
     EXPECT_EQ(illness.at, (net::HostPort{"10.0.0.1", 8080}));
-    EXPECT_EQ(illness.check, "check tcp: refused");
+    EXPECT_EQ(illness.check.text, "check tcp: refused");
 
     list.publish(
         support::changed_services({{failing, support::make_service("web", {{.node = ill_host}})}}));
@@ -72,7 +72,7 @@ TEST(IllList, lists_hosts_with_a_full_disk_or_a_failed_check) {
 
     ASSERT_EQ(list.all().size(), 1U);
     EXPECT_EQ(list.all().begin()->first, (Patient{"", "", "host3"}));
-    EXPECT_EQ(list.all().begin()->second.check, "the disk of / is full");
+    EXPECT_EQ(list.all().begin()->second.check.text, "the disk of / is full");
 
     list.publish(support::changed_nodes({{nullptr, support::make_node("host3", "10.0.0.3")}}));
     EXPECT_TRUE(list.all().empty());
