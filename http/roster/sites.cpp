@@ -198,8 +198,8 @@ std::variant<FailoverRule, Response> parse_rule(const Api& api, const Request& r
         rule.to.push_back(name_site(api, list.substr(at, end - at)));
         at = end + 1;
     }
-    auto fault = agent::failover::find_order_fault(rule.to, known_sites(api));
-    if (!fault.empty()) return plain(400, std::move(fault));
+    const auto order = agent::failover::check_order(rule.to, known_sites(api));
+    if (order.failed()) return plain(400, order.why());
     return rule;
 }
 
@@ -359,8 +359,8 @@ coord::Task<Response> get_failover(Api& api, const Request& request) {
 coord::Task<Response> put_failover(FleetApi& api, const Request& request) {
     if (api.parts.job_engine.is_member()) co_return co_await pass_site_change(api, request);
     RuleChange change{named_services(request)};
-    if (auto fault = agent::failover::find_services_fault(change.services); !fault.empty())
-        co_return plain(400, std::move(fault));
+    if (const auto named = agent::failover::check_services(change.services); named.failed())
+        co_return plain(400, named.why());
     for (const auto& service : change.services)
         if (service.find(',') != std::string::npos && !api.catalog.find_whole(service))
             co_return plain(400, "\"" + service + "\" is no service: separate several with spaces");
@@ -389,8 +389,8 @@ coord::Task<Response> put_failover(FleetApi& api, const Request& request) {
 coord::Task<Response> delete_failover(FleetApi& api, const Request& request) {
     if (api.parts.job_engine.is_member()) co_return co_await pass_site_change(api, request);
     RuleChange change{named_services(request)};
-    if (auto fault = agent::failover::find_services_fault(change.services); !fault.empty())
-        co_return plain(400, std::move(fault));
+    if (const auto named = agent::failover::check_services(change.services); named.failed())
+        co_return plain(400, named.why());
     for (const auto& service : change.services) {
         if (has_rule(api, service)) continue;
         const auto* const other = known_sites(api).rule_of(service);

@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         expect(agent::sites::parse_site_token(format(*token)).value == token);
     if (const auto trust = agent::sites::decode_trust(text).value) {
         expect(agent::sites::decode_trust(encode(*trust)).value.has_value());
-        for (const auto& site : trust->sites) static_cast<void>(trust->find_fault(site, "a", "b"));
+        for (const auto& site : trust->sites) static_cast<void>(trust->check_link(site, "a", "b"));
     }
     return 0;
 }

@@ -4,6 +4,7 @@
 #include "agent/cli/resolver/json_text.hpp"
 #include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 
@@ -13,32 +14,33 @@ namespace {
 namespace fs = std::filesystem;
 
 // Docker does not start if a setting is both in its file and among its arguments.
-std::string find_docker_fault(const std::string& server) {
+coord::Fallible check_docker(const std::string& server) {
     for (const auto& argument : arguments_of("dockerd")) {
         const auto flag = argument.substr(0, argument.find('='));
         if (flag == "--dns")
-            return "Docker runs with the argument --dns, so it would not start with \"dns\" in " +
-                   docker_file.string() + ": change the argument to --dns " + server;
+            return coord::failure(
+                "Docker runs with the argument --dns, so it would not start with \"dns\" in " +
+                docker_file.string() + ": change the argument to --dns " + server);
         if (flag == "--config-file" && !argument.ends_with(docker_file.string()))
-            return "Docker runs with " + argument + ": set \"dns\": [\"" + server +
-                   "\"] in that file, and restart it";
+            return coord::failure("Docker runs with " + argument + ": set \"dns\": [\"" + server +
+                                  "\"] in that file, and restart it");
     }
     return {};
 }
 
 // Before 4.4, the setting takes the place of the name server of a network.
-std::string find_podman_fault() {
+coord::Fallible check_podman() {
     if (keeps_container_names(run_to_end({"podman", "--version"}).output)) return {};
     const auto networks = run_to_end({"podman", "network", "ls", "--format", "{{.DNSEnabled}}"});
     if (networks.output.find("true") == std::string::npos) return {};
-    return "before Podman 4.4, containers in your own networks would no longer find each other by "
-           "name. They find services there if this host does: run 'roster resolver setup'";
+    return coord::failure(
+        "before Podman 4.4, containers in your own networks would no longer find each other by "
+        "name. They find services there if this host does: run 'roster resolver setup'");
 }
 
 // A private server in the engine's configuration may know names that the agent's servers do not.
-std::string find_own_server_fault(const ResolverSetup& setup,
-                                  ContainerEngine engine,
-                                  const std::string& server) {
+coord::Fallible
+check_own_servers(const ResolverSetup& setup, ContainerEngine engine, const std::string& server) {
     auto asked = setup.config.dns.forward.servers;
     if (asked.empty()) asked = parse_resolv_conf(setup.host.resolv_conf).nameservers;
     for (const auto& domain : setup.config.dns.forward.domains)
@@ -49,9 +51,10 @@ std::string find_own_server_fault(const ResolverSetup& setup,
             own == server ||
             std::ranges::count(asked, own) + std::ranges::count(asked, own + ":53") > 0;
         if (!is_asked && !is_loopback_server(own) && is_in(config::private_networks, own))
-            return "containers ask " + own +
-                   ", and the agent does not, so they would lose that "
-                   "server's names: add it to dns.forward.servers, or to a [[dns.forward.domain]]";
+            return coord::failure(
+                "containers ask " + own +
+                ", and the agent does not, so they would lose that "
+                "server's names: add it to dns.forward.servers, or to a [[dns.forward.domain]]");
     }
     return {};
 }
@@ -119,36 +122,40 @@ void write_container_files(ResolverSetup& setup, const ResolverPlan& plan) {
 }
 
 // Creates the link if the agent's address for containers is on it.
-std::string create_link(ResolverSetup& setup, const ResolverPlan& link) {
+coord::Fallible create_link(ResolverSetup& setup, const ResolverPlan& link) {
     if (!has_systemd())
-        return "this host has no address " + std::string(link_address) +
-               ", and no systemd to create it: run 'ip link add roster0 type dummy', 'ip address "
-               "add " +
-               link_address +
-               "/32 dev roster0' and 'ip link set roster0 up' at each start of the host";
+        return coord::failure(
+            "this host has no address " + std::string(link_address) +
+            ", and no systemd to create it: run 'ip link add roster0 type dummy', 'ip address "
+            "add " +
+            link_address +
+            "/32 dev roster0' and 'ip link set roster0 up' at each start of the host");
     write_files(setup, link);
-    return run_all(setup.console, "setup", link.commands) ? "" : "the link roster0 is missing";
+    if (run_all(setup.console, "setup", link.commands)) return {};
+    return coord::failure("the link roster0 is missing");
 }
 
-// Returns why containers would lose names; empty if they would not.
-std::string
-find_harm(const ResolverSetup& setup, ContainerEngine engine, const ContainerServer& server) {
-    auto harm = find_own_server_fault(setup, engine, server.address);
-    if (!harm.empty() || !is_live(setup.options)) return harm;
+// Fails if containers would lose names.
+coord::Fallible
+check_engine(const ResolverSetup& setup, ContainerEngine engine, const ContainerServer& server) {
+    auto checked = check_own_servers(setup, engine, server.address);
+    if (checked.failed() || !is_live(setup.options)) return checked;
     const auto& forward = setup.config.dns.forward;
     if (!forward.enabled && forward.servers.empty() && !server.settings.contains(servers_key))
-        return "this host has no name server that the agent could ask for the containers: set " +
-               std::string(servers_key);
-    return engine == ContainerEngine::docker ? find_docker_fault(server.address)
-                                             : find_podman_fault();
+        return coord::failure(
+            "this host has no name server that the agent could ask for the containers: set " +
+            std::string(servers_key));
+    if (engine == ContainerEngine::docker) return check_docker(server.address);
+    return check_podman();
 }
 
-// Returns why the agent does not answer containers. `link` is null if the address exists.
-std::string
+// Makes the agent answer containers. `link` is null if the address exists.
+coord::Fallible
 start_serving(ResolverSetup& setup, const ResolverPlan* link, const std::string& address) {
-    auto fault = link != nullptr ? create_link(setup, *link) : "";
-    if (fault.empty()) fault = prove_server(setup, address);
-    return fault.empty() ? enable_agent(setup.console) : fault;
+    auto started = link != nullptr ? create_link(setup, *link) : coord::Fallible();
+    if (!started.failed()) started = prove_server(setup, address);
+    if (!started.failed()) started = enable_agent(setup.console);
+    return started;
 }
 
 }  // namespace
@@ -172,8 +179,8 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
         print_plan(console, *plan.value);
         return exit_ok;
     }
-    const auto harm = find_harm(setup, engine, server);
-    if (!harm.empty()) return fail(harm + ". Nothing was changed");
+    const auto checked = check_engine(setup, engine, server);
+    if (checked.failed()) return fail(checked.why() + ". Nothing was changed");
     return with_files(console, "setup", [&]() -> int {
         const HeldSignals held;
         try {
@@ -182,9 +189,9 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
             });
             if (configured.failed()) return put_back(setup, {}, false, configured.why());
             if (is_live(setup.options)) {
-                const auto fault =
+                const auto started =
                     start_serving(setup, needs_link ? &link : nullptr, server.address);
-                if (!fault.empty()) return put_back(setup, link, has_systemd(), fault);
+                if (started.failed()) return put_back(setup, link, has_systemd(), started.why());
             } else if (needs_link) {
                 write_files(setup, link);
             }

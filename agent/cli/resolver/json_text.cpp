@@ -1,6 +1,7 @@
 #include "agent/cli/resolver/json_text.hpp"
 
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/json.hpp>
 
@@ -49,8 +50,7 @@ std::size_t end_of_value(std::string_view text, std::size_t at) {
     }
 }
 
-// Returns the error if the text is not a JSON object.
-std::string find_fault(std::string_view text) {
+coord::Fallible check_object(std::string_view text) {
     json::stream_parser parser;
     boost::system::error_code error;
     const auto read = parser.write(text.data(), text.size(), error);
@@ -58,9 +58,11 @@ std::string find_fault(std::string_view text) {
     if (error) {
         const auto line =
             1 + std::count(text.begin(), text.begin() + static_cast<long>(read), '\n');
-        return "line " + std::to_string(line) + " is not valid JSON: " + error.message();
+        return coord::failure("line " + std::to_string(line) +
+                              " is not valid JSON: " + error.message());
     }
-    return parser.release().is_object() ? "" : "it is not a JSON object";
+    if (parser.release().is_object()) return {};
+    return coord::failure("it is not a JSON object");
 }
 
 std::vector<Member> members_of(std::string_view text) {
@@ -93,7 +95,8 @@ const Member* find(const std::vector<Member>& members, std::string_view key) {
 Parsed<std::optional<std::string>> find_member(std::string_view object, std::string_view key) {
     const auto text = coord::without_byte_order_mark(object);
     if (is_blank(text)) return {std::optional<std::string>(), {}};
-    if (auto fault = find_fault(text); !fault.empty()) return {std::nullopt, std::move(fault)};
+    if (const auto checked = check_object(text); checked.failed())
+        return {std::nullopt, checked.why()};
     const auto members = members_of(text);
     const auto* member = find(members, key);
     if (member == nullptr) return {std::optional<std::string>(), {}};
@@ -105,7 +108,8 @@ with_member(std::string_view object, std::string_view key, std::string_view valu
     const auto pair = "\"" + std::string(key) + "\": " + std::string(value);
     const auto text = coord::without_byte_order_mark(object);
     if (is_blank(text)) return {"{\n  " + pair + "\n}\n", {}};
-    if (auto fault = find_fault(text); !fault.empty()) return {std::nullopt, std::move(fault)};
+    if (const auto checked = check_object(text); checked.failed())
+        return {std::nullopt, checked.why()};
     const auto shift = object.size() - text.size();
     const auto members = members_of(text);
     std::string changed(object);
@@ -125,7 +129,8 @@ with_member(std::string_view object, std::string_view key, std::string_view valu
 Parsed<std::string> without_member(std::string_view object, std::string_view key) {
     const auto text = coord::without_byte_order_mark(object);
     if (is_blank(text)) return {std::string(object), {}};
-    if (auto fault = find_fault(text); !fault.empty()) return {std::nullopt, std::move(fault)};
+    if (const auto checked = check_object(text); checked.failed())
+        return {std::nullopt, checked.why()};
     const auto shift = object.size() - text.size();
     const auto members = members_of(text);
     std::string changed(object);

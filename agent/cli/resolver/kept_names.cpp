@@ -4,6 +4,7 @@
 #include "agent/cli/resolver/dns_lookup.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/table.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/ip/host_name.hpp>
 
@@ -108,15 +109,16 @@ std::optional<std::string> find_path(const std::vector<std::string>& arguments,
 
 // The kubelet gives the first three servers of its resolv.conf to the cluster's DNS, also those on
 // loopback. k3s has the kubelet built in, and takes a public server instead of such a file.
-std::string find_harm_to_pods() {
+coord::Fallible check_pods() {
     const auto is_of_host = [](const std::optional<std::string>& path) {
         return !path || *path == resolv_conf_file.string();
     };
     const auto advise = [](const std::string& who, const std::string& setting) {
-        return who +
-               " gives /etc/resolv.conf to the cluster's DNS, which cannot reach this host's "
-               "loopback: set " +
-               setting + " to a file with the site's name servers, and restart " + who;
+        return coord::failure(
+            who +
+            " gives /etc/resolv.conf to the cluster's DNS, which cannot reach this host's "
+            "loopback: set " +
+            setting + " to a file with the site's name servers, and restart " + who);
     };
     if (const auto kubelet = arguments_of("kubelet"); !kubelet.empty()) {
         const auto config = find_path(kubelet, "--config").value_or("");
@@ -136,32 +138,35 @@ constexpr const char* docker_advice =
     "run 'roster resolver setup --for docker', and restart Docker";
 
 // It is the user's choice if a later file has turned the filter on again.
-std::string find_filter(const ResolverSetup& setup) {
+coord::Fallible check_filter(const ResolverSetup& setup, const std::string& advice) {
     const auto& forward = setup.config.dns.forward;
     const auto written = read_file(below(setup.options, dns_settings_file(setup.options)));
     if (!forward.enabled || std::ranges::count(forward.rebind_allow, config::all_domains) > 0 ||
         written.find(rebind_key) != std::string::npos)
         return {};
-    return "the agent removes private addresses from the answers of the name servers: ";
+    return coord::failure(
+        "the agent removes private addresses from the answers of the name servers: " + advice);
 }
 
-std::string find_loss_of_containers(const ResolverSetup& setup, ContainerEngine engine) {
+coord::Fallible check_names_of_containers(const ResolverSetup& setup, ContainerEngine engine) {
     const std::string name(name_of(engine));
     if (is_connected(engine, setup.options)) {
         const auto advice = "run 'roster resolver setup --for " + name + "' again";
         if (!find_container_server(engine, setup.config, host_addresses()).settings.empty())
-            return "the agent does not serve all networks of " + name + ": " + advice;
-        const auto filter = find_filter(setup);
-        return filter.empty() ? "" : filter + advice;
+            return coord::failure("the agent does not serve all networks of " + name + ": " +
+                                  advice);
+        return check_filter(setup, advice);
     }
     if (!copies_resolv_conf(engine, setup.options) ||
         has_server_for_containers(parse_resolv_conf(setup.host.resolv_conf).nameservers))
         return {};
     const auto loss =
         "new containers of " + name + " get public name servers instead of the site's: ";
-    if (has_server_for_containers(earlier_servers(setup.host))) return loss + set_up_again;
+    if (has_server_for_containers(earlier_servers(setup.host)))
+        return coord::failure(loss + set_up_again);
     const bool is_managed = is_ours(below(setup.options, manager_file));
-    return is_managed && engine == ContainerEngine::docker ? loss + docker_advice : "";
+    if (!is_managed || engine != ContainerEngine::docker) return {};
+    return coord::failure(loss + docker_advice);
 }
 
 bool agent_ends_with_boot() {
@@ -173,12 +178,13 @@ bool agent_ends_with_boot() {
 
 }  // namespace
 
-std::string enable_agent(const Console& console) {
+coord::Fallible enable_agent(const Console& console) {
     if (!agent_ends_with_boot() ||
         run_all(console, "setup", {Command{"systemctl", "enable", "roster.service"}}))
         return {};
-    return "roster.service would not start at the next boot, and no names would be found: enable "
-           "it";
+    return coord::failure(
+        "roster.service would not start at the next boot, and no names would be found: enable "
+        "it");
 }
 
 void tell_of_reverse_zones(const ResolverSetup& setup) {
@@ -196,8 +202,8 @@ std::vector<KnownName> find_known_names(const ResolverSetup& setup) {
     return names;
 }
 
-std::string find_lost_name(const std::vector<KnownName>& known,
-                           const std::vector<std::string>& servers) {
+coord::Fallible prove_known_names(const std::vector<KnownName>& known,
+                                  const std::vector<std::string>& servers) {
     for (const auto& name : known) {
         // A resolver that has just restarted may need a moment.
         const bool is_found = repeat_until(std::chrono::seconds(2), [&] {
@@ -205,18 +211,19 @@ std::string find_lost_name(const std::vector<KnownName>& known,
             return has_records(name, asked);
         });
         if (!is_found)
-            return name.name + " (" + name.type +
-                   ") was found before the setup, and is not found with it: " +
-                   (name.type == "PTR"
-                        ? "take that address out of dns.reverse"
-                        : "check dns.forward, and that the name is not in the agent's domain");
+            return coord::failure(
+                name.name + " (" + name.type +
+                ") was found before the setup, and is not found with it: " +
+                (name.type == "PTR"
+                     ? "take that address out of dns.reverse"
+                     : "check dns.forward, and that the name is not in the agent's domain"));
     }
     return {};
 }
 
-std::string prove_server(const ResolverSetup& setup, const std::string& address) {
-    auto fault = find_agent_fault(proof_of(setup, {address, 53}));
-    return fault.empty() ? find_lost_name(find_known_names(setup), {address}) : fault;
+coord::Fallible prove_server(const ResolverSetup& setup, const std::string& address) {
+    if (auto proved = prove_agent(proof_of(setup, {address, 53})); proved.failed()) return proved;
+    return prove_known_names(find_known_names(setup), {address});
 }
 
 bool is_connected(ContainerEngine engine, const ResolverOptions& options) {
@@ -225,48 +232,51 @@ bool is_connected(ContainerEngine engine, const ResolverOptions& options) {
 }
 
 // Podman knows where NetworkManager keeps the site's servers. Docker does not.
-std::string find_harm_to_containers(const ResolverSetup& setup, HostResolver resolver) {
+coord::Fallible check_containers(const ResolverSetup& setup, HostResolver resolver) {
     const bool is_managed = resolver == HostResolver::network_manager;
     if (!is_managed && resolver != HostResolver::resolv_conf) return {};
     if (setup.host.resolv_conf.starts_with(file_mark) ||
         !has_server_for_containers(earlier_servers(setup.host)))
         return {};
-    if (auto harm = is_live(setup.options) ? find_harm_to_pods() : ""; !harm.empty()) return harm;
+    if (auto pods = is_live(setup.options) ? check_pods() : coord::Fallible(); pods.failed())
+        return pods;
     if (is_managed && (copies_resolv_conf(ContainerEngine::docker, setup.options) ||
                        docker_awaits_restart(setup.options)))
-        return std::string(
-                   "with NetworkManager's dnsmasq, new containers of Docker would get public "
-                   "name servers instead of the site's: first ") +
-               docker_advice;
+        return coord::failure(
+            std::string("with NetworkManager's dnsmasq, new containers of Docker would get public "
+                        "name servers instead of the site's: first ") +
+            docker_advice);
     return {};
 }
 
-std::string find_loss(const ResolverSetup& setup, const AgentDns& agent) {
+coord::Fallible check_kept_names(const ResolverSetup& setup, const AgentDns& agent) {
     const bool is_replaced = setup.host.resolv_conf.starts_with(file_mark);
     if (is_replaced || is_connected(ContainerEngine::docker, setup.options) ||
         is_connected(ContainerEngine::podman, setup.options)) {
         if (is_live(setup.options) && agent_ends_with_boot())
-            return "roster.service is not enabled, so all of them after the next boot: run "
-                   "'systemctl enable roster'";
+            return coord::failure(
+                "roster.service is not enabled, so all of them after the next boot: run "
+                "'systemctl enable roster'");
         if (has_old_servers(agent, setup.host))
-            return "the agent still asks " + join(agent.forward.servers) +
-                   ", and the host has other name servers now: repeat 'roster resolver setup'" +
-                   (is_replaced ? "" : " with --for and the engine");
+            return coord::failure(
+                "the agent still asks " + join(agent.forward.servers) +
+                ", and the host has other name servers now: repeat 'roster resolver setup'" +
+                (is_replaced ? "" : " with --for and the engine"));
     }
     for (const auto engine : {ContainerEngine::docker, ContainerEngine::podman}) {
-        if (auto loss = find_loss_of_containers(setup, engine); !loss.empty()) return loss;
+        if (auto kept = check_names_of_containers(setup, engine); kept.failed()) return kept;
     }
     const auto earlier = earlier_servers(setup.host);
     if (!is_replaced || earlier.empty()) return {};
-    if (auto harm = has_server_for_containers(earlier) ? find_harm_to_pods() : ""; !harm.empty())
-        return harm;
+    if (auto pods = has_server_for_containers(earlier) ? check_pods() : coord::Fallible();
+        pods.failed())
+        return pods;
     // A host that asked only the agent before has had its filter before.
     const auto plan = make_plan(HostResolver::resolv_conf, agent, setup.host).value;
     const bool is_filter_new = agent.forwards && plan && plan->settings.contains(rebind_key);
-    if (auto filter = find_filter(setup); is_filter_new && !filter.empty())
-        return filter + set_up_again;
-    return find_lost_name(find_known_names(setup),
-                          parse_resolv_conf(setup.host.resolv_conf).nameservers);
+    if (auto kept = check_filter(setup, set_up_again); is_filter_new && kept.failed()) return kept;
+    return prove_known_names(find_known_names(setup),
+                             parse_resolv_conf(setup.host.resolv_conf).nameservers);
 }
 
 }  // namespace agent::cli

@@ -5,10 +5,11 @@
 // Thread:  main's, which waits for the answers.
 // Holds:   asks only the host's own name servers and the agent. Nobody can list all names, so it
 //          tries those that the host's files suggest, and checks the settings for the rest.
-// Fails:   returns a sentence that says what to do; empty if all is well.
+// Fails:   a sentence that says what to do.
 
 #include "agent/cli/resolver/container_dns.hpp"
 #include "agent/cli/resolver/setup_steps.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <string>
 #include <vector>
@@ -23,25 +24,25 @@ struct KnownName {
 // The names for which the host's earlier servers have records.
 std::vector<KnownName> find_known_names(const ResolverSetup& setup);
 // Asks these servers as a program would.
-std::string find_lost_name(const std::vector<KnownName>& known,
-                           const std::vector<std::string>& servers);
+coord::Fallible prove_known_names(const std::vector<KnownName>& known,
+                                  const std::vector<std::string>& servers);
 
-// Whether the agent on port 53 of this address can take the place of the host's servers.
-std::string prove_server(const ResolverSetup& setup, const std::string& address);
+// Fails unless the agent on port 53 of this address can take the place of the host's servers.
+coord::Fallible prove_server(const ResolverSetup& setup, const std::string& address);
 
 // Whether setup has made this engine's containers ask the agent.
 bool is_connected(ContainerEngine engine, const ResolverOptions& options);
 
-// Whether containers or pods would lose their name servers by the setup of this resolver.
-std::string find_harm_to_containers(const ResolverSetup& setup, HostResolver resolver);
+// Fails if containers or pods would lose their name servers by the setup of this resolver.
+coord::Fallible check_containers(const ResolverSetup& setup, HostResolver resolver);
 
 // Enables roster.service if it runs but would not start at the next boot.
-std::string enable_agent(const Console& console);
+coord::Fallible enable_agent(const Console& console);
 
 // Says which of the site's names the agent's reverse zones hide.
 void tell_of_reverse_zones(const ResolverSetup& setup);
 
-// What a host that has been set up, or its containers, no longer find.
-std::string find_loss(const ResolverSetup& setup, const AgentDns& agent);
+// Fails with the names that a host that has been set up, or its containers, no longer find.
+coord::Fallible check_kept_names(const ResolverSetup& setup, const AgentDns& agent);
 
 }  // namespace agent::cli

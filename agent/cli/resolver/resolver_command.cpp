@@ -45,7 +45,7 @@ int tell_status(const Console& console, const ResolverOptions& options) {
     }
     question.after.push_back(
         judge_virtual(config->connections, connections::find_hook(config->data_dir)));
-    question.loss = find_loss({console, options, *config, host}, *agent.value);
+    question.loss = check_kept_names({console, options, *config, host}, *agent.value).why();
     const auto status = find_status(question, ask_agent, ask_host);
     print_status(console, status, options.json);
     return status.code;

@@ -2,6 +2,7 @@
 
 #include "agent/cli/host_program.hpp"
 #include "agent/cli/resolver/dns_lookup.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -42,24 +43,26 @@ bool finds_other_names(const AgentProof& proof) {
 
 }  // namespace
 
-std::string find_agent_fault(const AgentProof& proof) {
+coord::Fallible prove_agent(const AgentProof& proof) {
     const auto server = net::format(proof.server);
     const auto own = ask_agent(proof.server, proof.node_name);
     if (own.is_silent)
-        return "no agent answers on " + server + " (" + own.error +
-               "): start it, or restart it if its configuration has changed";
+        return coord::failure("no agent answers on " + server + " (" + own.error +
+                              "): start it, or restart it if its configuration has changed");
     if (own.addresses.empty())
-        return "the agent on " + server + " does not answer for its own node: " + own.error;
+        return coord::failure("the agent on " + server +
+                              " does not answer for its own node: " + own.error);
     const auto others = lookup(proof.server, public_name, parse_type("A"), 5s);
     const int rcode = others.value ? others.value->rcode : -1;
     if (rcode == no_error || rcode == no_such_name || knows_a_domain(proof.server, proof))
         return {};
     if (!finds_other_names(proof)) return {};
     if (rcode == refused)
-        return "the agent on " + server +
-               " refuses other domains: restart it if dns.forward has changed";
-    return "the agent on " + server + " cannot look up other domains (" + public_name + ": " +
-           (others.value ? format_rcode(rcode) : others.error) + "): check dns.forward.servers";
+        return coord::failure("the agent on " + server +
+                              " refuses other domains: restart it if dns.forward has changed");
+    return coord::failure("the agent on " + server + " cannot look up other domains (" +
+                          public_name + ": " + (others.value ? format_rcode(rcode) : others.error) +
+                          "): check dns.forward.servers");
 }
 
 Lookup ask_host_anew(const std::string& name) {
@@ -76,9 +79,9 @@ Lookup ask_host_anew(const std::string& name) {
     return found;
 }
 
-std::string find_host_fault(const std::string& name, std::chrono::seconds patience) {
+coord::Fallible prove_host(const std::string& name, std::chrono::seconds patience) {
     if (repeat_until(patience, [&] { return !ask_host_anew(name).addresses.empty(); })) return {};
-    return "programs on this host do not find " + name;
+    return coord::failure("programs on this host do not find " + name);
 }
 
 bool repeat_until(std::chrono::seconds patience, const std::function<bool()>& is_done) {

@@ -5,6 +5,7 @@
 #include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/resolver/virtual_setup.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 
@@ -35,27 +36,29 @@ bool may_restart(const ResolverSetup& setup, HostResolver resolver) {
 }
 
 // The agent gets its settings, and must then be able to replace the host's name servers.
-std::string prepare_agent(ResolverSetup& setup, const ResolverPlan& plan) {
+coord::Fallible prepare_agent(ResolverSetup& setup, const ResolverPlan& plan) {
     if (plan.nameserver.empty()) return {};
-    const auto configured = configure_agent(setup, [&](const config::Config& config) {
+    auto configured = configure_agent(setup, [&](const config::Config& config) {
         const auto agent = agent_dns(config).value.value();
         return make_plan(HostResolver::resolv_conf, agent, setup.host).value.value().settings;
     });
-    if (configured.failed()) return configured.why();
-    return is_live(setup.options) ? prove_server(setup, plan.nameserver) : "";
+    if (configured.failed() || !is_live(setup.options)) return configured;
+    return prove_server(setup, plan.nameserver);
 }
 
-// Returns why the plan must not be carried out; empty if it may be.
-std::string find_obstacle(ResolverSetup& setup, HostResolver resolver, const ResolverPlan& plan) {
+// Fails if the plan must not be carried out.
+coord::Fallible check_plan(ResolverSetup& setup, HostResolver resolver, const ResolverPlan& plan) {
     if (!fs::is_directory(below(setup.options, plan.needs)))
-        return std::string(name_of(resolver)) + " is not installed: there is no " +
-               below(setup.options, plan.needs).string();
+        return coord::failure(std::string(name_of(resolver)) + " is not installed: there is no " +
+                              below(setup.options, plan.needs).string());
     if (!is_live(setup.options) && resolver == HostResolver::resolv_conf &&
         setup.host.resolv_conf_link.starts_with('/'))
-        return below(setup.options, resolv_conf_file).string() + " is a link to " +
-               setup.host.resolv_conf_link + ", outside of " + setup.options.root.string();
-    const auto harm = find_harm_to_containers(setup, resolver);
-    return harm.empty() ? harm : harm + ". Nothing was changed";
+        return coord::failure(below(setup.options, resolv_conf_file).string() + " is a link to " +
+                              setup.host.resolv_conf_link + ", outside of " +
+                              setup.options.root.string());
+    const auto checked = check_containers(setup, resolver);
+    if (!checked.failed()) return {};
+    return coord::failure(checked.why() + ". Nothing was changed");
 }
 
 int apply(ResolverSetup& setup,
@@ -64,14 +67,14 @@ int apply(ResolverSetup& setup,
           const ResolverPlan& plan) {
     const auto& console = setup.console;
     const bool is_resolv_conf = resolver == HostResolver::resolv_conf;
-    if (const auto why = find_obstacle(setup, resolver, plan); !why.empty())
-        return fail_resolver(console, "setup", why);
+    if (const auto checked = check_plan(setup, resolver, plan); checked.failed())
+        return fail_resolver(console, "setup", checked.why());
     const bool runs = may_restart(setup, resolver);
     const auto known = runs && !is_resolv_conf ? find_known_names(setup) : std::vector<KnownName>();
     const HeldSignals held;
     try {
-        if (const auto fault = prepare_agent(setup, plan); !fault.empty())
-            return put_back(setup, {}, false, fault);
+        if (const auto prepared = prepare_agent(setup, plan); prepared.failed())
+            return put_back(setup, {}, false, prepared.why());
         write_files(setup, plan);
         write_domain_link(setup);
     } catch (...) {
@@ -87,27 +90,27 @@ int apply(ResolverSetup& setup,
         return put_back(setup, plan, runs, "not all commands succeeded");
     const auto node = node_name(setup.config);
     const bool has_agent = is_resolv_conf || !ask_agent(agent.server, node).addresses.empty();
-    const auto fault = has_agent ? find_host_fault(node, is_resolv_conf ? 2s : 5s) : "";
+    const auto found = has_agent ? prove_host(node, is_resolv_conf ? 2s : 5s) : coord::Fallible();
     const auto servers = parse_resolv_conf(read_file(resolv_conf_file)).nameservers;
-    if (const auto lost = find_lost_name(known, servers); !lost.empty())
-        return put_back(setup, plan, runs, lost);
+    if (const auto kept = prove_known_names(known, servers); kept.failed())
+        return put_back(setup, plan, runs, kept.why());
     if (!has_agent) {
         console.out << "the agent does not answer on " << net::format(agent.server)
                     << ": start it, then run 'roster resolver status'\n";
         return exit_ok;
     }
-    if (fault.empty()) {
-        if (const auto off = is_resolv_conf ? enable_agent(console) : ""; !off.empty())
-            return put_back(setup, plan, runs, off);
+    if (!found.failed()) {
+        if (const auto on = is_resolv_conf ? enable_agent(console) : coord::Fallible(); on.failed())
+            return put_back(setup, plan, runs, on.why());
         console.out << "Programs on this host find names below " << setup.config.domain << ".\n";
         return exit_ok;
     }
     // The new link affects no other names, and may need a moment.
     if (resolver == HostResolver::systemd_resolved) {
-        console.out << fault << " yet: run 'roster resolver status' in a moment\n";
+        console.out << found.why() << " yet: run 'roster resolver status' in a moment\n";
         return exit_ok;
     }
-    return put_back(setup, plan, runs, fault);
+    return put_back(setup, plan, runs, found.why());
 }
 
 std::optional<ContainerEngine> parse_engine(const std::string& name) {

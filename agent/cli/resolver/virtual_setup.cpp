@@ -63,13 +63,13 @@ int set_up_virtual(const Console& console, const ResolverOptions& options) {
         (has_systemd() &&
          run_to_end({"systemctl", "is-active", "roster-host.socket"}).error.empty());
     const auto plan = plan_virtual(virtual_settings_file(options), has_helper);
-    const auto cilium =
-        is_live(options) ? connections::find_cilium_conflict(config->connections.cgroup) : "";
+    const auto cilium = is_live(options) ? connections::check_cilium(config->connections.cgroup)
+                                         : coord::Fallible();
     // Whoever has switched the hook on already is only warned.
-    if (!cilium.empty() && !config->connections.is_virtual && !options.print_only)
+    if (cilium.failed() && !config->connections.is_virtual && !options.print_only)
         return fail_resolver(
-            console, "setup", "--virtual: " + cilium + ". Virtual addresses stay off");
-    if (!cilium.empty()) console.out << "warning: " << cilium << "\n";
+            console, "setup", "--virtual: " + cilium.why() + ". Virtual addresses stay off");
+    if (cilium.failed()) console.out << "warning: " << cilium.why() << "\n";
     if (options.print_only) {
         print_plan(console, plan);
         console.out << "# the agent restarts\n";
@@ -112,7 +112,7 @@ Finding judge_virtual(const config::ConnectionsConfig& config,
         return {"virtual",
                 "on: " + hook.value->range + " for " + (cgroup == "/" ? "all programs" : cgroup) +
                     closing,
-                config.is_virtual ? connections::find_cilium_conflict(cgroup)
+                config.is_virtual ? connections::check_cilium(cgroup).why()
                                   : "the configuration says off: restart the agent"};
     }
     if (!config.is_virtual) return {"virtual", "off" + closing, {}};

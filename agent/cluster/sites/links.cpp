@@ -2,6 +2,7 @@
 #include "agent/cluster/sites/links.hpp"
 
 #include "agent/cluster/sites/tls_link.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -77,10 +78,10 @@ void Links::arrange() {
     coord::spawn(client_.io(), "save bridge", [this]() -> coord::Task<void> {
         const TrustStore::Edit add = [this](Trust& stored) {
             stored.add_bridge(bridge_);
-            return std::string();
+            return coord::Fallible();
         };
-        const auto refusal = co_await store_.change(add);
-        if (refusal.empty()) bridge_.clear();
+        const auto saved = co_await store_.change(add);
+        if (!saved.failed()) bridge_.clear();
         is_saving_bridge_ = false;
     });
 }
@@ -117,10 +118,11 @@ coord::Task<void> Links::serve(std::shared_ptr<TlsLink> link) {
     if (asked) {
         const bool is_current = co_await store_.refresh();
         answer = make_greeting();
-        answer.refusal = core_is_silent;
-        if (is_current) answer.refusal = co_await judge(*asked, link->certificates(), proved);
-        answer.waits = answer.refusal == core_is_silent || answer.refusal == both_dial;
-        if (answer.refusal.empty()) answer.servers = server_addresses();
+        auto judged = coord::failure(core_is_silent, try_again);
+        if (is_current) judged = co_await judge(*asked, link->certificates(), proved);
+        answer.refusal = judged.why();
+        answer.waits = judged.code() == try_again;
+        if (!judged.failed()) answer.servers = server_addresses();
         co_await link->write(encode(answer));
     }
     unproved_.erase(unproved_.find(link->address()));
@@ -134,23 +136,25 @@ coord::Task<void> Links::serve(std::shared_ptr<TlsLink> link) {
     co_await use(std::move(proved), std::move(link));
 }
 
-coord::Task<std::string> Links::judge(Greeting asked, Certificates shown, LinkedSite& proved) {
+coord::Task<coord::Fallible> Links::judge(Greeting asked, Certificates shown, LinkedSite& proved) {
     if (!asked.secret.empty()) co_return co_await admit(std::move(asked), std::move(shown));
     const auto trust = store_.trust();
     const auto* const known = trust->find(asked.from);
     auto site = known != nullptr ? *known : LinkedSite();
     site.authority = follow_authority(site.authority, shown, asked.bridges);
     if (known == nullptr || site.authority.empty() || asked.to != trust->own)
-        co_return "it has removed this site, or does not know this site's authority";
+        co_return coord::failure(
+            "it has removed this site, or does not know this site's authority");
     const bool is_call = asked.removed.empty();
     // If the sites have joined each other at the same time, each call would end the other's.
-    if (is_call && !site.addresses.empty() && asked.to < asked.from) co_return both_dial;
+    if (is_call && !site.addresses.empty() && asked.to < asked.from)
+        co_return coord::failure(both_dial, try_again);
     if (is_call) site.refusal.clear();
     if (asked.removed == site.invitation) site.refusal = "it has removed this site";
-    if (!co_await remember(*known, site)) co_return core_is_silent;
+    if (!co_await remember(*known, site)) co_return coord::failure(core_is_silent, try_again);
     site.addresses.clear();  // This connection does not need the master.
     if (is_call) proved = std::move(site);
-    co_return std::string();
+    co_return coord::Fallible();
 }
 
 // ---- dialling
@@ -169,8 +173,9 @@ coord::Task<void> Links::keep_dialling(std::string name, std::uint64_t number) {
         if (const auto* const site = trust->find(name);
             site != nullptr && !site->addresses.empty()) {
             const auto address = choose_address(*site, attempt);
-            const auto why = co_await call(*site, address, number);
-            if (why.empty() || logged.size() > told_servers_max + site_addresses_max)
+            const auto called = co_await call(*site, address, number);
+            const auto& why = called.why();
+            if (!called.failed() || logged.size() > told_servers_max + site_addresses_max)
                 logged.clear();
             else if (std::exchange(logged[address], why) != why)
                 coord::logger("agent.sites").warn("no link site={} why=\"{}\"", name, why);
@@ -179,13 +184,14 @@ coord::Task<void> Links::keep_dialling(std::string name, std::uint64_t number) {
     }
 }
 
-coord::Task<std::string> Links::call(LinkedSite site, std::string address, std::uint64_t number) {
+coord::Task<coord::Fallible>
+Links::call(LinkedSite site, std::string address, std::uint64_t number) {
     const auto dialled = co_await TlsLink::dial(client_.io(), address, *options_.credentials);
-    if (!dialled.value) co_return dialled.error;
+    if (!dialled.value) co_return coord::failure(dialled.error);
     const auto link = *dialled.value;
-    if (!dials(site.name, number)) co_return std::string();
+    if (!dials(site.name, number)) co_return coord::Fallible();
     const auto answer = co_await ask(link, make_greeting(site.name));
-    if (!answer) co_return address + " has not answered";
+    if (!answer) co_return coord::failure(address + " has not answered");
     auto after = site;
     after.refusal = answer->refusal;
     auto authority = follow_authority(site.authority, link->certificates(), answer->bridges);
@@ -193,16 +199,17 @@ coord::Task<std::string> Links::call(LinkedSite site, std::string address, std::
         // Networks may overlap, so a stranger at a learnt address means nothing.
         after.refusal = "its server has an authority that this site does not know";
         if (std::ranges::count(site.addresses, address) > 0) co_await remember(site, after);
-        co_return address + " has an authority that this site does not know";
+        co_return coord::failure(address + " has an authority that this site does not know");
     }
-    if (answer->waits) co_return address + " says: " + answer->refusal;
+    if (answer->waits) co_return coord::failure(address + " says: " + answer->refusal);
     after.authority = std::move(authority);
     if (after.refusal.empty()) after.servers = answer->servers;
-    if (!co_await remember(site, after)) co_return core_is_silent;
-    if (!after.refusal.empty() || !dials(site.name, number)) co_return after.refusal;
+    if (!co_await remember(site, after)) co_return coord::failure(core_is_silent);
+    if (!after.refusal.empty()) co_return coord::failure(after.refusal);
+    if (!dials(site.name, number)) co_return coord::Fallible();
     link->listen([this, after](Greeting news) { return learn_servers(after, std::move(news)); });
     co_await use(std::move(after), link);
-    co_return std::string();
+    co_return coord::Fallible();
 }
 
 coord::Task<std::optional<Greeting>> Links::ask(std::shared_ptr<TlsLink> link, Greeting own) {
@@ -216,15 +223,15 @@ coord::Task<bool> Links::remember(LinkedSite before, LinkedSite after) {
     const auto trust = store_.trust();
     if (const auto* const known = trust->find(after.name); known != nullptr && *known == after)
         co_return true;
-    const TrustStore::Edit edit = [&](Trust& stored) -> std::string {
+    const TrustStore::Edit edit = [&](Trust& stored) -> coord::Fallible {
         auto* const site = stored.find(after.name);
         if (site == nullptr || !(site->is_same_link(before) || site->is_same_link(after)))
-            return "the link has changed";
+            return coord::failure("the link has changed");
         *site = after;
         return {};
     };
-    const auto refusal = co_await store_.change(edit);
-    co_return refusal.empty();
+    const auto changed = co_await store_.change(edit);
+    co_return !changed.failed();
 }
 
 coord::Task<void> Links::learn_servers(LinkedSite site, Greeting news) {

@@ -21,6 +21,7 @@
 #include "agent/cluster/sites/link.hpp"
 #include "agent/cluster/sites/pinning.hpp"
 #include "agent/cluster/sites/trust_store.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -121,11 +122,11 @@ private:
     [[nodiscard]] Greeting make_greeting(const std::string& to = {}) const;
     [[nodiscard]] std::vector<std::string> server_addresses() const;
     coord::Task<void> serve(std::shared_ptr<TlsLink> link);
-    // Returns why the site is refused. Sets `proved` if the connection is to be used.
-    coord::Task<std::string> judge(Greeting asked, Certificates shown, LinkedSite& proved);
+    // Sets `proved` if the connection is to be used.
+    coord::Task<coord::Fallible> judge(Greeting asked, Certificates shown, LinkedSite& proved);
     coord::Task<void> keep_dialling(std::string name, std::uint64_t number);
-    // Returns when the connection has ended, with the reason if it was never used.
-    coord::Task<std::string> call(LinkedSite site, std::string address, std::uint64_t number);
+    // Returns when the connection has ended. Fails if it was never used.
+    coord::Task<coord::Fallible> call(LinkedSite site, std::string address, std::uint64_t number);
     static coord::Task<std::optional<Greeting>> ask(std::shared_ptr<TlsLink> link, Greeting own);
     // Stores what has been learnt, unless the link has changed since `before`. Returns whether the
     // tree has it.
@@ -137,9 +138,9 @@ private:
     // ---- links_orders.cpp
     // Completes the order's name. Returns nothing if the order may go on.
     coord::Task<std::optional<LinkAnswer>> prepare(LinkOrder& order);
-    coord::Task<std::string> find_old_server();
-    // The inviting side of join(). Returns why not.
-    coord::Task<std::string> admit(Greeting asked, Certificates shown);
+    coord::Task<coord::Fallible> check_servers();
+    // The inviting side of join().
+    coord::Task<coord::Fallible> admit(Greeting asked, Certificates shown);
     // Completes `site`. A refusal that `waits` lets join() try the next address.
     coord::Task<Greeting>
     use_token(SiteToken token, std::string address, std::string own, LinkedSite& site);

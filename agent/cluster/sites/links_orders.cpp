@@ -3,6 +3,7 @@
 #include "agent/cluster/sites/links.hpp"
 #include "agent/cluster/sites/site.hpp"
 #include "agent/cluster/sites/tls_link.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -40,7 +41,7 @@ std::string describe_invited_terms(const LinkOrder& order, const Trust& trust) {
 }  // namespace
 
 // Such a server would neither dial nor accept, and would let all hosts write the trust.
-coord::Task<std::string> Links::find_old_server() {
+coord::Task<coord::Fallible> Links::check_servers() {
     co_await options_.await_catalog();
     std::map<std::string, std::string> versions;  // by node
     const auto bulletins = bulletins_ ? *bulletins_ : bulletins::Bulletins();
@@ -51,8 +52,9 @@ coord::Task<std::string> Links::find_old_server() {
     for (const auto& node : options_.list_servers()) versions[node.name] = node.version;
     for (const auto& [node, version] : versions)
         if (!knows_sites(version))
-            co_return "the server " + node + " is older than 0.4.0: upgrade all servers first";
-    co_return std::string();
+            co_return coord::failure("the server " + node +
+                                     " is older than 0.4.0: upgrade all servers first");
+    co_return coord::Fallible();
 }
 
 coord::Task<std::optional<LinkAnswer>> Links::prepare(LinkOrder& order) {
@@ -62,11 +64,12 @@ coord::Task<std::optional<LinkAnswer>> Links::prepare(LinkOrder& order) {
     const auto trust = store_.trust();
     const bool is_named = !order.name.empty();
     if (!is_named) order.name = trust->own.empty() ? fold_case(options_.datacenter) : trust->own;
-    auto fault = trust->find_own_fault(order.name);
-    if (!fault.empty() && !is_named) fault += ". Name this site with --name";
-    if (fault.empty()) fault = find_export_fault(order.terms);
-    if (fault.empty()) fault = co_await find_old_server();
-    if (!fault.empty()) co_return refuse_order(std::move(fault));
+    auto ready = trust->check_own_name(order.name);
+    if (ready.failed() && !is_named)
+        co_return refuse_order(ready.why() + ". Name this site with --name");
+    if (!ready.failed()) ready = check_exports(order.terms);
+    if (!ready.failed()) ready = co_await check_servers();
+    if (ready.failed()) co_return refuse_order(ready.why());
     co_return std::nullopt;
 }
 
@@ -97,21 +100,21 @@ coord::Task<LinkAnswer> Links::invite(LinkOrder order) {
         const auto until = now + std::chrono::milliseconds(authority::invitation_lasts).count();
         const auto hash = authority::hash_of(token.invitation.secret);
         trust.invite({hash, order.name, key, order.terms, until, order.by, order.no_wan}, now);
-        return std::string();
+        return coord::Fallible();
     };
-    auto refusal = co_await store_.change(add);
-    if (!refusal.empty()) co_return refuse_order(std::move(refusal));
+    const auto added = co_await store_.change(add);
+    if (added.failed()) co_return refuse_order(added.why());
     options_.note(order.name, "invited another site", order.by);
     co_return LinkAnswer{.own = order.name,
                          .token = format(token),
                          .exports = describe_invited_terms(order, *store_.trust())};
 }
 
-coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
+coord::Task<coord::Fallible> Links::admit(Greeting asked, Certificates shown) {
     const auto own = options_.credentials->authority.certificate;
     LinkedSite site{.name = asked.from, .invitation = authority::hash_of(asked.secret)};
     if (shown.size() > 1) site.authority = follow_authority(shown[1], shown, {});
-    if (site.authority.empty()) co_return "only a server can link its site";
+    if (site.authority.empty()) co_return coord::failure("only a server can link its site");
     const auto is_proved = [&](const LinkedSite& linked) {
         return !follow_authority(linked.authority, shown, asked.bridges).empty();
     };
@@ -120,26 +123,28 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
     const auto* const known = trust->find(site.name);
     if (known != nullptr && known->invitation == site.invitation && asked.to == trust->own &&
         is_proved(*known))
-        co_return std::string();
+        co_return coord::Fallible();
     std::string by;
-    const TrustStore::Edit use_invitation = [&](Trust& stored) -> std::string {
+    const TrustStore::Edit use_invitation = [&](Trust& stored) -> coord::Fallible {
         const auto found =
             std::ranges::find(stored.invitations, site.invitation, &SiteInvitation::hash);
         if (found == stored.invitations.end() || found->until_ms < options_.clock_ms() ||
             found->authority != authority::key_of(own) || found->own != asked.to)
-            return "this token has been used or has expired: 'roster sites invite' prints a new "
-                   "one";
+            return coord::failure(
+                "this token has been used or has expired: 'roster sites invite' prints a new "
+                "one");
         if (authority::cluster_of(site.authority) == authority::cluster_of(own))
-            return linked_to_itself;
-        if (auto fault = stored.find_fault(site, asked.to, options_.datacenter); !fault.empty())
-            return fault;
+            return coord::failure(linked_to_itself);
+        if (auto checked = stored.check_link(site, asked.to, options_.datacenter); checked.failed())
+            return checked;
         // Anyone can put a cluster's name into a certificate.
         if (const auto* const linked = stored.find(site.name);
             linked != nullptr && !is_proved(*linked))
-            return fmt::format("it knows another authority for {0}: run 'roster sites remove {0}' "
-                               "in {1}, and join again",
-                               site.name,
-                               asked.to);
+            return coord::failure(
+                fmt::format("it knows another authority for {0}: run 'roster sites remove {0}' "
+                            "in {1}, and join again",
+                            site.name,
+                            asked.to));
         site.terms = complete_terms(found->terms, found->no_wan, stored.find(site.name));
         by = found->by;
         stored.link(site, asked.to);
@@ -147,11 +152,11 @@ coord::Task<std::string> Links::admit(Greeting asked, Certificates shown) {
     };
     // A stranger learns nothing about the servers, and causes no write.
     auto trial = *trust;
-    auto refusal = use_invitation(trial);
-    if (refusal.empty()) refusal = co_await find_old_server();
-    if (refusal.empty()) refusal = co_await store_.change(use_invitation, site.name);
-    if (refusal.empty()) options_.note(site.name, "site added", by);
-    co_return refusal;
+    auto admitted = use_invitation(trial);
+    if (!admitted.failed()) admitted = co_await check_servers();
+    if (!admitted.failed()) admitted = co_await store_.change(use_invitation, site.name);
+    if (!admitted.failed()) options_.note(site.name, "site added", by);
+    co_return admitted;
 }
 
 // ---- joining
@@ -170,21 +175,21 @@ coord::Task<LinkAnswer> Links::join(LinkOrder order) {
                     .addresses = authority::servers_of(invitation)};
     site.addresses.resize(std::min(site.addresses.size(), site_addresses_max));
     const TrustStore::Edit add = [&](Trust& trust) {
-        auto fault = trust.find_fault(site, order.name, options_.datacenter);
+        auto checked = trust.check_link(site, order.name, options_.datacenter);
         site.terms = complete_terms(order.terms, order.no_wan, trust.find(site.name));
-        if (fault.empty()) trust.link(site, order.name);
-        return fault;
+        if (!checked.failed()) trust.link(site, order.name);
+        return checked;
     };
-    auto refusal = store_.trust()->find_fault(site, order.name, options_.datacenter);
-    if (!refusal.empty()) co_return refuse_order(std::move(refusal));
+    auto joined = store_.trust()->check_link(site, order.name, options_.datacenter);
+    if (joined.failed()) co_return refuse_order(joined.why());
     if (own == nullptr) co_return as_link_answer(options_.found(""));
     for (const auto& address : site.addresses) {
         const auto answer = co_await use_token(*token.value, address, order.name, site);
-        refusal = answer.refusal;
-        if (refusal.empty() || !answer.waits) break;
+        joined = answer.refusal.empty() ? coord::Fallible() : coord::failure(answer.refusal);
+        if (!joined.failed() || !answer.waits) break;
     }
-    if (refusal.empty()) refusal = co_await store_.change(add, site.name);
-    if (!refusal.empty()) co_return refuse_order(std::move(refusal));
+    if (!joined.failed()) joined = co_await store_.change(add, site.name);
+    if (joined.failed()) co_return refuse_order(joined.why());
     options_.note(site.name, "site added", order.by);
     co_await options_.await_catalog();
     co_return LinkAnswer{
@@ -204,8 +209,8 @@ Links::use_token(SiteToken token, std::string address, std::string own, LinkedSi
         co_return Greeting{.refusal = address + " is not a server of the site that has made this "
                                                 "token, or that site has a new authority",
                            .waits = true};
-    auto fault = store_.trust()->find_fault(site, own, options_.datacenter);
-    if (!fault.empty()) co_return Greeting{.refusal = std::move(fault)};
+    const auto checked = store_.trust()->check_link(site, own, options_.datacenter);
+    if (checked.failed()) co_return Greeting{.refusal = checked.why()};
     auto greeting = make_greeting(token.site);
     greeting.from = std::move(own);
     greeting.secret = token.invitation.secret;
@@ -236,10 +241,10 @@ coord::Task<LinkAnswer> Links::remove(std::string name, std::string by) {
     auto farewell = make_greeting(name);
     const TrustStore::Edit unlink = [&](Trust& stored) {
         stored.unlink(name);
-        return std::string();
+        return coord::Fallible();
     };
-    auto refusal = co_await store_.change(unlink, name);
-    if (!refusal.empty()) co_return refuse_order(std::move(refusal));
+    const auto removed = co_await store_.change(unlink, name);
+    if (removed.failed()) co_return refuse_order(removed.why());
     options_.note(name, "site removed", std::move(by));
     if (site != nullptr && !site->addresses.empty() && options_.credentials != nullptr)
         coord::spawn(client_.io(), "tell removal", tell_removal(*site, std::move(farewell)));

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 
@@ -48,11 +49,13 @@ const FailoverRule* Sites::rule_of(std::string_view service) const {
     return longest;
 }
 
-std::string find_name_fault(std::string_view name) {
+coord::Fallible check_site_name(std::string_view name) {
     if (!is_dns_label(name) || fold_case(name) != name)
-        return "the name of a site has up to 63 lower-case letters, digits and inner hyphens";
+        return coord::failure(
+            "the name of a site has up to 63 lower-case letters, digits and inner hyphens");
     if (std::ranges::count(reserved_site_names, name) == 0) return {};
-    return "a site cannot be named \"" + std::string(name) + "\": DNS names use that word";
+    return coord::failure("a site cannot be named \"" + std::string(name) +
+                          "\": DNS names use that word");
 }
 
 std::string site_path(std::string_view site, std::string_view child) {

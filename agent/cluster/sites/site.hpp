@@ -10,6 +10,7 @@
 // Fails:   decoding returns an error message for a malformed znode.
 
 #include "agent/base/model/service.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <array>
 #include <cstddef>
@@ -136,8 +137,8 @@ struct Sites {
     bool operator==(const Sites&) const = default;
 };
 
-// Returns why a site cannot have this name; empty if it can. Names are in lower case.
-std::string find_name_fault(std::string_view name);
+// Names are in lower case.
+coord::Fallible check_site_name(std::string_view name);
 
 inline constexpr std::string_view drain_child = "drain";
 inline constexpr std::string_view confirm_child = "confirm";

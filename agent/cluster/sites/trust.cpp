@@ -6,6 +6,7 @@
 #include "agent/cluster/sites/greeting.hpp"
 #include "agent/cluster/sites/site.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <fmt/format.h>
 
@@ -24,34 +25,40 @@ LinkedSite* Trust::find(std::string_view name) {
     return found == sites.end() ? nullptr : &*found;
 }
 
-std::string Trust::find_own_fault(const std::string& name) const {
-    if (auto fault = find_name_fault(name); !fault.empty()) return fault;
+coord::Fallible Trust::check_own_name(const std::string& name) const {
+    if (auto checked = check_site_name(name); checked.failed()) return checked;
     if (own.empty() || own == name) return {};
-    return fmt::format("the site {} cannot be renamed to {} while it has links", own, name);
+    return coord::failure(
+        fmt::format("the site {} cannot be renamed to {} while it has links", own, name));
 }
 
-std::string Trust::find_fault(const LinkedSite& site,
-                              const std::string& as,
-                              std::string_view datacenter) const {
+coord::Fallible Trust::check_link(const LinkedSite& site,
+                                  const std::string& as,
+                                  std::string_view datacenter) const {
     const auto& name = site.name;
-    if (auto fault = find_own_fault(as); !fault.empty()) return fault;
-    if (auto fault = find_name_fault(name); !fault.empty()) return fault;
-    if (name == as) return "both sites are named " + name + ": choose another name with --name";
+    if (auto checked = check_own_name(as); checked.failed()) return checked;
+    if (auto checked = check_site_name(name); checked.failed()) return checked;
+    if (name == as)
+        return coord::failure("both sites are named " + name + ": choose another name with --name");
     if (name == fold_case(datacenter))
-        return fmt::format(
-            "{0} is the datacenter of the site {1}: the other site needs another --name", name, as);
+        return coord::failure(fmt::format(
+            "{0} is the datacenter of the site {1}: the other site needs another --name",
+            name,
+            as));
     if (find(name) == nullptr && sites.size() >= sites_max)
-        return fmt::format("the site {} has {} links, which is the limit", as, sites_max);
+        return coord::failure(
+            fmt::format("the site {} has {} links, which is the limit", as, sites_max));
     if (site.authority.empty()) return {};
     const auto cluster = authority::cluster_of(site.authority);
     for (const auto& other : sites) {
         const bool is_same_cluster = authority::cluster_of(other.authority) == cluster;
         if (is_same_cluster == (other.name == name)) continue;
-        return fmt::format("the site {0} is linked to {1} cluster under the name {2}: run 'roster "
-                           "sites remove {2}' in {0} first",
-                           as,
-                           is_same_cluster ? "the same" : "another",
-                           other.name);
+        return coord::failure(
+            fmt::format("the site {0} is linked to {1} cluster under the name {2}: run 'roster "
+                        "sites remove {2}' in {0} first",
+                        as,
+                        is_same_cluster ? "the same" : "another",
+                        other.name));
     }
     return {};
 }
@@ -88,17 +95,18 @@ std::string encode(const Trust& trust) {
 
 coord::Parsed<Trust> decode_trust(std::string_view text) { return decode_fields<Trust>(text); }
 
-std::string find_export_fault(const ExportTerms& terms) {
+coord::Fallible check_exports(const ExportTerms& terms) {
     std::size_t bytes = 0;
     for (const auto& pattern : terms.services) {
         bytes += pattern.size() + 1;
         const bool is_text = pattern == valid_utf8(coord::printable(pattern));
         if (pattern.empty() || !is_text || pattern.find('*') < pattern.size() - 1)
-            return "an export is the name of a service, or its beginning and a *, such as 'api-*'";
+            return coord::failure(
+                "an export is the name of a service, or its beginning and a *, such as 'api-*'");
     }
     if (bytes <= export_bytes_max) return {};
-    return fmt::format("the exports have more than {} bytes: use patterns such as 'api-*'",
-                       export_bytes_max);
+    return coord::failure(fmt::format(
+        "the exports have more than {} bytes: use patterns such as 'api-*'", export_bytes_max));
 }
 
 ExportTerms complete_terms(ExportTerms given, bool no_wan, const LinkedSite* earlier) {

@@ -5,10 +5,11 @@
 // Thread:  any; values and pure functions.
 // Holds:   no two sites have the same name, and no cluster has two names. A site has a name for as
 //          long as it has a link. An invitation is used once.
-// Fails:   a sentence for the user; empty: there is no fault.
+// Fails:   a sentence for the user.
 
 #include "agent/base/model/fields.hpp"
 #include "agent/cluster/sites/link.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <cstddef>
@@ -63,10 +64,10 @@ struct Trust {
     // Returns null if there is none.
     [[nodiscard]] const LinkedSite* find(std::string_view name) const;
     [[nodiscard]] LinkedSite* find(std::string_view name);
-    [[nodiscard]] std::string find_own_fault(const std::string& name) const;
+    coord::Fallible check_own_name(const std::string& name) const;
     // For a link under the name `as`. The site's authority may be unknown yet.
-    [[nodiscard]] std::string
-    find_fault(const LinkedSite& site, const std::string& as, std::string_view datacenter) const;
+    coord::Fallible
+    check_link(const LinkedSite& site, const std::string& as, std::string_view datacenter) const;
 
     // Replaces an earlier link to the site.
     void link(LinkedSite site, std::string as);
@@ -123,7 +124,7 @@ constexpr auto fields_of(const Trust*) {
 std::string encode(const Trust& trust);
 coord::Parsed<Trust> decode_trust(std::string_view text);
 
-std::string find_export_fault(const ExportTerms& terms);
+coord::Fallible check_exports(const ExportTerms& terms);
 // Terms that a command omits stay as in the `earlier` link, which may be null. The pattern "*"
 // and `no_wan` restore the defaults.
 ExportTerms complete_terms(ExportTerms given, bool no_wan, const LinkedSite* earlier);

@@ -3,6 +3,7 @@
 
 #include "agent/base/net/within.hpp"
 #include "agent/cluster/sites/site.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/recipe/update_znode.hpp"
 
 #include <chrono>
@@ -50,14 +51,14 @@ coord::Task<bool> TrustStore::refresh() {
     co_return reached.has_value();
 }
 
-coord::Task<std::string> TrustStore::change(Edit edit, std::string site) {
-    auto refusal = co_await write(std::move(edit), std::move(site));
-    if (refusal.empty())
+coord::Task<coord::Fallible> TrustStore::change(Edit edit, std::string site) {
+    auto written = co_await write(std::move(edit), std::move(site));
+    if (!written.failed())
         static_cast<void>(co_await cache_.reached(client_.last_zxid(), trust_patience));
-    co_return refusal;
+    co_return written;
 }
 
-coord::Task<std::string> TrustStore::write(Edit edit, std::string site) {
+coord::Task<coord::Fallible> TrustStore::write(Edit edit, std::string site) {
     const auto path = std::string(links_root) + "/" + trust_name;
     coord::Error error;
     for (int i = 0; i < trust_conflicts_max; ++i) {
@@ -70,16 +71,17 @@ coord::Task<std::string> TrustStore::write(Edit edit, std::string site) {
         if (!found) break;
         const auto before = decode_trust(found->data).value.value_or(Trust());
         auto trust = before;
-        if (auto refusal = edit(trust); !refusal.empty()) co_return refusal;
-        if (trust == before && site.empty()) co_return std::string();
+        if (auto edited = edit(trust); edited.failed()) co_return edited;
+        if (trust == before && site.empty()) co_return coord::Fallible();
         auto ops = co_await plan_records(trust, site);
         if (!ops) break;
         ops->emplace_back(coord::SetDataOp{path, encode(trust), found->stat.version});
         error = co_await coord::commit_all(client_, std::move(*ops));
-        if (!error) co_return std::string();
+        if (!error) co_return coord::Fallible();
         if (!coord::is_conflict(error) && error != coord::Errc::not_empty) break;
     }
-    co_return error ? "the cluster has not stored it: " + error.message() : core_is_silent;
+    if (!error) co_return coord::failure(core_is_silent, try_again);
+    co_return coord::failure("the cluster has not stored it: " + error.message());
 }
 
 coord::Task<std::optional<std::vector<coord::Op>>> TrustStore::plan_records(Trust trust,

@@ -10,6 +10,7 @@
 // Fails:   a sentence for the user. A malformed znode counts as no trust, and is reported.
 
 #include "agent/cluster/sites/trust.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/mirror.hpp"
 
@@ -18,17 +19,20 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 namespace agent::sites {
 
 inline constexpr std::string_view links_root = "/roster/links";
+// The code of a failure that says nothing about the other site.
+inline constexpr std::errc try_again = std::errc::resource_unavailable_try_again;
 inline constexpr const char* core_is_silent = "the cluster did not answer in time: try again";
 
 class TrustStore {
 public:
-    // Returns why the change is refused; empty if it is not. It may be called several times.
-    using Edit = std::function<std::string(Trust& trust)>;
+    // A failure refuses the change. It may be called several times.
+    using Edit = std::function<coord::Fallible(Trust& trust)>;
 
     // `changed` is called after the first read, too.
     TrustStore(coord::Client& client, coord::MetricSet& metrics, std::function<void()> changed);
@@ -41,10 +45,10 @@ public:
     // Waits until trust() has all that is committed. Returns false if there is no majority.
     coord::Task<bool> refresh();
     // Afterwards, trust() has the change. `site`: the edit links or unlinks it.
-    coord::Task<std::string> change(Edit edit, std::string site = {});
+    coord::Task<coord::Fallible> change(Edit edit, std::string site = {});
 
 private:
-    coord::Task<std::string> write(Edit edit, std::string site);
+    coord::Task<coord::Fallible> write(Edit edit, std::string site);
     // Returns the operations that make the records agree with `trust`; nothing without an answer.
     coord::Task<std::optional<std::vector<coord::Op>>> plan_records(Trust trust, std::string site);
 

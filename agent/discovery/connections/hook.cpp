@@ -4,6 +4,7 @@
 #include "agent/discovery/connections/hook_program.hpp"
 #include "agent/discovery/connections/host_state.hpp"
 #include "agent/discovery/connections/routes.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -108,9 +109,10 @@ void Hook::keep_attached() {
     if (now < warning_until_) return;
     warning_until_ = now + warning_interval;
     const auto lock = lock_pins();
-    warning_ = find_route();
-    if (warning_.empty()) warning_ = find_rival();
-    if (warning_.empty()) warning_ = find_cilium_conflict(config_.cgroup);
+    auto checked = check_routes();
+    if (!checked.failed()) checked = check_rivals();
+    if (!checked.failed()) checked = check_cilium(config_.cgroup);
+    warning_ = checked.why();
 }
 
 void Hook::attach(const bpf::Handle& cgroup) {
@@ -122,7 +124,8 @@ void Hook::attach(const bpf::Handle& cgroup) {
     // A route that comes when programs already use the range is only a warning.
     const auto before = read_hook(pinned_.folder);
     if (!before || before->range != config_.range)
-        if (const auto route = find_route(); !route.empty()) throw std::runtime_error(route);
+        if (const auto routes = check_routes(); routes.failed())
+            throw std::runtime_error(routes.why());
     refuse_collision(cgroup);
 
     const auto networks = announce_hook(pinned_);
@@ -164,25 +167,26 @@ void Hook::refuse_collision(const bpf::Handle& cgroup) const {
                                  config_.cgroup + "; give each agent its own connections.cgroup");
 }
 
-std::string Hook::find_route() const {
+coord::Fallible Hook::check_routes() const {
     std::ifstream routes("/proc/self/net/route");
     const auto found = find_overlap(config_.range, routes, net::list_own_addresses());
-    if (!found) return "";
-    return "the range " + net::format(config_.range) + " overlaps " + *found +
-           "; set connections.range to one that this network does not use";
+    if (!found) return {};
+    return coord::failure("the range " + net::format(config_.range) + " overlaps " + *found +
+                          "; set connections.range to one that this network does not use");
 }
 
 // Programs in a network namespace with an agent are that agent's. Those of a container are not.
-std::string Hook::find_rival() const {
+coord::Fallible Hook::check_rivals() const {
     const auto cgroup = pinned_.link().cgroup;
     for (const auto& other : list_hooks())
         if (other.folder != pinned_.folder && other.range.overlaps(config_.range) &&
             other.link().cgroup == cgroup)
-            return "the agent of " + other.data_dir +
-                   " has the same control group and range, so containers may get its services; "
-                   "change connections.cgroup, or if it is gone, run 'rm -r " +
-                   other.folder.string() + "'";
-    return "";
+            return coord::failure(
+                "the agent of " + other.data_dir +
+                " has the same control group and range, so containers may get its services; "
+                "change connections.cgroup, or if it is gone, run 'rm -r " +
+                other.folder.string() + "'");
+    return {};
 }
 
 }  // namespace agent::connections

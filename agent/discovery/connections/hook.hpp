@@ -12,6 +12,7 @@
 #include "agent/discovery/connections/hook_report.hpp"
 #include "agent/discovery/connections/pins.hpp"
 #include "agent/discovery/connections/slot_map.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <chrono>
@@ -38,8 +39,8 @@ private:
     void attach(const bpf::Handle& cgroup);
     void refuse_collision(const bpf::Handle& cgroup) const;
 
-    [[nodiscard]] std::string find_route() const;
-    [[nodiscard]] std::string find_rival() const;
+    coord::Fallible check_routes() const;
+    coord::Fallible check_rivals() const;
 
     config::ConnectionsConfig config_;
     std::filesystem::path data_dir_;

@@ -2,6 +2,7 @@
 #include "agent/discovery/connections/host_state.hpp"
 
 #include "agent/discovery/connections/pins.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <net/if.h>
 #include <stdexcept>
@@ -57,11 +58,12 @@ std::vector<std::filesystem::path> list_hook_owners() {
 
 // For each call that it does not hook itself, Cilium detaches all programs of the root group
 // (pkg/socketlb/cgroup.go). The kernel refuses that for a link, and Cilium's datapath then fails.
-std::string find_cilium_conflict(const std::string& cgroup) {
-    if (cgroup != "/" || ::if_nametoindex("cilium_host") == 0) return "";
-    return "Cilium runs on this host, and releases such as 1.18.6 fail at their next start if the "
-           "root control group has a hook; set connections.cgroup to a group below it, such as "
-           "\"/system.slice\"";
+coord::Fallible check_cilium(const std::string& cgroup) {
+    if (cgroup != "/" || ::if_nametoindex("cilium_host") == 0) return {};
+    return coord::failure(
+        "Cilium runs on this host, and releases such as 1.18.6 fail at their next start if the "
+        "root control group has a hook; set connections.cgroup to a group below it, such as "
+        "\"/system.slice\"");
 }
 
 }  // namespace agent::connections

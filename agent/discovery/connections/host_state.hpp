@@ -31,7 +31,7 @@ coord::Fallible remove_hook(const std::filesystem::path& data_dir);
 // The data directories of all hooks in this network namespace. Empty if the caller may not look.
 std::vector<std::filesystem::path> list_hook_owners();
 
-// Says what a hook on this control group would do to Cilium; empty if nothing, or there is none.
-std::string find_cilium_conflict(const std::string& cgroup);
+// Fails if a hook on this control group would harm Cilium.
+coord::Fallible check_cilium(const std::string& cgroup);
 
 }  // namespace agent::connections

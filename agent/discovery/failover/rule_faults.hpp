@@ -3,9 +3,10 @@
 //
 // Fed by:  /v1/roster/failover.
 // Thread:  any; pure functions.
-// Fails:   each function returns why the input is refused; empty if it is not.
+// Fails:   a sentence for the operator.
 
 #include "agent/cluster/sites/site.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <cstddef>
 #include <string>
@@ -17,8 +18,8 @@ inline constexpr std::size_t services_at_once_max = 100;
 inline constexpr std::size_t pattern_bytes_max = 255;
 
 // Names or patterns, in lower case.
-std::string find_services_fault(const std::vector<std::string>& services);
+coord::Fallible check_services(const std::vector<std::string>& services);
 // The order of a rule, in lower case.
-std::string find_order_fault(const std::vector<std::string>& to, const sites::Sites& known);
+coord::Fallible check_order(const std::vector<std::string>& to, const sites::Sites& known);
 
 }  // namespace agent::failover

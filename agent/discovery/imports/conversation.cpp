@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 
@@ -50,8 +51,9 @@ void Conversation::receive(std::string_view json, TimePoint now) {
     take_pong(frame.pong, now);
     exporter_.stored(frame.stored);
     const bool are_sums_good = !frame.sums || exporter_.compare(std::move(*frame.sums));
-    const auto fault = are_sums_good ? importer_.take(std::move(frame)) : "it sends its sums twice";
-    if (!fault.empty()) ending_ = end_for_nonsense(fault);
+    const auto taken = are_sums_good ? importer_.take(std::move(frame))
+                                     : coord::failure("it sends its sums twice");
+    if (taken.failed()) ending_ = end_for_nonsense(taken.why());
 }
 
 std::int64_t Conversation::ticks_of(TimePoint time) const {

@@ -6,6 +6,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/imports/exporter.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -54,7 +55,7 @@ Importer::Importer(ImporterOptions options, const catalog::ImportTree::Services&
             auto& of_node = of_nodes[instance.node.get()];
             if (of_node == 0) of_node = digest_of(instance.node.get());
             const auto digest =
-                check_addresses(instance).empty() ? digest_of(instance.record, of_node) : 1;
+                check_addresses(instance).failed() ? 1 : digest_of(instance.record, of_node);
             known_.emplace(key_of(service, instance.record.id(), instance.record.node()),
                            Known{digest});
         }
@@ -82,17 +83,19 @@ void Importer::add_own_host(const std::string& address) {
     options_.own_hosts.insert(std::move(ip));
 }
 
-// Returns why clients must not be sent there; empty if they may.
-std::string Importer::check_address(std::string_view address) {
-    if (is_only_local(address)) return std::string(address) + " is only for its own host or link";
+// Fails if clients must not be sent there.
+coord::Fallible Importer::check_address(std::string_view address) {
+    if (is_only_local(address))
+        return coord::failure(std::string(address) + " is only for its own host or link");
     const auto ip = plain_ip(address);
-    if (options_.own_hosts.contains(ip)) return ip + " is also a host of this site";
+    if (options_.own_hosts.contains(ip)) return coord::failure(ip + " is also a host of this site");
     addresses_.insert(hash_of(ip));
     return {};
 }
 
-std::string Importer::check_addresses(const catalog::InstanceView& instance) {
-    if (instance.address().empty()) return "it has no address; with --wan, it needs a wan address";
+coord::Fallible Importer::check_addresses(const catalog::InstanceView& instance) {
+    if (instance.address().empty())
+        return coord::failure("it has no address; with --wan, it needs a wan address");
     const auto own = catalog::lan_addresses(instance);
     std::vector<std::string> addresses{std::string(instance.address()), own[0], own[1]};
     // For one of Roster's own names, DNS answers with the address of the node.
@@ -104,9 +107,9 @@ std::string Importer::check_addresses(const catalog::InstanceView& instance) {
         for (auto& address : catalog::lan_addresses(node)) addresses.push_back(std::move(address));
     }
     addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+    std::erase(addresses, "");
     for (const auto& address : addresses)
-        if (auto fault = address.empty() ? "" : check_address(address); !fault.empty())
-            return fault;
+        if (auto checked = check_address(address); checked.failed()) return checked;
     return {};
 }
 
@@ -129,11 +132,12 @@ Parsed<Importer::Admitted> Importer::admit(const Copy& copy) {
     instance.value->node = name->node;
     const auto record = make_public(std::move(*instance.value), *node.value, options_.site);
     const auto view = to_view(record);
-    auto fault = check_addresses(view);
-    if (fault.empty()) fault = find_address_fault(record.instance.service);
-    if (fault.empty() && !net::is_ip_address(view.address()) && !net::is_domain(view.address()))
-        fault = "its address is neither an IP address nor a hostname";
-    if (!fault.empty()) return {std::nullopt, std::move(fault)};
+    if (const auto checked = check_addresses(view); checked.failed())
+        return {std::nullopt, checked.why()};
+    if (auto fault = find_address_fault(record.instance.service); !fault.empty())
+        return {std::nullopt, std::move(fault)};
+    if (!net::is_ip_address(view.address()) && !net::is_domain(view.address()))
+        return {std::nullopt, "its address is neither an IP address nor a hostname"};
     auto content = catalog::encode_import(record.instance, record.node);
     if (content.size() > content_bytes_max) return {std::nullopt, "it is too large"};
     return {Admitted{std::move(content), digest_of(view), is_serving(view)}, {}};
@@ -141,11 +145,11 @@ Parsed<Importer::Admitted> Importer::admit(const Copy& copy) {
 
 // ---- frames
 
-std::string Importer::take(Frame frame) {
+coord::Fallible Importer::take(Frame frame) {
     if (frame.number == 0) return {};
     if (queued_bytes_ > import_queue_bytes_max || frames_.size() > import_queue_frames_max)
-        return "it sends more than has been stored";
-    if (frame.complete && complete_) return "it sends a second complete list";
+        return coord::failure("it sends more than has been stored");
+    if (frame.complete && complete_) return coord::failure("it sends a second complete list");
     for (const auto& copy : frame.put) put(copy);
     for (const auto& key : frame.remove) remove(key);
     if (frame.complete) {

@@ -10,6 +10,7 @@
 
 #include "agent/discovery/catalog/import_tree.hpp"
 #include "agent/discovery/imports/frame.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,8 +46,8 @@ public:
     Importer(ImporterOptions options, const catalog::ImportTree::Services& stored);
 
     [[nodiscard]] const std::vector<std::int64_t>& sums() const { return sums_; }
-    // Returns an error message; empty if the frame is in order.
-    [[nodiscard]] std::string take(Frame frame);
+    // Fails if the frame breaks the protocol.
+    coord::Fallible take(Frame frame);
     void add_own_host(const std::string& address);
 
     // Returns the next writes, for one transaction; the same until written().
@@ -82,8 +83,8 @@ private:
 
     [[nodiscard]] std::string path_of(const std::string& key) const;
     [[nodiscard]] std::string key_in(const Write& write) const;
-    [[nodiscard]] std::string check_address(std::string_view address);
-    [[nodiscard]] std::string check_addresses(const catalog::InstanceView& instance);
+    coord::Fallible check_address(std::string_view address);
+    coord::Fallible check_addresses(const catalog::InstanceView& instance);
     Parsed<Admitted> admit(const Copy& copy);
     void put(const Copy& copy);
     void leave_out(const std::string& key, std::string_view why);

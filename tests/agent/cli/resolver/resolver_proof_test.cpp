@@ -60,8 +60,8 @@ private:
 };
 
 TEST(ResolverProof, an_agent_that_answers_for_others_too_is_well) {
-    EXPECT_EQ(agent::cli::find_agent_fault(FakeServer('\0').proof()), "");
-    EXPECT_EQ(agent::cli::find_agent_fault(FakeServer('\3').proof()), "")
+    EXPECT_FALSE(agent::cli::prove_agent(FakeServer('\0').proof()).failed());
+    EXPECT_FALSE(agent::cli::prove_agent(FakeServer('\3').proof()).failed())
         << "the name may be missing";
 }
 
@@ -71,21 +71,22 @@ TEST(ResolverProof, an_agent_that_does_not_forward_is_told_apart_from_one_withou
     const FakeServer present('\0');
 
     EXPECT_NE(
-        agent::cli::find_agent_fault(refusing.instead_of(present)).find("dns.forward has changed"),
+        agent::cli::prove_agent(refusing.instead_of(present)).why().find("dns.forward has changed"),
         std::string::npos);
-    EXPECT_NE(
-        agent::cli::find_agent_fault(failing.instead_of(present)).find("check dns.forward.servers"),
-        std::string::npos);
-    EXPECT_EQ(agent::cli::find_agent_fault(failing.proof({"lan", "corp"})), "")
+    EXPECT_NE(agent::cli::prove_agent(failing.instead_of(present))
+                  .why()
+                  .find("check dns.forward.servers"),
+              std::string::npos);
+    EXPECT_FALSE(agent::cli::prove_agent(failing.proof({"lan", "corp"})).failed())
         << "a network of its own has no example.com";
 }
 
 TEST(ResolverProof, the_agent_need_not_find_names_that_the_host_does_not_find_now) {
     const FakeServer failing('\2');
 
-    EXPECT_EQ(agent::cli::find_agent_fault(failing.instead_of(FakeServer('\2'))), "");
-    EXPECT_EQ(agent::cli::find_agent_fault(failing.instead_of(FakeServer('\5'))), "");
-    EXPECT_EQ(agent::cli::find_agent_fault(FakeServer('\5').proof()), "") << "no server at all";
+    EXPECT_FALSE(agent::cli::prove_agent(failing.instead_of(FakeServer('\2'))).failed());
+    EXPECT_FALSE(agent::cli::prove_agent(failing.instead_of(FakeServer('\5'))).failed());
+    EXPECT_FALSE(agent::cli::prove_agent(FakeServer('\5').proof()).failed()) << "no server at all";
 }
 
 TEST(ResolverProof, an_agent_that_is_silent_or_another_is_told) {
@@ -93,17 +94,17 @@ TEST(ResolverProof, an_agent_that_is_silent_or_another_is_told) {
     auto proof = other.proof();
     proof.node_name = "host1.node.x";
 
-    EXPECT_NE(agent::cli::find_agent_fault(proof).find("does not answer for its own node"),
+    EXPECT_NE(agent::cli::prove_agent(proof).why().find("does not answer for its own node"),
               std::string::npos);
     EXPECT_NE(
-        agent::cli::find_agent_fault({{"127.0.0.1", 1}, "own.x", {}}).find("no agent answers"),
+        agent::cli::prove_agent({{"127.0.0.1", 1}, "own.x", {}}).why().find("no agent answers"),
         std::string::npos);
 }
 
 TEST(ResolverProof, the_host_is_asked_by_a_new_process) {
     EXPECT_EQ(agent::cli::ask_host_anew("127.0.0.1").addresses,
               std::vector<std::string>{"127.0.0.1"});
-    EXPECT_EQ(agent::cli::find_host_fault("127.0.0.1", std::chrono::seconds(0)), "");
+    EXPECT_FALSE(agent::cli::prove_host("127.0.0.1", std::chrono::seconds(0)).failed());
 }
 
 }  // namespace

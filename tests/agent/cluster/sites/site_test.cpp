@@ -16,9 +16,9 @@ TEST(Sites, the_rule_of_a_service_has_its_name_or_the_longest_pattern) {
 }
 
 TEST(Sites, a_name_is_one_label_without_a_meaning_in_dns) {
-    EXPECT_EQ(find_name_fault("eu-west-1"), "");
+    EXPECT_FALSE(check_site_name("eu-west-1").failed());
     for (const auto* name : {"", "West", "a.b", "-a", "any", "all", "service", "dc", "virtual"})
-        EXPECT_NE(find_name_fault(name), "") << name;
+        EXPECT_TRUE(check_site_name(name).failed()) << name;
 }
 
 TEST(Sites, records_and_rules_are_read_as_they_were_written) {

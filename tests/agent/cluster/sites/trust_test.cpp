@@ -13,7 +13,7 @@ struct TrustOfEast : testing::Test {
     TrustOfEast() { trust.link({"west", of_west.certificate, "hash"}, "east"); }
 
     [[nodiscard]] bool allows(const LinkedSite& site, const std::string& as = "east") const {
-        return trust.find_fault(site, as, "DC1").empty();
+        return !trust.check_link(site, as, "DC1").failed();
     }
 
     const authority::CertificateAuthority of_west = authority::make_authority(0);
@@ -74,10 +74,10 @@ TEST_F(TrustOfEast, keeps_the_latest_bridges_once_each) {
 }
 
 TEST(ExportPatterns, are_names_or_end_with_a_star) {
-    EXPECT_EQ(find_export_fault({{"web", "api-*", "*"}}), "");
+    EXPECT_FALSE(check_exports({{"web", "api-*", "*"}}).failed());
     for (const auto* pattern : {"", "a*b", "**", "a\n", "\xff"})
-        EXPECT_NE(find_export_fault({{pattern}}), "") << pattern;
-    EXPECT_NE(find_export_fault({{std::string(export_bytes_max, 'a')}}), "");
+        EXPECT_TRUE(check_exports({{pattern}}).failed()) << pattern;
+    EXPECT_TRUE(check_exports({{std::string(export_bytes_max, 'a')}}).failed());
 }
 
 TEST(SiteAddress, gets_the_port_of_the_servers) {

@@ -8,26 +8,26 @@ namespace agent::failover {
 namespace {
 
 TEST(RuleFaults, takes_names_and_patterns_with_a_star_at_the_end) {
-    EXPECT_EQ(find_services_fault({"web", "api-*", "*", "a/b c"}), "");
+    EXPECT_FALSE(check_services({"web", "api-*", "*", "a/b c"}).failed());
     for (const auto* wrong : {"", "a*b", "**", "*web", "consul", "a\nb", "\xff"})
-        EXPECT_NE(find_services_fault({"web", wrong}), "") << wrong;
+        EXPECT_TRUE(check_services({"web", wrong}).failed()) << wrong;
 }
 
 TEST(RuleFaults, refuses_none_too_many_and_repeated_services) {
-    EXPECT_NE(find_services_fault({}), "");
-    EXPECT_NE(find_services_fault({"web", "db", "web"}), "");
-    EXPECT_NE(find_services_fault({std::string(pattern_bytes_max + 1, 'x')}), "");
+    EXPECT_TRUE(check_services({}).failed());
+    EXPECT_TRUE(check_services({"web", "db", "web"}).failed());
+    EXPECT_TRUE(check_services({std::string(pattern_bytes_max + 1, 'x')}).failed());
     std::vector<std::string> many;
     while (many.size() <= services_at_once_max) many.push_back(std::to_string(many.size()));
-    EXPECT_NE(find_services_fault(many), "");
+    EXPECT_TRUE(check_services(many).failed());
 }
 
 TEST(RuleFaults, takes_each_known_site_once) {
     const auto known = support::ThreeSites().sites;
-    EXPECT_EQ(find_order_fault({}, known), "");
-    EXPECT_EQ(find_order_fault({"west", "east"}, known), "");
+    EXPECT_FALSE(check_order({}, known).failed());
+    EXPECT_FALSE(check_order({"west", "east"}, known).failed());
     for (const auto* wrong : {"west", "south", "any", ""})
-        EXPECT_NE(find_order_fault({"west", wrong}, known), "") << wrong;
+        EXPECT_TRUE(check_order({"west", wrong}, known).failed()) << wrong;
 }
 
 }  // namespace

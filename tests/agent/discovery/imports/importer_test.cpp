@@ -43,18 +43,19 @@ TEST_F(ImporterTest, removes_nothing_before_the_complete_list) {
     stored.put(support::import_znode({"north", "3"}));
     auto importer = make();
 
-    EXPECT_EQ(importer.take({.number = 1, .put = {copy_of("1", "192.0.2.2"), copy_of("4")}}), "");
+    EXPECT_FALSE(
+        importer.take({.number = 1, .put = {copy_of("1", "192.0.2.2"), copy_of("4")}}).failed());
     EXPECT_EQ(importer.stored(), 0);
     EXPECT_THAT(write(importer), ElementsAre("=1", "+4"));
     EXPECT_EQ(importer.stored(), 1);
 
     auto last = complete_with({copy_of("4")});
     last.number = 2;
-    EXPECT_EQ(importer.take(last), "");
+    EXPECT_FALSE(importer.take(last).failed());
     EXPECT_FALSE(importer.is_compared());
     EXPECT_THAT(write(importer), ElementsAre("-2"));
     EXPECT_TRUE(importer.is_compared());
-    EXPECT_NE(importer.take(last), "");
+    EXPECT_TRUE(importer.take(last).failed());
 }
 
 TEST_F(ImporterTest, leaves_out_addresses_that_lead_to_this_site) {
@@ -75,7 +76,7 @@ TEST_F(ImporterTest, leaves_out_addresses_that_lead_to_this_site) {
                                 "a b"})
         copies.push_back(copy_of(std::to_string(copies.size()), address));
 
-    EXPECT_EQ(importer.take(complete_with(copies)), "");
+    EXPECT_FALSE(importer.take(complete_with(copies)).failed());
 
     EXPECT_THAT(write(importer), IsEmpty());
     EXPECT_EQ(importer.left_out(), copies.size());
@@ -86,16 +87,18 @@ TEST_F(ImporterTest, leaves_out_nonsense_and_takes_it_when_it_is_mended) {
     auto importer = make();
     const auto good = copy_of("1").content;
 
-    EXPECT_EQ(importer.take(complete_with({{"../../services/web/1@host1", good},
-                                           {"consul/1@host1", good},
-                                           {"web/" + std::string(2000, 'x') + "@host1", good},
-                                           {"web/2@host1", good + std::string(200'000, ' ')},
-                                           {"web/1@host1", "{"}})),
-              "");
+    EXPECT_FALSE(importer
+                     .take(complete_with({{"../../services/web/1@host1", good},
+                                          {"consul/1@host1", good},
+                                          {"web/" + std::string(2000, 'x') + "@host1", good},
+                                          {"web/2@host1", good + std::string(200'000, ' ')},
+                                          {"web/1@host1", "{"}}))
+                     .failed());
     EXPECT_THAT(write(importer), IsEmpty());
     EXPECT_EQ(importer.left_out(), 5U);
 
-    EXPECT_EQ(importer.take({.number = 2, .put = {copy_of("1")}, .remove = {"web/2@host1"}}), "");
+    EXPECT_FALSE(
+        importer.take({.number = 2, .put = {copy_of("1")}, .remove = {"web/2@host1"}}).failed());
     EXPECT_THAT(write(importer), ElementsAre("+1"));
     EXPECT_EQ(importer.left_out(), 3U);
 }
@@ -103,7 +106,7 @@ TEST_F(ImporterTest, leaves_out_nonsense_and_takes_it_when_it_is_mended) {
 TEST_F(ImporterTest, wants_a_new_link_for_new_room_and_for_a_new_host_with_an_imported_address) {
     room = 1;
     auto importer = make();
-    EXPECT_EQ(importer.take(complete_with({copy_of("1"), copy_of("2")})), "");
+    EXPECT_FALSE(importer.take(complete_with({copy_of("1"), copy_of("2")})).failed());
     EXPECT_THAT(write(importer), ElementsAre("+1"));
     EXPECT_FALSE(importer.is_outdated());
 
@@ -124,9 +127,10 @@ TEST_F(ImporterTest, checks_the_address_of_the_node_if_dns_would_answer_with_it)
         return copy;
     };
 
-    EXPECT_EQ(importer.take(complete_with(
-                  {named("1", "host1.node.roster.internal"), named("2", "db.example")})),
-              "");
+    EXPECT_FALSE(importer
+                     .take(complete_with(
+                         {named("1", "host1.node.roster.internal"), named("2", "db.example")}))
+                     .failed());
 
     EXPECT_THAT(write(importer), ElementsAre("+2"));
 }
@@ -136,10 +140,10 @@ TEST_F(ImporterTest, a_full_store_lets_removals_and_failures_pass) {
     auto importer = make();
     auto ill = copy_of("ill");
     ill.content = support::import_znode({"east", "ill", "web", Health::critical}).data;
-    EXPECT_EQ(importer.take(complete_with({copy_of("new"), ill, copy_of("moved", "192.0.2.2")})),
-              "");
+    EXPECT_FALSE(importer.take(complete_with({copy_of("new"), ill, copy_of("moved", "192.0.2.2")}))
+                     .failed());
     importer.next_batch();
-    EXPECT_EQ(importer.take({.number = 2, .put = {copy_of("new", "192.0.2.3")}}), "");
+    EXPECT_FALSE(importer.take({.number = 2, .put = {copy_of("new", "192.0.2.3")}}).failed());
 
     EXPECT_TRUE(importer.refused());
     EXPECT_EQ(importer.next_batch().size(), 3U) << "without the new one";
@@ -158,12 +162,12 @@ TEST_F(ImporterTest, a_full_store_lets_removals_and_failures_pass) {
 
 TEST_F(ImporterTest, refuses_a_site_that_does_not_wait_for_it) {
     auto importer = make();
-    std::string fault;
+    bool has_failed = false;
 
-    for (std::int64_t number = 1; fault.empty() && number < 1'000'000; ++number)
-        fault = importer.take({.number = number});
+    for (std::int64_t number = 1; !has_failed && number < 1'000'000; ++number)
+        has_failed = importer.take({.number = number}).failed();
 
-    EXPECT_NE(fault, "");
+    EXPECT_TRUE(has_failed);
 }
 
 }  // namespace
