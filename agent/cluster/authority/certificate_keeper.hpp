@@ -9,8 +9,9 @@
 // Fails:   errors are logged, and the work is retried. Data that cannot be written is only lost at
 //          the next start.
 
-#include "agent/cluster/authority/admissions.hpp"
+#include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/credentials.hpp"
+#include "agent/cluster/authority/join_messages.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/client/client.hpp"

@@ -1,7 +1,7 @@
 #include "agent/cluster/authority/founding.hpp"
 
 #include "agent/base/net/endpoint.hpp"
-#include "agent/cluster/authority/admissions.hpp"
+#include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/certificate_keeper.hpp"
 #include "agent/cluster/authority/own_address.hpp"
 
@@ -95,8 +95,8 @@ coord::Task<ClusterAnswer> Founding::create() {
         co_return refuse(std::move(why));
     if (auto why = co_await claim_authority(); !why.empty()) co_return refuse(std::move(why));
     const auto fresh = found_cluster(make_authority(host_.clock_ms()), self, host_.clock_ms());
-    Admissions list(host_.client, fresh, host_.cluster_clock_ms);
-    const auto listed = co_await list.found(self);
+    const AuthorityTree tree{host_.client, fresh, host_.cluster_clock_ms};
+    const auto listed = co_await tree.found(self);
     if (const auto* refusal = std::get_if<Refusal>(&listed)) co_return refuse(refusal->why);
     if (!is_saved([&] { save_credentials(host_.data_dir / "authority", fresh); }))
         co_return refuse("the authority cannot be saved: the agent's log says why");

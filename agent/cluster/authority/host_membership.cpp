@@ -4,7 +4,10 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/cluster/authority/auto_join.hpp"
 #include "agent/cluster/authority/cluster_config.hpp"
+#include "agent/cluster/authority/invitation_store.hpp"
 #include "agent/cluster/authority/own_address.hpp"
+#include "agent/cluster/authority/replacement.hpp"
+#include "agent/cluster/authority/revocations.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/ip/address.hpp>
@@ -130,7 +133,7 @@ void HostMembership::complete(coord::ServerOptions& options) {
     auto& hosts = options.hosts.emplace();
     hosts.keys = authority_path(cluster()) + "/keys";
     if (!authority.key.empty()) hosts.secret = encode(authority);
-    hosts.describes = Admissions::describes;
+    hosts.describes = AdmittedHost::describes;
     hosts.learn = learn;
     hosts.answer =
         [this](std::string request, std::string from, coord::HostAdmission::Reply reply) {
@@ -176,7 +179,8 @@ void HostMembership::start(Surroundings surroundings) {
     if (!credentials_) return;
     auto& client = here_->client;
     if (!credentials_->authority.key.empty())
-        admissions_.emplace(client, *credentials_, here_->cluster_clock_ms, cluster_);
+        admissions_.emplace(
+            AuthorityTree{client, *credentials_, here_->cluster_clock_ms, cluster_});
     if (credentials_->role == HostRole::agent)
         mover_.emplace(client, node_of(credentials_->certificate), *credentials_).update();
     client.on_event([this, authority = current_authority_path(cluster())](const auto& event) {
@@ -187,7 +191,7 @@ void HostMembership::start(Surroundings surroundings) {
                     here_->member,
                     here_->restart,
                     [this]() -> coord::Task<void> {
-                        if (admissions_) co_await admissions_->end_change();
+                        if (admissions_) co_await end_replacement(admissions_->tree());
                     },
                     [this]() -> coord::Task<void> {
                         if (admissions_) co_await admissions_->forget_sidecars();
@@ -238,7 +242,7 @@ void HostMembership::on_session_state(coord::SessionState state) {
 }
 
 coord::Task<void> HostMembership::list_server() {
-    const auto done = co_await admissions_->found(keeper_->self(here_->member()));
+    const auto done = co_await admissions_->tree().found(keeper_->self(here_->member()));
     if (const auto* refusal = std::get_if<Refusal>(&done))
         coord::logger("agent.authority").warn("this server is not listed why=\"{}\"", refusal->why);
 }
@@ -257,7 +261,8 @@ void HostMembership::learn_authority(const std::string& secret) {
     if (!authority.key.empty()) return;
     authority = std::move(*sent);
     is_saved([&] { save_authority(directory_, authority); });
-    admissions_.emplace(here_->client, *credentials_, here_->cluster_clock_ms, cluster_);
+    admissions_.emplace(
+        AuthorityTree{here_->client, *credentials_, here_->cluster_clock_ms, cluster_});
     coord::logger("agent.authority").info("this server can admit hosts now");
     coord::spawn(io_, "list server", list_server());
 }
@@ -413,9 +418,9 @@ coord::Task<ClusterAnswer> HostMembership::invite(InvitationTerms terms, std::st
         co_return ClusterAnswer{.restarts = true};
     }
     // The agent may have just started, and not have created the list yet.
-    const auto listed = co_await admissions_->found(keeper_->self(here_->member()));
+    const auto listed = co_await admissions_->tree().found(keeper_->self(here_->member()));
     if (const auto* refusal = std::get_if<Refusal>(&listed)) co_return refuse(refusal->why);
-    auto invited = co_await admissions_->invite(std::move(terms));
+    auto invited = co_await create_invitation(admissions_->tree(), std::move(terms));
     if (const auto* refusal = std::get_if<Refusal>(&invited)) co_return refuse(refusal->why);
     co_return ClusterAnswer{.token = format(std::get<JoinToken>(invited))};
 }
@@ -423,7 +428,7 @@ coord::Task<ClusterAnswer> HostMembership::invite(InvitationTerms terms, std::st
 coord::Task<ClusterAnswer> HostMembership::list_invitations() {
     if (!credentials_ && find_hindrance().empty()) co_return ClusterAnswer();  // before the first
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
-    auto open = co_await admissions_->invitations();
+    auto open = co_await read_invitations(admissions_->tree());
     if (const auto* refusal = std::get_if<Refusal>(&open)) co_return refuse(refusal->why);
     co_return ClusterAnswer{.invitations = std::get<std::vector<Invitation>>(std::move(open))};
 }
@@ -432,7 +437,7 @@ coord::Task<ClusterAnswer> HostMembership::revoke_invitation(std::string id) {
     if (!credentials_ && find_hindrance().empty())
         co_return ClusterAnswer{.refusal = "this host has made no invitation", .is_unknown = true};
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
-    const auto done = co_await admissions_->revoke_invitation(std::move(id));
+    const auto done = co_await remove_invitation(admissions_->tree(), std::move(id));
     const auto* const refusal = std::get_if<Refusal>(&done);
     if (refusal == nullptr) co_return ClusterAnswer();
     co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
@@ -460,12 +465,12 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
     static_cast<void>(co_await here_->client.sync(members_path));
     co_await follow_servers();
     auto core = co_await list_servers_();
-    const auto done = co_await admissions_->revoke(node, std::move(core), replace);
+    const auto done = co_await revoke_host(admissions_->tree(), node, std::move(core), replace);
     if (const auto* refusal = std::get_if<Refusal>(&done))
         co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
     co_await retire_(std::move(node));
     if (std::get<HostRole>(done) == HostRole::agent) {
-        co_await admissions_->end_change();  // It may have been the last one to follow.
+        co_await end_replacement(admissions_->tree());  // It may have been the last one to follow.
         co_return ClusterAnswer();
     }
     co_await keeper_->follow();
@@ -475,15 +480,16 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
 coord::Task<ClusterAnswer> HostMembership::replace() {
     if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
-    const auto done = co_await admissions_->replace_authority(
-        [this](auto servers) { return keeper_->replace_authority(std::move(servers)); });
+    const auto done = co_await replace_in_tree(admissions_->tree(), [this](auto servers) {
+        return keeper_->replace_authority(std::move(servers));
+    });
     if (const auto* refusal = std::get_if<Refusal>(&done)) co_return refuse(refusal->why);
     co_await keeper_->follow();
     co_return ClusterAnswer{.restarts = true};
 }
 
 coord::Task<AuthorityChange> HostMembership::find_change() {
-    if (admissions_) co_return co_await admissions_->find_change();
+    if (admissions_) co_return co_await find_replacement(admissions_->tree());
     co_return AuthorityChange();
 }
 

@@ -3,7 +3,7 @@
 #include "agent/base/model/record_json.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/within.hpp"
-#include "agent/cluster/authority/admissions.hpp"
+#include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/certificate_client.hpp"
 #include "agent/cluster/authority/cluster_config.hpp"
 #include "agent/cluster/authority/join_messages.hpp"

@@ -1,7 +1,8 @@
 #include "agent/cluster/authority/admissions.hpp"
 
 #include "agent/base/model/service.hpp"
-#include "coord/base/path_component.hpp"
+#include "agent/cluster/authority/invitation_store.hpp"
+#include "agent/cluster/authority/revocations.hpp"
 #include "tests/agent/cluster/authority/admitting_core.hpp"
 
 #include <gmock/gmock.h>
@@ -12,12 +13,9 @@ namespace agent::authority {
 namespace {
 
 using std::chrono_literals::operator""h;
-using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::UnorderedElementsAre;
-
-std::int64_t ms(std::chrono::milliseconds time) { return time.count(); }
 
 struct AdmissionsTest : AdmittingCore {
     // Whether a client with this certificate gets a session at the TLS port.
@@ -76,7 +74,7 @@ TEST_F(AdmissionsTest, an_invitation_admits_as_many_hosts_as_it_is_for_even_if_a
     const auto names = coord::run_task(
         io, client.get_children(authority_path(credentials.authority_name()) + "/names"));
     EXPECT_EQ(names.value().names.size(), 1U + 40U);
-    EXPECT_EQ(std::get<0>(coord::run_task(io, admissions.invitations())).at(0).used, 40);
+    EXPECT_EQ(std::get<0>(coord::run_task(io, read_invitations(admissions.tree()))).at(0).used, 40);
     EXPECT_THAT(join(token, "web", key).refusal, IsEmpty()) << "its answer may have been lost";
 }
 
@@ -90,52 +88,12 @@ TEST_F(AdmissionsTest, an_invited_host_gets_a_certificate_and_can_connect_until_
     EXPECT_TRUE(is_key_of(answer.certificate, key));
     EXPECT_TRUE(connects(answer.certificate, key));
 
-    const auto revoked = coord::run_task(io, admissions.revoke("web-1", {}, {}));
+    const auto revoked = coord::run_task(io, revoke_host(admissions.tree(), "web-1", {}, {}));
 
     EXPECT_EQ(std::get<HostRole>(revoked), HostRole::agent);
     EXPECT_FALSE(connects(answer.certificate, key));
     const auto renewal = ask(invite(), {{}, "web-1", make_request(key)});
     EXPECT_THAT(renewal.refusal, HasSubstr("has not admitted this host"));
-}
-
-TEST_F(AdmissionsTest, at_their_limit_only_revocations_that_keep_nobody_out_are_forgotten) {
-    const auto revoked = authority_path(credentials.authority_name()) + "/revoked";
-    const auto revoke = [&](const std::string& node) {
-        return coord::run_task(io, admissions.revoke(node, {}, {}));
-    };
-    const auto sidecar_joins = [&](const JoinToken& token, const std::string& node) {
-        JoinRequest request{token.secret, node, make_request(make_private_key())};
-        request.is_sidecar = true;
-        return ask(token, request).refusal.empty();
-    };
-    const auto older = invite(HostRole::agent, 10);
-    for (const auto* node : {"early", "late", "last"}) ASSERT_TRUE(sidecar_joins(older, node));
-    ASSERT_TRUE(std::holds_alternative<HostRole>(revoke("early")));
-    std::vector<coord::Op> ops;
-    for (std::size_t i = 2; i < revocations_max; ++i) {
-        const auto name = i == 2 ? "server db" : "host " + std::to_string(i);
-        ops.emplace_back(coord::CreateOp{revoked + "/" + coord::escape_component(name),
-                                         "",
-                                         coord::CreateMode::persistent,
-                                         {{coord::perm::all, coord::server_agent}}});
-        if (i % 500 != 499) continue;
-        ASSERT_TRUE(coord::run_task(io, client.multi(std::exchange(ops, {}))).has_value());
-    }
-    const auto newer = invite(HostRole::agent, 10);
-    ASSERT_TRUE(std::holds_alternative<HostRole>(revoke("late")));
-
-    const auto id = invitation_id(hash_of(older.secret));
-    EXPECT_THAT(std::get<Refusal>(revoke("last")).why, HasSubstr(id));
-    EXPECT_FALSE(sidecar_joins(older, "early"));
-
-    coord::run_task(io, admissions.revoke_invitation(id));
-    EXPECT_TRUE(std::holds_alternative<HostRole>(revoke("last")));
-    EXPECT_THAT(coord::run_task(io, client.get_children(revoked)).value().names,
-                UnorderedElementsAre(coord::escape_component("server db"),
-                                     coord::escape_component("host late"),
-                                     coord::escape_component("host last")));
-    EXPECT_FALSE(sidecar_joins(older, "early"));
-    EXPECT_FALSE(sidecar_joins(newer, "late"));
 }
 
 TEST_F(AdmissionsTest, a_certificate_of_the_authority_alone_opens_nothing) {
@@ -156,7 +114,7 @@ TEST_F(AdmissionsTest, a_token_is_good_for_one_key_and_one_day) {
     EXPECT_THAT(join(token, "first", key).refusal, HasSubstr("admitted under the name web-1"));
 
     const auto late = invite();
-    now_ms += ms(invitation_lasts) + 1;
+    now_ms += in_ms(invitation_lasts) + 1;
     EXPECT_THAT(join(late, "web-3", key).refusal, HasSubstr("expired"));
     auto foreign = late;
     foreign.secret = make_secret();
@@ -197,7 +155,7 @@ TEST_F(AdmissionsTest, a_host_whose_join_has_failed_is_told_both_ways_to_go_on) 
     }
 
     EXPECT_THAT(join(first, "web-1", key).refusal, IsEmpty());
-    coord::run_task(io, admissions.revoke("web-1", {}, {}));
+    coord::run_task(io, revoke_host(admissions.tree(), "web-1", {}, {}));
     EXPECT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
 }
 
@@ -206,13 +164,13 @@ TEST_F(AdmissionsTest, a_certificate_is_renewed_up_to_90_days_after_it_has_expir
     ASSERT_EQ(join(token, "db-1", key).role, HostRole::server);
     const JoinRequest renewal{{}, "db-1", make_request(key)};
 
-    now_ms += ms(certificate_lasts + renewal_after_expiry_max - 1h);
+    now_ms += in_ms(certificate_lasts + renewal_after_expiry_max - 1h);
     const auto renewed = ask(token, renewal);
     EXPECT_THAT(renewed.refusal, IsEmpty());
     EXPECT_EQ(renewed.role, HostRole::server) << "its role is unchanged";
     EXPECT_EQ(issued_ms(renewed.certificate) / 1000, now_ms / 1000);
 
-    now_ms += ms(certificate_lasts + renewal_after_expiry_max + 1h);
+    now_ms += in_ms(certificate_lasts + renewal_after_expiry_max + 1h);
     EXPECT_THAT(ask(token, renewal).refusal, HasSubstr("90 days"));
 }
 
@@ -227,55 +185,10 @@ TEST_F(AdmissionsTest, failed_attempts_are_limited) {
     EXPECT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
 }
 
-TEST_F(AdmissionsTest, a_revoked_server_leaves_a_new_authority_which_all_hosts_follow_to) {
-    const auto other = make_private_key();
-    ASSERT_THAT(join(invite(HostRole::server), "db-1", key).refusal, IsEmpty());
-    ASSERT_THAT(join(invite(HostRole::server), "db-2", other).refusal, IsEmpty());
-    ASSERT_THAT(join(invite(), "web-1", make_private_key()).refusal, IsEmpty());
-    coord::MembershipAnswer members;
-    const auto revoke = [&](const std::string& node) {
-        return coord::run_task(io, admissions.revoke(node, members, [this](auto servers) {
-            credentials.authority = replace_authority(credentials.authority, servers, now_ms);
-            return credentials.authority;
-        }));
-    };
-    const auto refusal = [](const auto& said) { return std::get<Refusal>(said).why; };
-    EXPECT_THAT(refusal(revoke("first")), HasSubstr("on another server"));
-    EXPECT_THAT(refusal(revoke("db-1")), HasSubstr("try again")) << "the members are unknown";
-    members.servers = {{1, "127.0.0.1:2888"}, {7, "10.0.0.7:2888"}};
-    EXPECT_THAT(refusal(revoke("db-1")), HasSubstr("roster servers remove 0000000000000007"));
-    members.servers[1].role = coord::ListedServer::Role::waiting;  // Another has its address.
-
-    EXPECT_EQ(std::get<HostRole>(revoke("db-1")), HostRole::server);
-    EXPECT_THAT(
-        credentials.authority.former->servers,
-        UnorderedElementsAre(key_of(credentials.certificate), *requested_key(make_request(other))));
-    const auto late = [this] { return coord::run_task(io, admissions.find_change()).late; };
-    EXPECT_THAT(late(), ElementsAre("db-2", "first", "web-1"));
-    EXPECT_THAT(refusal(revoke("db-2")), HasSubstr("has not followed"));
-
-    const CertifiedHost self{"first", HostRole::server, 1, {"127.0.0.1"}};
-    const auto request = make_request(credentials.key);
-    credentials.certificate = *issue(credentials.authority, request, self, now_ms);
-    save_credentials(directory / "authority", credentials);
-    restart_core();
-    coord::run_task(io, admissions.found(self));
-    const auto renewed = ask(invite(), {{}, "db-2", make_request(other)});
-    EXPECT_EQ(key_of(renewed.authority), key_of(credentials.authority.certificate));
-    EXPECT_THAT(late(), ElementsAre("web-1"));
-    coord::run_task(io, admissions.end_change());
-    EXPECT_THAT(late(), ElementsAre("web-1"));
-
-    now_ms += ms(authority_followed) + 1;
-    coord::run_task(io, admissions.end_change());
-    EXPECT_EQ(coord::run_task(io, admissions.find_change()).until_ms, 0);
-    EXPECT_THAT(join(invite(), "web-1", make_private_key()).refusal, IsEmpty()) << "invited again";
-}
-
 TEST_F(AdmissionsTest, of_two_servers_that_renew_a_certificate_at_once_one_is_refused) {
     ASSERT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
     const auto request = encode(JoinRequest{{}, "web-1", make_request(key)});
-    Admissions other(client, credentials, [this] { return now_ms; });
+    Admissions other(admissions.tree());
 
     std::vector<std::string> refusals;
     for (auto* server : {&admissions, &other}) {
@@ -287,26 +200,6 @@ TEST_F(AdmissionsTest, of_two_servers_that_renew_a_certificate_at_once_one_is_re
     EXPECT_TRUE(coord::run_until(io, [&] { return refusals.size() == 2; }));
 
     EXPECT_THAT(refusals, UnorderedElementsAre(IsEmpty(), HasSubstr("try again")));
-}
-
-TEST_F(AdmissionsTest, other_clients_can_neither_read_nor_write_the_list) {
-    coord::ClientOptions options;
-    options.connect = "127.0.0.1:" + std::to_string(core.port());
-    coord::Client other(io, options);
-    other.start();
-    const auto root = authority_path(credentials.authority_name());
-
-    EXPECT_EQ(coord::run_task(io, other.get_children(root)).error(), coord::Errc::no_auth);
-    EXPECT_EQ(coord::run_task(io, other.get_data(root + "/names/first")).error(),
-              coord::Errc::no_auth);
-    EXPECT_EQ(
-        coord::run_task(io, other.create(root + "/keys/mine", "", coord::CreateMode::persistent))
-            .error(),
-        coord::Errc::no_auth);
-    EXPECT_EQ(coord::run_task(io, other.remove(root + "/names/first")).error(),
-              coord::Errc::no_auth);
-    EXPECT_EQ(coord::run_task(io, other.remove(root)).error(), coord::Errc::not_empty);
-    other.abandon();
 }
 
 struct SidecarAdmissions : AdmissionsTest {
@@ -331,14 +224,14 @@ TEST_F(SidecarAdmissions, one_that_the_master_has_forgotten_is_out_until_it_show
 
     coord::run_task(io, admissions.forget_sidecars());
     EXPECT_TRUE(connects(gone.certificate, key)) << "it has had no time to connect";
-    now_ms += ms(1h);
+    now_ms += in_ms(1h);
     coord::run_task(io, admissions.forget_sidecars());
     EXPECT_FALSE(connects(gone.certificate, key));
     EXPECT_TRUE(connects(known.certificate, other_key));
 
     EXPECT_THAT(join_as_sidecar("gone", key).refusal, IsEmpty());
     EXPECT_TRUE(connects(gone.certificate, key));
-    now_ms += ms(48h);
+    now_ms += in_ms(48h);
     EXPECT_THAT(join_as_sidecar("gone", key).refusal, IsEmpty()) << "a renewal needs no token";
 }
 

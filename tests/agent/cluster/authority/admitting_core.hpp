@@ -6,6 +6,7 @@
 
 #include "agent/cluster/authority/admissions.hpp"
 #include "agent/cluster/authority/certificate_client.hpp"
+#include "agent/cluster/authority/invitation_store.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/running_core.hpp"
 
@@ -21,8 +22,8 @@ struct AdmittingCore : testing::Test {
         EXPECT_TRUE(coord::run_until(
             io, [this] { return client.state() == coord::SessionState::connected; }));
         const CertifiedHost self{"first", HostRole::server, 1, {"127.0.0.1"}};
-        EXPECT_TRUE(
-            std::holds_alternative<std::monostate>(coord::run_task(io, admissions.found(self))));
+        EXPECT_TRUE(std::holds_alternative<std::monostate>(
+            coord::run_task(io, admissions.tree().found(self))));
     }
     ~AdmittingCore() override { client.abandon(); }
 
@@ -50,7 +51,7 @@ struct AdmittingCore : testing::Test {
         options.tls.admits = true;
         auto& hosts = options.hosts.emplace();
         hosts.keys = authority_path(credentials.authority_name()) + "/keys";
-        hosts.describes = Admissions::describes;
+        hosts.describes = AdmittedHost::describes;
         hosts.answer = [this](std::string request, std::string from, auto reply) {
             coord::spawn(io, "answer", [this, request, from, reply]() -> coord::Task<void> {
                 reply(co_await admissions.answer(request, from));
@@ -76,7 +77,7 @@ struct AdmittingCore : testing::Test {
     }
 
     JoinToken invite(HostRole role = HostRole::agent, std::int64_t hosts = 1) {
-        auto invited = coord::run_task(io, admissions.invite({role, hosts}));
+        auto invited = coord::run_task(io, create_invitation(admissions.tree(), {role, hosts}));
         auto token = std::get<JoinToken>(invited);
         token.address = "127.0.0.1:" + std::to_string(core.tls_port());
         return token;
@@ -96,7 +97,7 @@ struct AdmittingCore : testing::Test {
     boost::asio::io_context io;
     coord::RunningCore core{core_options()};
     coord::Client client{io, client_options()};
-    Admissions admissions{client, credentials, [this] { return now_ms; }};
+    Admissions admissions{{client, credentials, [this] { return now_ms; }}};
 };
 
 }  // namespace agent::authority

@@ -1,5 +1,6 @@
 #include "agent/cluster/authority/certificate_keeper.hpp"
 
+#include "agent/cluster/authority/replacement.hpp"
 #include "tests/agent/cluster/authority/admitting_core.hpp"
 
 namespace agent::authority {
@@ -12,7 +13,7 @@ struct CertificateKeeperTest : AdmittingCore {
         return {client,
                 [] { return 1; },
                 [this](const auto&) { ++restarts; },
-                [this]() -> coord::Task<void> { co_await admissions.end_change(); }};
+                [this]() -> coord::Task<void> { co_await end_replacement(admissions.tree()); }};
     }
 
     int restarts = 0;
@@ -46,9 +47,10 @@ TEST_F(CertificateKeeperTest, a_server_restarts_once_the_cluster_has_accepted_th
     coord::run_task(io, keeper.follow());
     ASSERT_FALSE(keeper.is_taking_over());
 
-    const auto replaced = coord::run_task(io, admissions.replace_authority([this](auto servers) {
-        return keeper.replace_authority(std::move(servers));
-    }));
+    const auto replaced =
+        coord::run_task(io, replace_in_tree(admissions.tree(), [this](auto servers) {
+                            return keeper.replace_authority(std::move(servers));
+                        }));
     ASSERT_TRUE(std::holds_alternative<std::monostate>(replaced));
     EXPECT_EQ(key_of(credentials.authority.certificate), former);
     coord::run_task(io, keeper.follow());

@@ -1,0 +1,79 @@
+#include "agent/cluster/authority/replacement.hpp"
+
+#include "agent/cluster/authority/invitation_store.hpp"
+#include "coord/base/async.hpp"
+#include "coord/base/log.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace agent::authority {
+
+coord::Task<std::variant<coord::Op, Refusal>>
+begin_replacement(const AuthorityTree& tree, MakeAuthority replace, std::string revoked) {
+    const auto all = co_await tree.list();
+    if (!all) co_return Refusal{no_answer};
+    const auto authority = key_of(tree.credentials.authority.certificate);
+    std::vector<std::string> servers;
+    for (const auto& one : *all) {
+        if (one.key == revoked || one.host.role == HostRole::agent) continue;
+        if (tree.credentials.authority.former && one.authority != authority) {
+            co_return Refusal{"the cluster's authority is being replaced already, and " +
+                              one.host.node +
+                              " has not followed: start it, or remove and revoke it first"};
+        }
+        servers.push_back(one.key);
+    }
+    const auto next = replace(std::move(servers));
+    const CurrentAuthority current{key_of(next.certificate),
+                                   tree.clock_ms() + in_ms(authority_followed)};
+    co_return coord::SetDataOp{tree.path("current"), encode(current)};
+}
+
+coord::Task<std::variant<std::monostate, Refusal>> replace_in_tree(const AuthorityTree& tree,
+                                                                   MakeAuthority replace) {
+    auto next = co_await begin_replacement(tree, std::move(replace), std::string());
+    if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
+    std::vector<coord::Op> ops{std::get<coord::Op>(std::move(next))};
+    const auto done = co_await tree.client.multi(std::move(ops));
+    if (!done || done->first_error() != coord::Errc::ok) co_return Refusal{no_answer};
+    co_await forget_tokens(tree);
+    co_return std::monostate();
+}
+
+coord::Task<AuthorityChange> find_replacement(const AuthorityTree& tree) {
+    const auto found = co_await tree.client.get_data(tree.path("current"));
+    const auto current = found ? decode_current_authority(found->data) : CurrentAuthority();
+    if (current.until_ms == 0) co_return AuthorityChange();
+    const auto all = co_await tree.list();
+    if (!all) co_return AuthorityChange();
+    AuthorityChange change{{}, current.until_ms};
+    for (const auto& one : *all) {
+        if (one.authority != current.key) change.late.push_back(one.host.node);
+    }
+    std::sort(change.late.begin(), change.late.end());
+    co_return change;
+}
+
+coord::Task<void> end_replacement(const AuthorityTree& tree) {
+    const auto found = co_await tree.client.get_data(tree.path("current"));
+    const CurrentAuthority current{key_of(tree.credentials.authority.certificate)};
+    if (!found || decode_current_authority(found->data).key != current.key) co_return;
+    const auto change = co_await find_replacement(tree);
+    if (change.until_ms == 0) co_return;
+    if (!change.late.empty() && tree.clock_ms() < change.until_ms) co_return;
+    for (const auto& node : change.late) {
+        const auto host = co_await tree.find(node);
+        const auto* listed = std::get_if<AdmittedHost>(&host);
+        if (listed != nullptr && listed->authority != current.key)
+            static_cast<void>(co_await tree.remove(*listed, std::vector<coord::Op>()));
+    }
+    const auto ended =
+        co_await tree.client.set_data(tree.path("current"), encode(current), found->stat.version);
+    if (ended) coord::logger("agent.authority").info("the former authority is no longer accepted");
+}
+
+}  // namespace agent::authority
