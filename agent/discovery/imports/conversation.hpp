@@ -2,7 +2,7 @@
 // Both directions of one link, after the greetings: what to send when, and how current the other
 // site's instances are.
 //
-// Fed by:  SiteKeeper, with frames and the time.
+// Fed by:  OpenLink, with frames and the time.
 // Thread:  agent. Pure: the time is an argument.
 // Holds:   it sends a frame at least each second.
 // Fails:   it ends, with a reason, on nonsense, silence, or too much that waits.

@@ -3,51 +3,21 @@
 
 #include "agent/discovery/imports/import_writes.hpp"
 #include "agent/discovery/imports/port_probe.hpp"
-#include "coord/base/awaited.hpp"
-#include "coord/base/log.hpp"
 
 #include <utility>
 
 namespace agent::imports {
 namespace {
 
-using KeeperClock = std::chrono::steady_clock;
-
 constexpr std::chrono::milliseconds keeper_looks_every{250};
-constexpr std::chrono::seconds keeper_patience{5};  // with the catalog; and its pause after a fault
-constexpr std::chrono::seconds last_frame_patience{1};
 constexpr const char* takes_no_writes = "its core takes no writes: a disk is full";
-constexpr const char* has_no_majority = "its server has lost the majority";
 
 // The core's store or its disk. The transaction has changed nothing.
 bool is_full(const coord::Error& error) {
     return error == coord::Errc::system_error || error == coord::Errc::quota_exceeded;
 }
 
-template <class Visit>
-void each_address_of_agent(const NodeRecord& node, Visit visit) {
-    if (node.external) return;
-    for (const auto& address : catalog::lan_addresses(node)) visit(address);
-}
-
 }  // namespace
-
-struct SiteKeeper::OpenLink {
-    OpenLink(boost::asio::io_context& io, sites::ExportTerms given, std::shared_ptr<sites::Link> to)
-        : terms(std::move(given)), link(std::move(to)), ready(io), wake(io), closing(io) {}
-
-    const sites::ExportTerms terms;
-    const std::shared_ptr<sites::Link> link;
-    const TimePoint opened = KeeperClock::now();
-    bool is_greeted = false;
-    std::optional<Conversation> conversation;
-    coord::Awaited<bool> ready;      // the conversation has begun, or never will
-    boost::asio::steady_timer wake;  // of send()
-    std::int64_t to_confirm = 0;
-    TimePoint busy_at = opened;  // when the importer last had something to write
-    std::optional<Ending> ending;
-    boost::asio::steady_timer closing;
-};
 
 SiteKeeper::SiteKeeper(std::shared_ptr<KeeperParts> parts, std::string site)
     : parts_(std::move(parts)), site_(std::move(site)), wake_(parts_->client.io()) {}
@@ -61,83 +31,31 @@ void SiteKeeper::stop() {
     wake_.cancel();
     const auto link = link_;
     if (!link) return;
-    end(link, {});
-    link->link->close();
-}
-
-// ---- the link
-
-coord::Task<void> SiteKeeper::use(sites::ExportTerms terms, std::shared_ptr<sites::Link> link) {
-    const auto self = shared_from_this();
-    const auto open = std::make_shared<OpenLink>(parts_->client.io(), std::move(terms), link);
-    if (link_) end(link_, {"", "it has got another link"});
-    link_ = open;
-    if (!parts_->is_current) end(open, {"", has_no_majority});
-    if (KeeperClock::now() < refuses_links_until_) end(open, {"", why_refused_});
-    coord::spawn(parts_->client.io(), "site link", [self, open] { return self->send(open); });
-    co_await receive(open);
-    if (!open->ending) end(open, {does_not_answer});
-    open->closing.cancel();
+    link->end({});
     link->close();
 }
 
-// It reads on after the end: closing a socket with unread bytes could discard our last frame.
-coord::Task<void> SiteKeeper::receive(Open link) {
-    for (;;) {
-        const auto frame = co_await link->link->read();
-        if (!frame) break;
-        parts_->received.add(frame->size());
-        if (link->ending) continue;
-        if (std::exchange(link->is_greeted, true)) {
-            link->conversation->receive(*frame, KeeperClock::now());
-            review_link();
-            link->wake.cancel();
-        } else if (auto ending = check_greeting(*frame)) {
-            end(link, std::move(*ending));
-        }
+coord::Task<void> SiteKeeper::use(sites::ExportTerms terms, std::shared_ptr<sites::Link> link) {
+    const auto self = shared_from_this();
+    OpenLink::Callbacks callbacks;
+    callbacks.heard = [this] {
         has_news_ = true;
         wake_.cancel();
-        co_await link->ready.wait();
-    }
+    };
+    callbacks.ended = [this](const Ending& ending) { note_end(ending); };
+    const auto open = std::make_shared<OpenLink>(
+        parts_, site_, std::move(terms), std::move(link), std::move(callbacks));
+    if (link_) link_->end({"", "it has got another link"});
+    link_ = open;
+    if (!parts_->is_current) open->end({"", has_no_majority});
+    if (KeeperClock::now() < refuses_links_until_) open->end({"", why_refused_});
+    co_await open->run();
 }
 
-coord::Task<void> SiteKeeper::send(Open link) {
-    std::optional<std::string> frame;
-    if (!link->ending) frame = encode(Frame{.version = link_version});
-    while (!link->ending) {
-        if (frame) {
-            parts_->sent.add(frame->size());
-            const bool is_sent = co_await link->link->write(std::move(*frame));
-            if (!is_sent) co_return;
-        }
-        auto& talk = link->conversation;
-        link->wake.expires_at(!talk              ? TimePoint::max()
-                              : talk->has_work() ? TimePoint()
-                                                 : talk->next_heartbeat());
-        if (!link->ending) co_await link->wake.async_wait(coord::use_tuple);
-        if (talk) talk->set_written(parts_->written_at);
-        frame = talk && !link->ending ? talk->next_frame(KeeperClock::now()) : std::nullopt;
-    }
-    if (link->ending->told.empty()) co_return link->link->close();
-    auto last = encode(Frame{.end = link->ending->told});
-    co_await link->link->write(std::move(last));
-}
-
-void SiteKeeper::end(Open open, Ending ending) {
-    if (open->ending) return;
-    if (link_ == open) link_ = nullptr;
-    if (open->conversation)
-        coord::logger("agent.sites")
-            .info("link ended site={} why=\"{}\" told=\"{}\"", site_, ending.why, ending.told);
+void SiteKeeper::note_end(const Ending& ending) {
+    link_ = nullptr;
     if (ending.is_fault) refuse_links(keeper_patience, ending.told);
     if (watch_ && !ending.why.empty()) watch_->set_why(ending.why);
-    open->ending = std::move(ending);
-    open->ready.set(false);
-    open->wake.cancel();
-    open->closing.expires_after(last_frame_patience);
-    auto& closing = open->closing;
-    closing.async_wait(
-        [ended = std::move(open)](const auto& /*cancelled*/) { ended->link->close(); });
 }
 
 void SiteKeeper::refuse_links(std::chrono::steady_clock::duration time, std::string why) {
@@ -145,64 +63,14 @@ void SiteKeeper::refuse_links(std::chrono::steady_clock::duration time, std::str
     why_refused_ = std::move(why);
 }
 
-void SiteKeeper::review_link() {
-    if (!link_) return;
-    const auto now = KeeperClock::now();
-    auto& talk = link_->conversation;
-    if (!talk) {
-        if (now - link_->opened > silence_max) end(link_, {does_not_answer});
-        return;
-    }
-    if (auto ending = talk->find_ending(now)) return end(link_, std::move(*ending));
-    // Somebody else has changed the imports.
-    const auto& sizes = parts_->catalog.imports().sizes();
-    const auto size = sizes.contains(site_) ? sizes.at(site_) : 0;
-    if (!talk->importer().is_idle() || size == talk->importer().size()) link_->busy_at = now;
-    if (now - link_->busy_at > silence_max) end(link_, {"", "it compares all instances again"});
-}
-
 void SiteKeeper::publish(const catalog::Publication& publication) {
-    if (link_ && !parts_->is_current) end(link_, {"", has_no_majority});
-    if (!link_ || !link_->conversation) return;
-    auto& talk = *link_->conversation;
-    talk.exporter().publish(publication, KeeperClock::now());
-    for (const auto& [before, after] : publication.nodes)
-        if (after)
-            each_address_of_agent(
-                after->record, [&](const auto& address) { talk.importer().add_own_host(address); });
-    tell_of_own_site();
-    if (talk.has_work()) link_->wake.cancel();
+    if (link_) link_->publish(publication, written_.confirmed);
 }
-
-void SiteKeeper::tell_of_own_site() {
-    const auto sites = parts_->catalog.sites();
-    const auto* const own = sites ? sites->own() : nullptr;
-    if (own == nullptr) return;
-    link_->conversation->set_draining(own->drain.has_value());
-    if (own->to_confirm <= std::max(written_.confirmed, link_->to_confirm)) return;
-    link_->to_confirm = own->to_confirm;
-    coord::spawn(parts_->client.io(),
-                 "site confirmation",
-                 [self = shared_from_this(), link = link_, zxid = own->to_confirm] {
-                     return self->confirm(link, zxid);
-                 });
-}
-
-coord::Task<void> SiteKeeper::confirm(Open link, std::int64_t zxid) {
-    if (link->ending) co_return;
-    const auto reached =
-        co_await parts_->catalog.reached(static_cast<coord::Zxid>(zxid), keeper_patience);
-    if (!reached) co_return end(link, {"", has_no_majority});
-    link->conversation->exporter().confirm(zxid, KeeperClock::now());
-    link->wake.cancel();
-}
-
-// ---- the tree
 
 coord::Task<void> SiteKeeper::run() {
     while (!is_stopped_) {
         has_news_ = false;
-        review_link();
+        if (link_) link_->review();
         const bool has_more = co_await step();
         if (is_stopped_) break;
         wake_.expires_after(has_more || has_news_ ? std::chrono::milliseconds(0)
@@ -216,10 +84,11 @@ coord::Task<bool> SiteKeeper::step() {
     if (!parts_->is_current) co_return false;
     if (version_ && !is_still_keeper()) {
         version_.reset();
-        if (link_ && link_->conversation) end(link_, {"", "another of its servers has the link"});
+        if (link_ && link_->conversation() != nullptr)
+            link_->end({"", "another of its servers has the link"});
     }
     auto link = link_;
-    if (link && link->is_greeted && !link->conversation) {
+    if (link && link->awaits_begin()) {
         co_await begin(link);
         co_return true;
     }
@@ -236,7 +105,7 @@ coord::Task<bool> SiteKeeper::step() {
                 return self->probe(ports);
             });
     }
-    if (link && !link->conversation) link = nullptr;
+    if (link && link->conversation() == nullptr) link = nullptr;
     co_return co_await write(link);
 }
 
@@ -272,57 +141,34 @@ coord::Task<bool> SiteKeeper::claim(bool has_link) {
 coord::Task<void> SiteKeeper::begin(Open link) {
     constexpr int claims_max = 3;  // The last keeper may be writing.
     auto& catalog = parts_->catalog;
-    for (int i = 0; i < claims_max && !version_ && !link->ending; ++i) co_await claim(true);
-    if (link->ending) co_return;
+    for (int i = 0; i < claims_max && !version_ && !link->has_ended(); ++i) co_await claim(true);
+    if (link->has_ended()) co_return;
     auto ready = co_await parts_->client.ensure_path(std::string(sites::imports_root));
-    if (ready && !link->ending)
+    if (ready && !link->has_ended())
         ready = co_await catalog.reached_with_sites(parts_->client.last_zxid(), keeper_patience);
-    if (link->ending) co_return;
+    if (link->has_ended()) co_return;
     const auto sites = catalog.sites();
     if (!version_ || !ready || !sites || sites->own() == nullptr)
-        co_return end(link,
-                      {"this site cannot store its instances", "it cannot store our instances"});
+        co_return link->end(
+            {"this site cannot store its instances", "it cannot store our instances"});
 
     const auto begun = KeeperClock::now();
-    catalog::SavedCatalog known;
-    catalog.save(known);
-    Exporter::Views services;  // The saved catalog does not tell which instances are held.
-    for (const auto& service : known.services)
-        services.push_back(catalog.find_service(service->name));
-    ImporterOptions options{site_, {}, [this] { return room_max(); }};
-    for (const auto& node : known.nodes)
-        each_address_of_agent(node->record,
-                              [&](const auto& one) { options.own_hosts.insert(one); });
-    link->conversation.emplace(Exporter(sites->own()->name, link->terms, services),
-                               Importer(std::move(options), catalog.imports().services()),
-                               KeeperClock::now());
+    link->begin(written_.confirmed);
     // Links that come and go must not keep this thread from its other work.
     refuse_links(10 * (KeeperClock::now() - begun), "it has just had another link");
-    coord::logger("agent.sites").info("link begun site={}", site_);
-    parts_->links.add();
-    tell_of_own_site();
-    link->ready.set(true);
-    link->wake.cancel();
-}
-
-std::size_t SiteKeeper::room_max() const {
-    const auto& imports = parts_->catalog.imports();
-    const auto own = imports.sizes().find(site_);
-    const auto others = imports.size() - (own == imports.sizes().end() ? 0 : own->second);
-    return sites::imports_max - std::min(others, sites::imports_max);
 }
 
 // Writes the next batch, and the record if it has changed. `link` may be null.
 coord::Task<bool> SiteKeeper::write(Open link) {
     static const std::vector<Write> none;
     const auto now = KeeperClock::now();
-    auto* const importer = link ? &link->conversation->importer() : nullptr;
+    auto* const importer = link ? &link->conversation()->importer() : nullptr;
     if (link && now >= retries_at_) {
         retries_at_ = now + heartbeat_every;
         importer->try_refused();
     }
     const auto& batch = link ? importer->next_batch() : none;
-    if (link) watch_->look_at(*link->conversation, now);
+    if (link) watch_->look_at(*link->conversation(), now);
     const auto record = watch_->decide(now, parts_->clock_ms());
     const bool has_writes = record != written_ || !batch.empty() ||
                             (link && now - parts_->written_at > write_proven_every);
@@ -331,18 +177,18 @@ coord::Task<bool> SiteKeeper::write(Open link) {
     if (has_writes && !error) parts_->written_at = now;
     if (is_full(error) && link) {
         if (!batch.empty() && importer->refused()) co_return true;
-        end(link, {"this site's core takes no writes", takes_no_writes});
+        link->end({"this site's core takes no writes", takes_no_writes});
         refuse_links(keeper_patience, takes_no_writes);
     }
     if (is_full(error)) co_return false;
     if (error && error != coord::Errc::throttled_op) {
         version_.reset();
-        if (link) end(link, {"", "it could not store our instances"});
+        if (link) link->end({"", "it could not store our instances"});
     }
     if (error || !link) co_return false;
     const auto stored = importer->stored();
     importer->written();
-    link->wake.cancel();
+    link->wake();
     co_return has_writes || importer->stored() != stored;
 }
 
