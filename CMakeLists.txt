@@ -24,6 +24,7 @@ include(cmake/release.cmake)
 enable_testing()
 # Ninja begins with the first. The largest units come first, so that no processor waits for one at the end.
 add_subdirectory(agent)
+add_subdirectory(modules)
 add_subdirectory(coord)
 add_subdirectory(http)
 add_subdirectory(dns)

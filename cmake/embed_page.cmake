@@ -12,7 +12,7 @@ foreach(file ${FILES})
   string(REGEX REPLACE "(${line})" "\\1\"\n\"" bytes "${bytes}")
   string(APPEND rows "{\"${name}\", \"${hash}\", {\n\"${bytes}\", ${size}}},\n")
 endforeach()
-file(WRITE ${OUTPUT} "#include \"http/page/assets.hpp\"
+file(WRITE ${OUTPUT} "#include \"modules/page/assets.hpp\"
 
 std::span<const http::page::Asset> http::page::assets() {
 static constexpr Asset all[] = {

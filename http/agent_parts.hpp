@@ -7,6 +7,7 @@
 
 #include "agent/cluster/authority/cluster_door.hpp"
 #include "http/consul/parts.hpp"
+#include "http/extensions.hpp"
 #include "http/roster/parts.hpp"
 #include "http/server/stores.hpp"
 
@@ -19,6 +20,7 @@ struct AgentParts {
     SinkParts sinks;
     StatusParts status;
     FleetParts fleet;
+    Extensions extensions;
 };
 
 }  // namespace http

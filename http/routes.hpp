@@ -1,7 +1,7 @@
 #pragma once
 // The route table of the HTTP face. Paths that are not in it are not served.
 //
-// Fed by:  the handlers in consul/, roster/ and page/.
+// Fed by:  the handlers in consul/ and roster/.
 // Read by: Server, which gives it to its Router.
 // Thread:  any; it is constant.
 
@@ -10,6 +10,7 @@
 #include "http/server/router.hpp"
 
 #include <span>
+#include <vector>
 
 namespace http {
 
@@ -27,7 +28,15 @@ struct RouteApi : Api {
     } groups;
 };
 
-std::span<const Route> routes();
+// Calls a handler that needs more than Api. The type of its first parameter selects the parts.
+template <auto handler>
+coord::Task<Response> with_parts(Api& api, const Request& request) {
+    // NOLINTNEXTLINE(*-static-cast-downcast): the Router of this table is given a RouteApi
+    return handler(static_cast<RouteApi&>(api).groups, request);
+}
+
+// The core's routes, and those of modules.
+std::vector<Route> routes(std::span<const Route> of_modules);
 PathRules path_rules();
 
 }  // namespace http

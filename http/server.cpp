@@ -6,7 +6,6 @@
 #include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 #include "http/consul/event.hpp"
-#include "http/page/site.hpp"
 #include "http/roster/ready.hpp"
 #include "http/routes.hpp"
 #include "http/server/api.hpp"
@@ -194,7 +193,7 @@ struct Server::Parts {
                .own_metrics = [this] { return metrics(); },
                .proxy = proxy},
               behind),
-          router(api, routes(), path_rules()),
+          router(api, table, path_rules()),
           cross_origin(cross_origin_rules(options)),
           connection(connection_options(options, workers)),
           tls_connection(connection),
@@ -236,6 +235,7 @@ struct Server::Parts {
     Gate gate;
     std::unique_ptr<Proxy> proxy;
     RouteApi api;
+    const std::vector<Route> table = routes(behind.extensions.routes);
     Router router;
     CrossOrigin cross_origin;
     ConnectionOptions connection;
@@ -322,7 +322,8 @@ coord::Task<Response> Server::Parts::answer(Request& request, bool has_tls) {
     // Neither the Host that a probe names nor a token that has expired makes the agent unready.
     if (request.target.path == ready_path) request.header = {{"Host", "localhost"}};
     auto refusal = cross_origin.refuse(request);
-    if (!refusal && !has_tls && options.config.page) refusal = page::refuse_without_tls(request);
+    for (const auto& of_module : behind.extensions.refusals)
+        if (!refusal) refusal = of_module(api, request, has_tls);
     if (!refusal && options.waits_to_join && needs_cluster(request.target.path))
         refusal = plain(503, "This host has not joined its cluster: 'roster status' says why");
     if (refusal) co_return std::move(*refusal);

@@ -1,5 +1,6 @@
 #include "agent/cli/command_line.hpp"
 
+#include "agent/base/config/module_sections.hpp"
 #include "agent/base/config/spelling.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/base/model/unquoted.hpp"
@@ -12,7 +13,6 @@
 #include "agent/cli/table.hpp"
 #include "agent/cli/version.hpp"
 #include "coord/recipe/lock_queue.hpp"
-#include "modules/consul_move/commands/commands.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -24,17 +24,7 @@
 
 namespace agent::cli {
 
-struct HelpGroups {
-    static constexpr const char* look = "See what is running";
-    static constexpr const char* services = "Register and drain services";
-    static constexpr const char* programs = "Coordinate programs";
-    static constexpr const char* fleet = "Act on many hosts";
-    static constexpr const char* cluster = "Manage the cluster";
-    static constexpr const char* host = "Manage this host";
-    static constexpr const char* hidden = "";  // for packages and scripts
-};
-
-// All commands, in the order of `roster --help`. A row also declares add_NAME_command(), which
+// The core's commands, in the order of `roster --help`. A row also declares add_NAME_command(), which
 // NAME_command.cpp defines.
 // clang-format off
 // NOLINTNEXTLINE(cppcoreguidelines-macro-usage): nothing else declares a function in its row
@@ -68,8 +58,6 @@ struct HelpGroups {
     row(cluster, authority)   \
     row(cluster, snapshot)    \
     row(cluster, recover)     \
-    row(cluster, import)      \
-    row(cluster, bridge)      \
     row(host, agent)          \
     row(host, ready)          \
     row(host, reload)         \
@@ -86,12 +74,6 @@ struct HelpGroups {
 #define ROSTER_DECLARE(group, name) void add_##name##_command(CLI::App& app, Choice& choice);
 ROSTER_COMMANDS(ROSTER_DECLARE)
 #undef ROSTER_DECLARE
-void add_import_command(CLI::App& app, Choice& choice) {
-    consul_move::add_import_command(app, choice);
-}
-void add_bridge_command(CLI::App& app, Choice& choice) {
-    consul_move::add_bridge_command(app, choice);
-}
 namespace {
 
 constexpr std::size_t help_columns = 80;
@@ -123,21 +105,27 @@ Run 'roster COMMAND --help' for details.)";
 
 struct CommandRow {
     const char* group;
+    std::string_view name;
     void (*add)(CLI::App&, Choice&);
 };
 
 // NOLINTNEXTLINE(cppcoreguidelines-macro-usage): see ROSTER_COMMANDS
-#define ROSTER_ROW(group, name) CommandRow{HelpGroups::group, add_##name##_command},
+#define ROSTER_ROW(group, name) CommandRow{HelpGroups::group, #name, add_##name##_command},
 constexpr CommandRow commands[] = {ROSTER_COMMANDS(ROSTER_ROW)};
 #undef ROSTER_ROW
 #undef ROSTER_COMMANDS
 
 void add_commands(CLI::App& app, Choice& choice) {
-    for (const auto& command : commands) {
+    const auto add = [&](const auto& command) {
         const auto before = app.get_subcommands({}).size();
         command.add(app, choice);
         const auto all = app.get_subcommands({});
         for (auto i = before; i < all.size(); ++i) all[i]->group(command.group);
+    };
+    for (const auto& command : commands) {
+        add(command);
+        for (const auto& of_module : choice.extensions.commands)
+            if (of_module.after == command.name) add(of_module);
     }
 }
 
@@ -297,10 +285,10 @@ void warn_of_consul_address(const CLI::App& app, const Console& console) {
     while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
     const auto* const option = command->get_option_no_throw("--http-addr");
     const auto* const given = std::getenv("CONSUL_HTTP_ADDR");
-    const auto& group = app.get_subcommands().front()->get_name();
-    if (given == nullptr || option == nullptr || option->count() > 0 || group == "import" ||
-        group == "bridge")
-        return;
+    const auto talks_to_consul = std::ranges::any_of(command->get_options(), [](const auto* one) {
+        return one->get_envname().starts_with("CONSUL_");
+    });
+    if (given == nullptr || option == nullptr || option->count() > 0 || talks_to_consul) return;
     const std::string address(unquoted(given));
     const auto url =
         net::parse_url(address.find("://") == std::string::npos ? "http://" + address : address);
@@ -385,13 +373,14 @@ void add_duration(CLI::App& command,
 
 std::variant<config::AgentArguments, int> run_command_line(const std::vector<std::string>& given,
                                                            const Console& streams,
-                                                           config::FindFaults find_faults) {
+                                                           config::FindFaults find_faults,
+                                                           const Extensions& extensions) {
     PrintableStream out(streams.out, streams.has_colours);
     PrintableStream err(streams.err, streams.has_colours);
     const Console console{out, err, streams.has_colours, streams.clock_ms, streams.shows_progress};
     const auto arguments = translate_old_names(given);
     CLI::App app(roster_about, "roster");
-    Choice choice{console, {}, {}, std::move(find_faults)};
+    Choice choice{console, {}, {}, std::move(find_faults), extensions};
     app.require_subcommand(1);
     app.set_version_flag("--version", version_text());
     app.footer(roster_footer);
@@ -404,10 +393,16 @@ std::variant<config::AgentArguments, int> run_command_line(const std::vector<std
     if (arguments.front() == "help") {  // `roster help lock`
         auto words = std::vector<std::string>(arguments.begin() + 1, arguments.end());
         words.emplace_back("--help");
-        return run_command_line(words, streams, std::move(choice.find_faults));
+        return run_command_line(words, streams, std::move(choice.find_faults), extensions);
     }
     choice.words = arguments;
     const auto& first = arguments.front();
+    if (const auto missing = extensions.missing.find(first); missing != extensions.missing.end()) {
+        console.err << config::name_missing_module("roster " + first + ": this command",
+                                                   missing->second)
+                    << "\n";
+        return exit_usage;
+    }
     if (!first.starts_with('-') && !is_known(app, first)) {
         console.err << "roster: " << name_unknown_command(first, app) << "\n";
         return exit_usage;
@@ -419,11 +414,14 @@ std::variant<config::AgentArguments, int> run_command_line(const std::vector<std
     return parse(app, arguments, choice);
 }
 
-std::variant<config::AgentArguments, int>
-run_command_line(int argc, char** argv, config::FindFaults find_faults) {
+std::variant<config::AgentArguments, int> run_command_line(int argc,
+                                                           char** argv,
+                                                           config::FindFaults find_faults,
+                                                           const Extensions& extensions) {
     return run_command_line(std::vector<std::string>(argv + std::min(argc, 1), argv + argc),
                             standard_console(),
-                            std::move(find_faults));
+                            std::move(find_faults),
+                            extensions);
 }
 
 }  // namespace agent::cli

@@ -8,6 +8,7 @@
 
 #include "agent/base/config/agent_arguments.hpp"
 #include "agent/cli/console.hpp"
+#include "agent/cli/extensions.hpp"
 
 #include <string>
 #include <variant>
@@ -16,13 +17,16 @@
 namespace agent::cli {
 
 // Returns the arguments of `roster agent`, or runs another command and returns its exit code.
-std::variant<config::AgentArguments, int>
-run_command_line(int argc, char** argv, config::FindFaults find_faults = {});
+std::variant<config::AgentArguments, int> run_command_line(int argc,
+                                                           char** argv,
+                                                           config::FindFaults find_faults = {},
+                                                           const Extensions& extensions = {});
 
 // `arguments` do not include the program's name.
 std::variant<config::AgentArguments, int>
 run_command_line(const std::vector<std::string>& arguments,
                  const Console& streams,
-                 config::FindFaults find_faults = {});
+                 config::FindFaults find_faults = {},
+                 const Extensions& extensions = {});
 
 }  // namespace agent::cli

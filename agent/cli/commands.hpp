@@ -2,7 +2,7 @@
 // Shared by all commands: the chosen command, and options that several commands have.
 //
 // To add `roster NAME`, define add_NAME_command() in NAME_command.cpp, and add a row to the table in
-// command_line.cpp.
+// command_line.cpp, or to the attach() of its module.
 //
 // Fed by:  the commands.
 // Read by: command_line, which runs the chosen command.
@@ -10,6 +10,7 @@
 
 #include "agent/base/config/agent_arguments.hpp"
 #include "agent/cli/console.hpp"
+#include "agent/cli/extensions.hpp"
 
 #include <functional>
 #include <optional>
@@ -28,7 +29,8 @@ struct Choice {
     std::function<int()> command;                 // the exit code
     std::optional<config::AgentArguments> agent;  // instead of a command
     config::FindFaults find_faults = {};          // may be empty
-    std::vector<std::string> words = {};          // as they were given
+    Extensions extensions = {};
+    std::vector<std::string> words = {};  // as they were given
 };
 
 // `roster servers add`, `promote`, `demote`, `remove`.

@@ -12,20 +12,16 @@
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/checks/alias_check.hpp"
 #include "agent/discovery/connections/silence_watch.hpp"
-#include "agent/discovery/containers/container_services.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
-#include "agent/discovery/kubernetes/pod_services.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
 #include "agent/discovery/sources/abandoned_imports.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
 #include "agent/discovery/sources/tag_overrides.hpp"
 #include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/fleet/jobs/child_launcher.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
-#include "modules/consul_move/bridge/bridge.hpp"
 
 #include <boost/pfr/ops.hpp>
 #include <fmt/format.h>
@@ -41,6 +37,7 @@ namespace {
 using std::chrono_literals::operator""s;
 using std::chrono_literals::operator""ms;
 namespace asio = boost::asio;
+using extension::Parts;
 
 // Adds the names of the sockets that systemd keeps to `stored`.
 std::unique_ptr<net::KeptSockets> take_sockets(std::set<std::string>& stored) {
@@ -82,8 +79,12 @@ journal::Entry name_key_end(const consul::Session& session, const keys::KvEntry&
 
 }  // namespace
 
-Agent::Agent(config::ConfigFiles config_files, config::Config config, std::string refused)
-    : config_files_(std::move(config_files)),
+Agent::Agent(const extension::Program& program,
+             config::ConfigFiles config_files,
+             config::Config config,
+             std::string refused)
+    : program_(program),
+      config_files_(std::move(config_files)),
       config_(std::move(config)),
       data_(config_.data_dir),
       membership_(io_, config_, membership_options(!config_files_.is_dev())),
@@ -268,25 +269,22 @@ void Agent::list_writers() {
 
 void Agent::list_sources() {
     parts_.add(declared_);
-    parts_.make<containers::ContainerServices>(
-        io_,
-        registrar_,
-        runner_,
-        containers::ContainerServicesOptions{config_.containers,
-                                             wall_clock_ms,
-                                             sockets_ && !config_files_.is_dev(),
-                                             config_.finds_address,
-                                             config_.dns.listen});
-    if (config_.kubernetes.is_on())
-        parts_.make<kubernetes::PodServices>(
-            client_, disk_, registrar_, catalog_, config_.kubernetes);
-    if (config_.consul.is_on())
-        parts_.make<bridge::Bridge>(client_, disk_, registrar_, catalog_, config_.consul);
-    std::set<std::string> imported;
-    if (config_.kubernetes.is_on()) imported.insert(config_.kubernetes.name);
-    if (config_.consul.is_on()) imported.insert(sources::bridge_node);
+    for (const auto build : program_.sources) build(for_modules());
     parts_.make<sources::AbandonedImports>(
-        client_, catalog_, std::move(imported), [this] { return master_.is_elected(); });
+        client_, catalog_, config_.imported_nodes, [this] { return master_.is_elected(); });
+}
+
+extension::Agent Agent::for_modules() {
+    return {.parts = parts_,
+            .hooks = hooks_,
+            .config = config_,
+            .has_root_helper = sockets_ && !config_files_.is_dev(),
+            .wall_clock_ms = wall_clock_ms,
+            .disk = disk_,
+            .client = client_,
+            .catalog = catalog_,
+            .registrar = registrar_,
+            .runner = runner_};
 }
 
 // All else that these two get is only of this site.
@@ -458,8 +456,7 @@ std::string_view Agent::find_need_for_all() const {
     const auto& dns = config_.dns;
     if (dns.enabled && !(dns.transfers.empty() && dns.updates.empty()))
         return "dns.transfer or dns.update is set";
-    if (config_.consul.is_on()) return "[consul] is set";
-    return config_.kubernetes.is_on() ? "[kubernetes] is set" : "";
+    return config_.need_for_all;
 }
 
 bool Agent::follows_all() const {
@@ -508,7 +505,7 @@ checks::CheckRunnerOptions Agent::runner_options() {
     options.quarantine = &quarantine_;
     options.ttl_left = [this](const auto& id) { return registrar_.ttl_left(id); };
     options.make_other_probe = [this](const auto& check) -> std::unique_ptr<checks::Probe> {
-        if (check.kind == CheckKind::docker) return command_checks_.make_probe(check);
+        if (check.kind == CheckKind::docker) return hooks_.make_container_probe(check);
         return std::make_unique<checks::AliasCheck>(registrar_, catalog_, following_.get(), check);
     };
     return options;
@@ -707,7 +704,8 @@ http::AgentParts Agent::http_parts() {
                   .coordination = coordination_,
                   .expectations = expectations_,
                   .sites = site_store_,
-                  .links = links_}};
+                  .links = links_},
+        .extensions = program_.api};
 }
 
 // How long resolvers may cache an answer with the service.

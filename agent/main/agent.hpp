@@ -30,7 +30,6 @@
 #include "agent/discovery/connections/address_keeper.hpp"
 #include "agent/discovery/connections/name_waits.hpp"
 #include "agent/discovery/connections/redirector.hpp"
-#include "agent/discovery/containers/command_check.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/dns_updates/store.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
@@ -44,6 +43,9 @@
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/discovery/sinks/sinks.hpp"
 #include "agent/discovery/sources/declared_services.hpp"
+#include "agent/extension/agent.hpp"
+#include "agent/extension/parts.hpp"
+#include "agent/extension/program.hpp"
 #include "agent/fleet/coordination/coordination.hpp"
 #include "agent/fleet/files/keeper.hpp"
 #include "agent/fleet/files/version_store.hpp"
@@ -53,7 +55,6 @@
 #include "agent/main/master.hpp"
 #include "agent/main/observation.hpp"
 #include "agent/main/options.hpp"
-#include "agent/main/parts.hpp"
 #include "agent/main/repairs.hpp"
 #include "agent/status/alerts/majority_watch.hpp"
 #include "agent/status/journal/notes.hpp"
@@ -81,8 +82,12 @@ namespace agent::main {
 
 class Agent {
 public:
-    // `refused`: why the configuration in the files is not used; usually empty.
-    Agent(config::ConfigFiles config_files, config::Config config, std::string refused);
+    // `refused`: why the configuration in the files is not used; usually empty. `program`
+    // must outlive the agent.
+    Agent(const extension::Program& program,
+          config::ConfigFiles config_files,
+          config::Config config,
+          std::string refused);
 
     enum class End { exit, start_again };
 
@@ -93,6 +98,7 @@ private:
     void list_parts();
     void list_writers();
     void list_sources();
+    [[nodiscard]] extension::Agent for_modules();
     void note_open_access();
     void show_all_sites(const catalog::Publication& publication);
     coord::Task<void> confirm_with_sites();
@@ -146,6 +152,7 @@ private:
     void start_again(const std::string& why);
     coord::Task<void> take_down(host::Ending ending);
 
+    const extension::Program& program_;
     config::ConfigFiles config_files_;
     config::Config config_;
     host::DataDir data_;
@@ -156,6 +163,7 @@ private:
     boost::asio::thread_pool disk_{1};      // for writes that must not block the agent's thread
     std::set<std::string> stored_sockets_;  // names of the sockets that systemd keeps
     std::unique_ptr<net::KeptSockets> sockets_;  // only as a service of systemd
+    extension::Hooks hooks_;
 
     Core core_;
     const std::string session_of_;  // the node and the ensemble
@@ -209,8 +217,6 @@ private:
     registry::Registrar registrar_{
         io_, client_, registrar_options(config_, know_core(), address_.moved_from())};
     checks::Quarantine quarantine_{config_.data_dir / "crashes"};
-    containers::CommandChecks command_checks_{
-        io_, config_.containers.socket, sockets_ && !config_files_.is_dev()};
     checks::CheckRunner runner_{io_, runner_options(), check_reports()};
     checks::RoleWatch roles_{registrar_, catalog_};
     checks::ReachWatch reach_{
@@ -247,7 +253,7 @@ private:
     coord::Fault open_access_{"agent", "access_open", coord::Severity::notice};
     repair::Repairer repairer_{client_, gate_, hooks(), config_.repair};
     http::Server http_{http_options(), http_parts()};
-    Parts parts_;
+    extension::Parts parts_;
 
     boost::asio::signal_set signals_{io_, SIGINT, SIGTERM, SIGHUP};
     boost::asio::steady_timer restart_{io_};

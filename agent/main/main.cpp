@@ -14,6 +14,7 @@
 #include "coord/base/log.hpp"
 #include "dns/settings.hpp"
 #include "http/server/tls_sessions.hpp"
+#include "modules/list.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -112,7 +113,9 @@ int run_agent(const agent::config::AgentArguments& arguments, char** argv) {
     raise_descriptor_limit();
     std::signal(SIGPIPE, SIG_IGN);
     const auto end =
-        agent::main::Agent(std::move(files), std::move(config), std::move(refused)).run();
+        agent::main::Agent(
+            agent::modules::program(), std::move(files), std::move(config), std::move(refused))
+            .run();
     if (end == agent::main::Agent::End::start_again) start_again(argv);
     return 0;
 }
@@ -121,7 +124,8 @@ int run_agent(const agent::config::AgentArguments& arguments, char** argv) {
 
 int main(int argc, char** argv) {
     try {
-        const auto command = agent::cli::run_command_line(argc, argv, find_faults);
+        const auto command = agent::cli::run_command_line(
+            argc, argv, find_faults, agent::modules::program().command_line);
         if (const auto* code = std::get_if<int>(&command)) {
             agent::host::end_by_noted_signal(*code);
             return *code;

@@ -211,7 +211,7 @@ http::ServerOptions http_options(const config::Config& config, const NodeRecord&
     options.version = roster_version;
     options.commit = roster_commit;
     options.script_checks_over_http = config.checks.enable_script_checks;
-    options.follows_containers = !config.containers.socket.empty();
+    options.follows_containers = config.follows_containers;
     options.sandbox = host::find_sandbox();
     options.dns_question = catalog::dns_question(config.dns, config.zone);
     options.has_dns_name = [](auto service) {

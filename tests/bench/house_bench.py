@@ -16,7 +16,7 @@ import subprocess
 import tarfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PRODUCT = ("agent", "coord", "dns", "http")
+PRODUCT = ("agent", "coord", "dns", "http", "modules")
 SETTINGS = ("DnsConfig", "HttpConfig", "CoordConfig", "SinkConfig", "FilesConfig", "RepairConfig")
 FOR_CONTRIBUTORS = ("docs/architecture.md", "docs/contributing.md")
 
@@ -30,7 +30,7 @@ def git(*arguments: str) -> bytes:
 
 class Tree:
     def __init__(self, commit: str) -> None:
-        with tarfile.open(fileobj=io.BytesIO(git("archive", commit, *PRODUCT, "docs"))) as archive:
+        with tarfile.open(fileobj=io.BytesIO(git("archive", commit, *git("ls-tree", "--name-only", commit, *PRODUCT, "docs").decode().split()))) as archive:
             texts = {member.name: file.read().decode() for member in archive
                      if member.name.endswith((".cpp", ".hpp", ".md")) and (file := archive.extractfile(member))}
         self.code = {path: text for path, text in texts.items() if not path.endswith(".md")}

@@ -1,7 +1,7 @@
 // What a check reads from its target: HTTP/2 from any server, and an engine's frames.
 
 #include "agent/discovery/checks/http2_exchange.hpp"
-#include "agent/discovery/containers/exec.hpp"
+#include "modules/containers/exec.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstddef>

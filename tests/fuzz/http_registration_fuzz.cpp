@@ -186,7 +186,7 @@ private:
                          {},
                          no_proxy_},
                         behind_};
-    http::Router router_{api_, http::routes(), http::path_rules()};
+    http::Router router_{api_, support::all_routes(), http::path_rules()};
 };
 
 template <class T>

@@ -1,7 +1,7 @@
 // The text of the web page's search, and the codings that a browser accepts.
 
-#include "http/page/search.hpp"
 #include "http/server/gzip.hpp"
+#include "modules/page/search.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstdint>

@@ -2,13 +2,13 @@
 
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/field_reader.hpp"
-#include "agent/discovery/containers/container.hpp"
-#include "agent/discovery/containers/followed_containers.hpp"
-#include "agent/discovery/kubernetes/followed_slices.hpp"
-#include "agent/discovery/kubernetes/kubeconfig.hpp"
-#include "agent/discovery/kubernetes/objects.hpp"
 #include "modules/consul_move/bridge/entries.hpp"
 #include "modules/consul_move/bridge/plan.hpp"
+#include "modules/containers/container.hpp"
+#include "modules/containers/followed_containers.hpp"
+#include "modules/kubernetes/followed_slices.hpp"
+#include "modules/kubernetes/kubeconfig.hpp"
+#include "modules/kubernetes/objects.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <cstddef>

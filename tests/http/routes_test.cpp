@@ -2,6 +2,7 @@
 
 #include "http/roster/openapi.hpp"
 #include "tests/http/agent_face.hpp"
+#include "tests/support/http_parts.hpp"
 
 #include <boost/json.hpp>
 #include <gtest/gtest.h>
@@ -17,7 +18,7 @@ namespace {
 
 TEST(RouteTable, has_every_pattern_once_and_a_handler_for_each) {
     std::set<std::string_view> patterns;
-    for (const auto& route : routes()) {
+    for (const auto& route : support::all_routes()) {
         EXPECT_TRUE(patterns.insert(route.pattern).second) << route.pattern;
         EXPECT_TRUE(route.get.handler || route.put.handler || route.remove.handler)
             << route.pattern;
@@ -28,7 +29,7 @@ TEST(RouteTable, has_every_pattern_once_and_a_handler_for_each) {
 // Every endpoint that the well-known clients of Consul call.
 TEST(RouteTable, knows_what_the_clients_of_consul_ask_for) {
     std::set<std::string_view> patterns;
-    for (const auto& route : routes()) patterns.insert(route.pattern);
+    for (const auto& route : support::all_routes()) patterns.insert(route.pattern);
 
     for (const auto* wanted : {"/v1/agent/self",
                                "/v1/agent/members",
@@ -81,7 +82,7 @@ TEST(RouteTable, every_own_route_refuses_unknown_parameters_and_bodies) {
             face.client().exchange(verb, path, "[1]").body.starts_with("This route takes no body"))
             << verb << path;
     };
-    for (const auto& route : routes()) {
+    for (const auto& route : support::all_routes()) {
         if (!route.pattern.starts_with("/v1/roster/")) continue;
         expect_refused(route, "GET", route.get);
         expect_refused(route, "PUT", route.put);
@@ -165,7 +166,7 @@ InputsByOperation read_own_operations() {
     const std::map<std::string_view, Inputs> lenient{
         {"/metrics", {}}, {"/v3/discovery:endpoints", {.has_body = true}}};
     InputsByOperation all;
-    for (const auto& route : routes()) {
+    for (const auto& route : support::all_routes()) {
         for (auto [name, method] : {std::pair("get ", route.get),
                                     std::pair("put ", route.put),
                                     std::pair("delete ", route.remove)}) {
@@ -318,7 +319,7 @@ TEST_F(WhoDidIt, is_known_of_every_route) {
         });
     };
     const std::set<std::string_view> others(std::begin(harmless), std::end(harmless));
-    for (const auto& route : routes()) {
+    for (const auto& route : support::all_routes()) {
         for (const auto& [name, method] :
              {std::pair("PUT", route.put), std::pair("DELETE", route.remove)}) {
             const bool is_refused = method.need.access == agent::rights::Access::deny;

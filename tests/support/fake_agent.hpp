@@ -5,6 +5,7 @@
 
 #include "agent/cli/command_line.hpp"
 #include "agent/cli/commands.hpp"
+#include "modules/list.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -141,7 +142,8 @@ inline Ran run_command(const std::vector<std::string>& arguments,
     std::ostringstream out;
     std::ostringstream err;
     const agent::cli::Console console{out, err, false, [] { return std::int64_t{1'000'123}; }};
-    const auto result = agent::cli::run_command_line(arguments, console, std::move(find_faults));
+    const auto result = agent::cli::run_command_line(
+        arguments, console, std::move(find_faults), agent::modules::program().command_line);
     const auto* code = std::get_if<int>(&result);
     return {code == nullptr ? -1 : *code, out.str(), err.str()};
 }

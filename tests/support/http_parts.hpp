@@ -22,10 +22,17 @@
 #include "agent/status/overview/host_keeper.hpp"
 #include "agent/status/overview/questions.hpp"
 #include "http/agent_parts.hpp"
+#include "http/routes.hpp"
+#include "modules/list.hpp"
 
 #include <boost/asio/thread_pool.hpp>
 
 namespace support {
+
+inline const std::vector<http::Route>& all_routes() {
+    static const auto all = http::routes(agent::modules::program().api.routes);
+    return all;
+}
 
 struct HttpParts {
     HttpParts(boost::asio::io_context& context,
@@ -60,7 +67,8 @@ struct HttpParts {
                           .coordination = coordination,
                           .expectations = expectations,
                           .sites = site_store,
-                          .links = links}};
+                          .links = links},
+                .extensions = agent::modules::program().api};
     }
     static coord::Task<agent::overview::HostFacts>
     describe_host(std::vector<agent::overview::InstanceAddress> /*clients_of*/) {

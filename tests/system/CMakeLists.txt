@@ -15,8 +15,11 @@ add_subdirectory(core EXCLUDE_FROM_ALL)
 add_subdirectory(recipes)
 
 set(main_job main_job_test command_line_test summary_test)  # They need no package beyond `packaging/install-deps test`.
+if(ROSTER_WITHOUT)
+  list(REMOVE_ITEM main_job command_line_test)  # It tries the commands of all modules.
+endif()
 file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.py)
-list(REMOVE_ITEM scripts end_to_end_test.py)
+list(REMOVE_ITEM scripts end_to_end_test.py without_modules_test.py)
 foreach(script ${scripts})
   cmake_path(GET script STEM name)
   if(name IN_LIST main_job)
@@ -27,6 +30,12 @@ foreach(script ${scripts})
 endforeach()
 script_test(system.end_to_end_test main end_to_end_test.py -v OnTheEmbeddedCore)
 script_test(system.apache.end_to_end_test all end_to_end_test.py -v OnApacheZooKeeper)
+
+add_dependencies(all_tests roster_without_modules)
+foreach(name without_modules_test main_job_test)
+  script_test(system.no_modules.${name} all ${name}.py -v)
+  set_property(TEST system.no_modules.${name} APPEND PROPERTY ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster_without_modules>")
+endforeach()
 
 option(ROSTER_TEST_ASKED "Run all tests of DNS and HTTP also with agents that follow what they are asked for" OFF)
 set(ASKED dns_names dns_routes dns_stranger consul_clients guard site_names

@@ -31,7 +31,7 @@ class Lint(unittest.TestCase):
             self.write(name, (ROOT / name).read_text())
         self.write(".gitignore", "build\n")
         self.write("coord/old.cpp", OLD)
-        self.write("http/page/files/old.js", OLD_SCRIPT)
+        self.write("modules/page/files/old.js", OLD_SCRIPT)
         self.write("examples/old", OLD_PYTHON)
         self.commit()
         self.checked = self.git("rev-parse", "HEAD").strip()
@@ -68,7 +68,7 @@ class Lint(unittest.TestCase):
         (self.folder / "coord/old.cpp").unlink()
         self.write("coord/new.cpp", MOVED)
         self.git("mv", "examples/old", "examples/moved")
-        self.git("mv", "http/page/files/old.js", "http/page/files/moved.js")
+        self.git("mv", "modules/page/files/old.js", "modules/page/files/moved.js")
         self.commit()
         self.assertEqual(self.findings(), (0, []))
         self.assertTrue(self.said.endswith("lint: passed\n"), self.said)
@@ -84,7 +84,7 @@ class Lint(unittest.TestCase):
 
         self.assertEqual(self.findings(), (1, [f"coord/{name}.cpp:1 modernize-use-nullptr" for name in ("newer", "new")]))
         self.assertEqual(self.findings("HEAD~1"), (1, ["coord/newer.cpp:1 modernize-use-nullptr"]))
-        self.assertLessEqual({"coord/old.cpp:5 modernize-use-nullptr", "http/page/files/old.js:1 no-var", "examples/old:4 no-untyped-def"},
+        self.assertLessEqual({"coord/old.cpp:5 modernize-use-nullptr", "modules/page/files/old.js:1 no-var", "examples/old:4 no-untyped-def"},
                              set(self.findings("--all")[1]))
 
     def test_sources_that_are_left_out_are_named_at_the_end(self) -> None:
@@ -96,11 +96,11 @@ class Lint(unittest.TestCase):
 
     def test_new_javascript_is_checked(self) -> None:
         script = OLD_SCRIPT + "export const title = (page) => (page.title ||= document.head?.title ?? '');\n"
-        self.write("http/page/files/old.js", script)
+        self.write("modules/page/files/old.js", script)
         self.assertEqual(self.findings(), (0, []))
 
-        self.write("http/page/files/old.js", script + "export const wrong = () => documnet.title;\n")
-        self.assertEqual(self.findings(), (1, ["http/page/files/old.js:3 no-undef"]))
+        self.write("modules/page/files/old.js", script + "export const wrong = () => documnet.title;\n")
+        self.assertEqual(self.findings(), (1, ["modules/page/files/old.js:3 no-undef"]))
 
     def test_new_python_of_examples_and_packaging_needs_type_hints(self) -> None:
         self.write("examples/old", OLD_PYTHON + "\n\ndef new(text: str) -> None:\n    old(text)\n")
@@ -116,14 +116,14 @@ class Lint(unittest.TestCase):
         self.assertEqual(self.findings(), (1, expected))
 
     def test_a_file_that_cannot_be_parsed_fails_even_in_an_old_line(self) -> None:
-        self.write("http/page/files/old.js", "export const open = [\n" + OLD_SCRIPT)
+        self.write("modules/page/files/old.js", "export const open = [\n" + OLD_SCRIPT)
         self.write("examples/old", OLD_PYTHON.replace("def old", "if True:\ndef old"))
 
         self.assertEqual(self.findings()[0], 1)
         self.assertRegex(self.said, r"(?s)old.js:2:.*eslint: 1 files with new lines, not clean.*mypy: 1 files with new lines, not clean")
 
     def test_a_linter_that_cannot_work_fails(self) -> None:
-        self.write("http/page/files/new.js", "export const fine = 1;\n")
+        self.write("modules/page/files/new.js", "export const fine = 1;\n")
         self.write(".eslintrc.json", "{")
         self.assertEqual(self.findings(), (1, []))
         self.assertIn(".eslintrc.json", self.said)

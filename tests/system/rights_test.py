@@ -84,12 +84,12 @@ def redirector(to):
 def routes():
     """Returns every method of every route from the source. Those that stop the agent come last."""
     found = []
-    source = (ROOT / "http/routes.cpp").read_text()
+    source = "".join(path.read_text() for path in [ROOT / "http/routes.cpp", *sorted(ROOT.glob("modules/*/module.cpp"))])
     for pattern, rest in re.findall(r'\{\.pattern = "([^"]+)",(.*?)\}\}', source, re.S):
         for kind, method in (("get", "GET"), ("put", "PUT"), ("remove", "DELETE")):
             if f".{kind} =" in rest:
                 found.append((method, pattern + ("probe" if pattern.endswith("/") and pattern != "/" else "")))
-    return sorted(found, key=lambda route: (route[1].endswith("/leave"), route))
+    return sorted(set(found), key=lambda route: (route[1].endswith("/leave"), route))
 
 
 @needs.root

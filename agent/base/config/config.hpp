@@ -22,12 +22,13 @@
 #include "agent/base/config/settings/repair.hpp"
 #include "agent/base/config/settings/services.hpp"
 #include "agent/base/config/settings/sinks.hpp"
-#include "agent/base/config/settings/sources.hpp"
+#include "agent/base/model/by_type.hpp"
 #include "agent/base/model/service.hpp"
 
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -67,9 +68,6 @@ struct Config {
     GuardConfig guard;
     CatalogConfig catalog;
     ConnectionsConfig connections;
-    ContainersConfig containers;
-    KubernetesConfig kubernetes;
-    ConsulConfig consul;
     AlertsConfig alerts;
     RepairConfig repair;
     std::vector<Grant> grants;                 // [[grant]]
@@ -79,6 +77,12 @@ struct Config {
     std::vector<CommandConfig> commands;       // [[command]]
     std::vector<FilesConfig> files;            // [[files]]
     std::vector<RepairRule> repairs;           // of `services` and `node_checks`
+
+    ByType modules;  // their settings: see module_sections.hpp
+    // What the core must know of those settings.
+    std::set<std::string> imported_nodes;  // that this agent writes for other systems
+    std::string need_for_all;              // why it must follow all services; empty: it need not
+    bool follows_containers = false;
 };
 
 }  // namespace agent::config

@@ -1,9 +1,11 @@
 #include "agent/base/config/environment.hpp"
 
 #include "agent/base/config/file.hpp"
+#include "agent/base/config/module_sections.hpp"
 #include "agent/base/config/plain_key.hpp"
 #include "agent/base/config/spelling.hpp"
 #include "agent/base/model/secret_text.hpp"
+#include "agent/base/model/service.hpp"
 #include "agent/base/model/unquoted.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "coord/base/encoding.hpp"
@@ -67,6 +69,12 @@ std::string toml_line(const PlainKey& key, const std::string& value) {
     auto line = key.name + " = [";
     for (const auto& element : split_list(value)) line += toml_element(key, element) + ",";
     return line + "]";
+}
+
+// "ROSTER_DNS_LISTEN" -> "dns"
+std::string table_of(std::string_view variable) {
+    variable.remove_prefix(variable_prefix.size());
+    return fold_case(variable.substr(0, variable.find('_')));
 }
 
 std::set<std::string> list_variables() {
@@ -192,6 +200,9 @@ Configured<std::vector<ConfigText>> add_variables(Configured<std::vector<ConfigT
         else
             errors.push_back(std::get<ConfigError>(std::move(read)));
     });
+    for (const auto& [name, value] : variables)
+        if (const auto found = check_module_of(table_of(name)); found.failed())
+            errors.push_back({name, 0, found.why()});
     if (!errors.empty()) return errors;
     return files;
 }
@@ -208,6 +219,7 @@ std::vector<UnknownVariable> find_unknown(const Variables& variables) {
     std::vector<UnknownVariable> unknown;
     for (const auto& [name, value] : variables) {
         if (known.contains(name) || unknown.size() == unknown_variables_max) continue;
+        if (check_module_of(table_of(name)).failed()) continue;  // That is an error.
         const auto rest = name.substr(variable_prefix.size());
         const auto is_part = [&rest](std::string_view one) {
             return one == rest + "_FILE" || (rest.ends_with("_FILE") && one.ends_with("_" + rest));

@@ -8,10 +8,10 @@
 #include "agent/base/config/file_sets.hpp"
 #include "agent/base/config/hcl_text.hpp"
 #include "agent/base/config/json_text.hpp"
+#include "agent/base/config/module_sections.hpp"
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/config/services.hpp"
 #include "agent/base/config/sinks.hpp"
-#include "agent/base/config/sources.hpp"
 #include "agent/base/config/table_reader.hpp"
 #include "agent/base/config/written_table.hpp"
 #include "agent/base/model/plain_name.hpp"
@@ -72,6 +72,9 @@ void read_http(TableReader& in, Config& config) {
                  text_that("a name such as \"roster.example\", \"*.corp.example\" or \"*\"",
                            is_name_pattern));
     in.take("page", http.page, boolean());
+    if (const auto page = check_module_of("http.page");
+        page.failed() && in.has("page") && http.page)
+        in.report(page.why(), "page");
     read_http_tls(in, http);
     read_allowed_networks(in, config.grants);
     in.finish();
@@ -305,11 +308,9 @@ Config read_config(TableReader& in) {
     read_section(in, "guard", config.guard, read_guard);
     read_section(in, "catalog", config, read_catalog);
     read_section(in, "connections", config.connections, read_connections);
-    read_section(in, "containers", config.containers, read_containers);
-    read_section(in, "kubernetes", config.kubernetes, read_kubernetes);
-    read_section(in, "consul", config.consul, read_consul);
     read_section(in, "alerts", config.alerts, read_alerts);
     read_grants(in, config.grants);
+    read_module_sections(in, config);
     ServicesFile declared;
     const auto scripts =
         config.checks.enable_local_script_checks ? Scripts::allowed : Scripts::refused;

@@ -83,6 +83,15 @@ inline Kind<bool> boolean() {
     return {"true or false", [](const toml::node& node) { return node.value_exact<bool>(); }};
 }
 
+// True for the second word.
+inline Kind<bool> one_of_two(const std::string& first, const std::string& second) {
+    return {'"' + first + "\" or \"" + second + '"', [=](const auto& node) -> std::optional<bool> {
+                const auto word = node.template value_exact<std::string>();
+                if (word != first && word != second) return std::nullopt;
+                return word == second;
+            }};
+}
+
 template <class T>
 Kind<T> integer(std::int64_t min, std::int64_t max) {
     auto expected = "an integer from " + std::to_string(min) + " to " + std::to_string(max);

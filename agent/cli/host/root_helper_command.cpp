@@ -1,8 +1,6 @@
 #include "agent/base/host/root_helper.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/discovery/connections/root_duty.hpp"
-#include "agent/discovery/containers/command_check.hpp"
-#include "agent/discovery/containers/root_duty.hpp"
 #include "agent/discovery/sinks/root_duty.hpp"
 #include "agent/fleet/files/root_install.hpp"
 #include "agent/fleet/jobs/unit_launcher.hpp"
@@ -23,7 +21,8 @@ struct RootHelperArguments {
     std::string user = "roster";
 };
 
-int run_root_helper(const Console& console, const RootHelperArguments& arguments) {
+int run_root_helper(const Choice& choice, const RootHelperArguments& arguments) {
+    const auto& console = choice.console;
     if (::sd_listen_fds(1) != 1 ||
         ::sd_is_socket_unix(SD_LISTEN_FDS_START, SOCK_STREAM, 1, nullptr, 0) <= 0) {
         console.err
@@ -40,7 +39,7 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
     options.duties[connections::root_duty_name] = connections::make_root_duty(arguments.config);
     asio::io_context io;
     host::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
-    asio::thread_pool pool(4);  // for duties that wait for systemd or a disk
+    asio::thread_pool pool(4);
     options.default_duty = sinks::make_root_duty(io, arguments.config);
     options.duties[jobs::command_duty_name] =
         jobs::make_command_duty(io, pool, arguments.config, arguments.user);
@@ -48,10 +47,8 @@ int run_root_helper(const Console& console, const RootHelperArguments& arguments
         return repair::restart_as_root(io, arguments.config, std::move(request));
     });
     options.duties[files::root_duty_name] = files::make_root_duty(io, arguments.config);
-    options.duties[containers::root_duty_name] =
-        containers::make_root_duty(io, arguments.config, console.clock_ms);
-    options.duties[containers::command_duty_name] =
-        containers::make_command_duty(io, arguments.config);
+    for (const auto add : choice.extensions.root_duties)
+        add({io, pool, arguments.config, arguments.user, console.clock_ms, options.duties});
     host::RootHelper helper(io, std::move(acceptor), std::move(options));
     helper.start();
     io.run();
@@ -66,9 +63,7 @@ void add_root_helper_command(CLI::App& app, Choice& choice) {
     command->add_option("--config,-c", arguments->config, "The agent's configuration file");
     command->add_option("--user", arguments->user, "The agent's user");
     command->callback([arguments, &choice] {
-        choice.command = [arguments, &choice] {
-            return run_root_helper(choice.console, *arguments);
-        };
+        choice.command = [arguments, &choice] { return run_root_helper(choice, *arguments); };
     });
 }
 

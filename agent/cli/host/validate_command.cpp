@@ -10,16 +10,14 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "agent/cluster/authority/shared_secret.hpp"
-#include "agent/discovery/kubernetes/kubeconfig.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
-#include "modules/consul_move/bridge/consul_access.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <filesystem>
-#include <initializer_list>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -75,18 +73,16 @@ check_templates(const Console& console, const std::string& file, const config::C
 // Finds what the agent starts with, but what cannot work.
 class UseValidation {
 public:
-    UseValidation(const Console& console, std::string file)
-        : console_(console), file_(std::move(file)) {}
+    UseValidation(const Choice& choice, std::string file)
+        : console_(choice.console), extensions_(choice.extensions), file_(std::move(file)) {}
 
     // Prints the warnings, and returns the errors.
     std::vector<std::string> operator()(const config::Config& config) {
         errors_ = check_templates(console_, file_, config);
         check_join_files(config);
-        if (const auto& path = config.kubernetes.kubeconfig; !path.empty())
-            report(kubernetes::read_api_access(config.kubernetes).error, {path});
-        const auto& consul = config.consul;
-        report(bridge::read_consul_access(consul).error,
-               {consul.token_file, consul.ca_file, consul.cert_file, consul.key_file});
+        const Validation validation{std::bind_front(&UseValidation::report, this),
+                                    std::bind_front(&UseValidation::warn, this)};
+        for (const auto validate : extensions_.validations) validate(config, validation);
         for (const auto& command : config.commands) {
             report(config::find_undeclared_param(command), {});
             warn(host::find_command_fault("[[command]] " + command.name, command.run));
@@ -168,7 +164,7 @@ private:
     }
 
     // Only warns if this user may not read one of the files: the agent has another user.
-    void report(const std::string& fault, std::initializer_list<fs::path> files) {
+    void report(const std::string& fault, const std::vector<fs::path>& files) {
         const auto is_forbidden = [](const fs::path& path) {
             return ::access(path.c_str(), R_OK) != 0 && errno == EACCES;
         };
@@ -184,6 +180,7 @@ private:
     }
 
     const Console& console_;
+    const Extensions& extensions_;
     std::string file_;
     std::vector<std::string> errors_;
 };
@@ -301,7 +298,7 @@ private:
         };
         const auto find_program = [&](const CheckDefinition& check) {
             if (check.kind == CheckKind::docker && config_ != nullptr &&
-                config_->containers.socket.empty())
+                !config_->follows_containers)
                 warn(file, "the check " + check.id + " needs containers.socket");
             if (check.kind != CheckKind::script) return;
             const auto fault = host::find_command_fault("the check " + check.id, check.args);
@@ -370,7 +367,7 @@ bool validate_whole(const Choice& choice, const fs::path& file) {
     auto read = load_with_variables(file);
     add_faults(choice.find_faults, file.string(), read);
     print_warnings(console, file.string(), read);
-    add_faults(UseValidation(console, file.string()), file.string(), read);
+    add_faults(UseValidation(choice, file.string()), file.string(), read);
     std::error_code reported;
     for (const auto& part : sorted_entries(file.parent_path() / "roster.d", reported)) {
         if (is_part_file(part) || is_hidden_file(part)) continue;
@@ -420,7 +417,7 @@ bool validate_default(const Choice& choice) {
     auto read = load_with_variables(std::nullopt);
     add_faults(choice.find_faults, origin, read);
     print_warnings(choice.console, origin, read);
-    add_faults(UseValidation(choice.console, origin), origin, read);
+    add_faults(UseValidation(choice, origin), origin, read);
     if (!print(choice.console, origin, read)) return false;
     const auto& config = std::get<config::Config>(read);
     return validate_folder(choice, config.services_dir, &config);

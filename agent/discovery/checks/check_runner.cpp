@@ -1,5 +1,6 @@
 #include "agent/discovery/checks/check_runner.hpp"
 
+#include "agent/base/config/module_sections.hpp"
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/packed.hpp"
 #include "agent/base/model/tag_check.hpp"
@@ -237,6 +238,9 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             if (!may_run) co_return result;
             slot.probe = find_probe({io, pace, definition, options.sandbox});
             if (!slot.probe) slot.probe = options.make_other_probe(definition);
+            if (!slot.probe)
+                result.status.output = config::name_missing_module("Not run: it", "containers");
+            if (!slot.probe) co_return result;
         }
         result = co_await slot.probe->run();
         if (options.quarantine != nullptr) options.quarantine->clear(definition.id);

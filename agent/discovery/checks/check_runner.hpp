@@ -39,7 +39,8 @@ struct CheckRunnerOptions {
     std::uint64_t seed = 0;             // of the jitter; 0: random
     // Returns how long a new TTL check has until it expires. Empty: its whole TTL.
     std::function<std::chrono::milliseconds(const std::string& check_id)> ttl_left = {};
-    // For alias and docker checks, which need other parts of the agent.
+    // For alias and docker checks, which need other parts of the agent. It returns null for a docker
+    // check in a program without the module for containers.
     std::function<std::unique_ptr<Probe>(const CheckDefinition&)> make_other_probe = {};
     // A shorter interval is raised to this. A shorter time to deregister becomes a minute.
     std::chrono::milliseconds interval_min = check_time_min;

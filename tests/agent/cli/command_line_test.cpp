@@ -17,12 +17,14 @@ using tests::run_command;
 std::vector<std::string> names_of_files() {
     const std::string end = "_command.cpp";
     std::vector<std::string> names;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(COMMANDS)) {
-        auto name = entry.path().filename().string();
-        if (!name.ends_with(end)) continue;
-        name.resize(name.size() - end.size());
-        std::replace(name.begin(), name.end(), '_', '-');
-        names.push_back(std::move(name));
+    for (const auto* folder : {COMMANDS "/agent/cli", COMMANDS "/modules/consul_move/commands"}) {
+        for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
+            auto name = entry.path().filename().string();
+            if (!name.ends_with(end)) continue;
+            name.resize(name.size() - end.size());
+            std::replace(name.begin(), name.end(), '_', '-');
+            names.push_back(std::move(name));
+        }
     }
     return names;
 }

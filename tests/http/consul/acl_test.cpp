@@ -1,6 +1,7 @@
 #include "http/consul/acl.hpp"
 
 #include "tests/http/agent_face.hpp"
+#include "tests/support/http_parts.hpp"
 
 #include <gtest/gtest.h>
 
@@ -233,7 +234,7 @@ TEST_F(Acl, no_read_shows_what_the_token_may_not_read) {
     face_.put("/v1/kv/canary-key?acquire=" + session, "1");
     created("/v1/query", R"({"Name": "canary-query", "Service": {"Service": "canary-service"}})");
     std::map<std::string, std::string> bodies;  // the replies to root, by target
-    for (const auto& route : routes()) {
+    for (const auto& route : support::all_routes()) {
         if (route.get.handler == nullptr) continue;
         const std::string pattern(route.pattern);
         const auto read = [&](const std::string& of) {

@@ -1,6 +1,7 @@
 #include "http/server/decoded.hpp"
 
 #include "tests/http/agent_face.hpp"
+#include "tests/support/http_parts.hpp"
 
 #include <gtest/gtest.h>
 
@@ -39,7 +40,7 @@ TEST(Decoded, every_route_with_a_json_body_names_the_fields_that_it_ignores) {
     const AgentFace face(std::move(options));
     std::set<std::string_view> silent;
 
-    for (const auto& route : routes()) {
+    for (const auto& route : support::all_routes()) {
         const auto is_unserved = route.get.handler == route.put.handler;
         if (route.put.handler == nullptr || is_unserved || route.pattern.starts_with("/v1/roster/"))
             continue;
