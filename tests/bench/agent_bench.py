@@ -20,6 +20,7 @@ import time
 os.environ.setdefault("ROSTER_BINARY", sys.argv[1] if len(sys.argv) > 1 else "build/release/roster")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
+from readings import cpu_seconds  # noqa: E402
 from roster import Agent, Sample, free_port, wait_until  # noqa: E402
 
 A, SOA = 1, 6
@@ -128,16 +129,11 @@ def memory_and_registration(instances=10_000, services=1_000, timed=1_000):
         print(f"  (one after the other over one connection: {(instances - timed) / seconds:.0f} registrations/s)")
 
 
-def cpu_seconds(agent):
-    fields = pathlib.Path(f"/proc/{agent.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def one_service(instances):
     """Each registration publishes a new view of the whole service, so the cost of one grows with the number of instances."""
     with Agent(session_timeout="10s") as agent:
         connection = http.client.HTTPConnection("127.0.0.1", agent.http_port, timeout=60)
-        begun, used = time.monotonic(), cpu_seconds(agent)
+        begun, used = time.monotonic(), cpu_seconds(agent.process.pid)
         for i in range(instances):
             connection.request("PUT", "/v1/agent/service/register", json.dumps({"Name": "one", "ID": f"one-{i}", "Port": 1 + i}))
             reply = connection.getresponse()
@@ -146,7 +142,7 @@ def one_service(instances):
         seconds = time.monotonic() - begun
         wait_until("all are answered", lambda: len(agent.get("/v1/catalog/service/one").json()) == instances)
         print(f"{instances} instances of one service, one after the other: {seconds:.1f} s, "
-              f"{cpu_seconds(agent) - used:.1f} s of CPU", flush=True)
+              f"{cpu_seconds(agent.process.pid) - used:.1f} s of CPU", flush=True)
 
 
 def killed_to_silence(runs=20):

@@ -29,14 +29,10 @@ os.environ["ROSTER_BINARY"] = str(arguments.this.resolve())
 sys.path.insert(0, str(here.parents[1] / "system"))
 
 import roster  # noqa: E402
+from readings import cpu_seconds  # noqa: E402
 
 SERVICES, INSTANCES, LARGE = 500, 3, 1000
 LOAD = arguments.this.resolve().parent / "tests/bench/coord_load"
-
-
-def processor_seconds(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def start(running, binary):
@@ -94,8 +90,8 @@ with contextlib.ExitStack() as running:
         costs = [[], []]
         for _ in range(arguments.rounds):
             for agent, cost in zip(agents, costs):
-                before = processor_seconds(agent.process.pid)
+                before = cpu_seconds(agent.process.pid)
                 operations = load(agent)
-                cost.append((processor_seconds(agent.process.pid) - before) / operations * 1e6)
+                cost.append((cpu_seconds(agent.process.pid) - before) / operations * 1e6)
         other, this = map(statistics.median, costs)
         print(f"{what:24}{other:9.2f} us{this:9.2f} us{this / other:8.2f}", flush=True)

@@ -39,6 +39,7 @@ import client_hosts  # noqa: E402
 import needs  # noqa: E402
 import private_host  # noqa: E402
 from client_hosts import CONNECTIONS, Site, running_site  # noqa: E402
+from readings import cpu_seconds  # noqa: E402
 from real_clients import PACKAGES, Scene, Verdict  # noqa: E402
 from roster import wait_until  # noqa: E402
 
@@ -86,11 +87,6 @@ def print_table(kind: str) -> None:
                     print(f"    {client}: {count} × {error}", file=sys.stderr)
 
 
-def cpu_time(processes: list[subprocess.Popen[bytes]]) -> int:
-    """In nanoseconds."""
-    return sum(int(path.read_text().split()[0]) for process in processes for path in pathlib.Path(f"/proc/{process.pid}/task").glob("*/schedstat"))
-
-
 def measure_cost(site: Site) -> dict[str, list[float]]:
     """Returns the microseconds per connection of each way, in each round."""
     client, server = site.client, site.core
@@ -116,9 +112,9 @@ def measure_cost(site: Site) -> dict[str, list[float]]:
         for _ in range(OPTIONS.rounds):
             for way in random.sample(list(ways), len(ways)):
                 host, address, port = ways[way]
-                before = cpu_time(servers)
+                before = 1e9 * cpu_seconds(*(one.pid for one in servers))
                 own = int(subprocess.check_output([*pinned, *host, program, "ask", address, port, str(CONNECTIONS_PER_TURN)]))
-                costs[way].append((own + cpu_time(servers) - before) / CONNECTIONS_PER_TURN / 1000)
+                costs[way].append((own + 1e9 * cpu_seconds(*(one.pid for one in servers)) - before) / CONNECTIONS_PER_TURN / 1000)
         return costs
 
 

@@ -35,6 +35,10 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+
+from readings import cpu_seconds  # noqa: E402
+
 DOMAIN = "roster.internal"
 SERVICES, INSTANCES = 10_000, 3
 SERVING_CPU, ASKING_CPU = 0, 1
@@ -153,15 +157,6 @@ class Server:
         for task in os.listdir(f"/proc/{self.process.pid}/task"):
             os.sched_setscheduler(int(task), os.SCHED_FIFO, os.sched_param(10))
 
-    def cpu_seconds(self):
-        """Returns the CPU time of all threads, from the scheduler's statistics, which count nanoseconds."""
-        spent = 0
-        for pid in self.tree():
-            for task in os.listdir(f"/proc/{pid}/task"):
-                with contextlib.suppress(OSError):
-                    spent += int(pathlib.Path(f"/proc/{pid}/task/{task}/schedstat").read_text().split()[0])
-        return spent / 1e9
-
     def resident_megabytes(self):
         pages = int(pathlib.Path(f"/proc/{self.process.pid}/statm").read_text().split()[1])
         return pages * os.sysconf("SC_PAGESIZE") / 1e6
@@ -235,9 +230,9 @@ def dnsperf(server, queries, seconds, *more):
 
 
 def cpu_per_query(server, queries, seconds, *more):
-    before = server.cpu_seconds()
+    before = cpu_seconds(*server.tree())
     done, rate, lost, _ = dnsperf(server, queries, seconds, *more)
-    return (server.cpu_seconds() - before) / max(done, 1) * 1e6, rate, lost
+    return (cpu_seconds(*server.tree()) - before) / max(done, 1) * 1e6, rate, lost
 
 
 def with_servers(names, folder, build, use):
@@ -298,11 +293,11 @@ def compare(options, folder):
 
 def fresh_connections(server, build, seconds):
     """Returns the CPU time per query in microseconds, queries per second, and the number of failed queries."""
-    before = server.cpu_seconds()
+    before = cpu_seconds(*server.tree())
     output = subprocess.run(["taskset", "-c", str(ASKING_CPU), built(build, "tests/bench/fresh_connections"), str(server.port),
                              str(SERVICES), "100", str(seconds)], capture_output=True, text=True, timeout=seconds + 60, check=True).stdout
     answered, failed, rate = map(float, re.findall(r"\d+", output))
-    return (server.cpu_seconds() - before) / max(answered, 1) * 1e6, rate, failed
+    return (cpu_seconds(*server.tree()) - before) / max(answered, 1) * 1e6, rate, failed
 
 
 def tcp(options, folder):
@@ -370,7 +365,6 @@ def churn(options, folder):
 
 def agent_class(options):
     os.environ.setdefault("ROSTER_BINARY", built(options.build, "roster"))
-    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
     from roster import Agent  # Only now, because it reads ROSTER_BINARY when it is imported.
     return Agent
 

@@ -37,6 +37,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 import machines  # noqa: E402
 from bare_hosts import Host  # noqa: E402
+from readings import cpu_seconds  # noqa: E402
 from roster import Agent, wait_until  # noqa: E402
 
 NAMES = [f"{number}.conf" for number in range(10)]
@@ -52,16 +53,12 @@ def push_body() -> dict:
     return {"Files": {f"site/{name}": {"Content": content} for name in NAMES}}
 
 
-def cpu_seconds(processes: list[subprocess.Popen]) -> float:
-    return sum(int(task.read_text().split()[0]) for one in processes for task in pathlib.Path(f"/proc/{one.pid}/task").glob("*/schedstat")) / 1e9
-
-
 def measure(title: str, servers: list[subprocess.Popen], change: Callable[[], tuple[float, list[float]]]) -> None:
     """`change` returns when it began, and when each host had it."""
     change()  # The first one also sets the former files aside.
-    cpu = cpu_seconds(servers)
+    cpu = cpu_seconds(*(one.pid for one in servers))
     runs = [change() for _ in range(arguments.pushes)]
-    cpu = cpu_seconds(servers) - cpu
+    cpu = cpu_seconds(*(one.pid for one in servers)) - cpu
     totals = [1000 * (max(times) - begun) for begun, times in runs]
     spreads = [1000 * (max(times) - min(times)) for _, times in runs]
     print(f"{title:<28} everywhere p50 {statistics.median(totals):6.0f} ms, max {max(totals):6.0f} ms; "

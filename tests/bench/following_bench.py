@@ -26,6 +26,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 import machines  # noqa: E402
 from bare_hosts import Host  # noqa: E402
 from kazoo.client import KazooClient  # noqa: E402
+from readings import cpu_seconds, metric  # noqa: E402
 from roster import wait_until  # noqa: E402
 
 FOLLOWED, FIRST_QUESTIONS, INSTANCES, NODES = 50, 1000, 10, 2000
@@ -85,17 +86,8 @@ def fill(server: Host, services: int) -> None:
     wait_until("the server has all", lambda: metric(server, "roster_catalog_instances") >= services * INSTANCES, 300, every=1)
 
 
-def metric(host: Host, name: str) -> float:
-    found = re.search(rf"^{name} (\S+)$", host.run("curl", "-s", "http://127.0.0.1:8500/metrics").stdout, re.M)
-    return float(found[1]) if found else -1
-
-
 def memory_mb(host: Host, kind: str = "VmRSS") -> float:
     return int(re.search(rf"{kind}:\s+(\d+)", pathlib.Path(f"/proc/{host.process.pid}/status").read_text())[1]) / 1000
-
-
-def cpu_ms(host: Host) -> float:
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in pathlib.Path(f"/proc/{host.process.pid}/task").iterdir()) / 1e6
 
 
 def octets_read(host: Host) -> int:
@@ -151,7 +143,7 @@ def lose_connection(host: Host) -> None:
 def first_questions(host: Host, server: Host) -> None:
     resolver, times, lost = Resolver(host), [], 0
     burst = range(FOLLOWED + FIRST_QUESTIONS - 100, FOLLOWED + FIRST_QUESTIONS)
-    before = cpu_ms(host), cpu_ms(server)
+    before = {one: cpu_seconds(one.process.pid) for one in (host, server)}
     for service in range(FOLLOWED, burst[0]):
         begun = time.monotonic()
         lost += not resolver.ask(service)
@@ -159,7 +151,8 @@ def first_questions(host: Host, server: Host) -> None:
     first = times[0]
     times.sort()
     print(f"{len(times)} first questions: p50 {times[len(times) // 2]:.1f} ms (goal < 5), p99 {times[len(times) * 99 // 100]:.1f} ms (goal < 50), {lost} lost")
-    print(f"CPU time for each: agent {(cpu_ms(host) - before[0]) / len(times):.2f} ms, server {(cpu_ms(server) - before[1]) / len(times):.2f} ms")
+    each_ms = {one: 1000 * (cpu_seconds(one.process.pid) - used) / len(times) for one, used in before.items()}
+    print(f"CPU time for each: agent {each_ms[host]:.2f} ms, server {each_ms[server]:.2f} ms")
     print(f"the very first, which had to connect to the server: {first:.1f} ms")
     begun = time.monotonic()
     for service in burst:

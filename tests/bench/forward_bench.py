@@ -17,6 +17,7 @@ import time
 os.environ.setdefault("ROSTER_BINARY", sys.argv[1] if len(sys.argv) > 1 else "build/release/roster")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
+from readings import metric  # noqa: E402
 from roster import Agent, wait_until  # noqa: E402
 
 CONFIG = """
@@ -40,7 +41,7 @@ def resident_mb(agent):
 
 
 def under_way(agent):
-    return int(float(agent.get("/metrics").body.decode().split("\nroster_dns_forward_under_way ")[1].split()[0]))
+    return int(metric(agent, "roster_dns_forward_under_way"))
 
 
 def ask(client, number):

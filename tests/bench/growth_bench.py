@@ -24,20 +24,16 @@ from collections.abc import Callable
 os.environ.setdefault("ROSTER_BINARY", sys.argv[1] if len(sys.argv) > 1 else "build/release/roster")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
+from readings import cpu_seconds  # noqa: E402
 from roster import BINARY, Agent, wait_until  # noqa: E402
 
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
-def cpu_of_agent(agent: Agent) -> float:
-    fields = pathlib.Path(f"/proc/{agent.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
-
-
 def cpu_during(agent: Agent, seconds: float) -> float:
-    before = cpu_of_agent(agent)
+    before = cpu_seconds(agent.process.pid)
     time.sleep(seconds)
-    return cpu_of_agent(agent) - before
+    return cpu_seconds(agent.process.pid) - before
 
 
 def cpu_of_commands() -> float:
@@ -108,9 +104,9 @@ def measure(name: str) -> None:
     for count in (small, 10 * small):
         with tempfile.TemporaryDirectory() as folder, Agent("--services-dir", f"{folder}/services.d", data_dir=folder) as agent:
             act = prepare(agent, count)
-            before = cpu_of_agent(agent) + cpu_of_commands()
+            before = cpu_seconds(agent.process.pid) + cpu_of_commands()
             act()
-            figures.append(cpu_of_agent(agent) + cpu_of_commands() - before)
+            figures.append(cpu_seconds(agent.process.pid) + cpu_of_commands() - before)
     print(f"{name:<10}{small:>6,}: {figures[0]:7.2f} s of CPU   {10 * small:>7,}: {figures[1]:7.2f} s   "
           f"{figures[1] / max(figures[0], 1 / TICKS):5.1f} times as much", flush=True)
 

@@ -23,29 +23,25 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 import machines  # noqa: E402
 from installed_hosts import form_cluster, installed_hosts  # noqa: E402
+from readings import cpu_seconds  # noqa: E402
 from roster import BINARY, Agent, wait_until  # noqa: E402
 
 ORDERS = 10
 
 
-def seconds_in(stat: str) -> float:
-    fields = stat.rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def measure(title: str, hosts: int, roster: Callable[..., str], on: str, cpu_seconds: Callable[[], float]) -> None:
+def measure(title: str, hosts: int, roster: Callable[..., str], on: str, cpu_used: Callable[[], float]) -> None:
     wait_until("all allow the command",
                lambda: [len(one["Nodes"]) for one in json.loads(roster("jobs", "commands", "--json"))] == [hosts], 60, every=0.5)
     results: list[int] = []
     commands: list[float] = []
-    before = cpu_seconds()
+    before = cpu_used()
     for _ in range(ORDERS):
         begin = time.monotonic()
         job = json.loads(roster("jobs", "run", "nothing", "--on", on, "--json"))
         commands.append((time.monotonic() - begin) * 1000)
         assert job["Counts"] == {"done": hosts}, job["Counts"]
         results += [turn["UpdatedMs"] - job["CreatedMs"] for turn in job["Turns"]]
-    cpu_ms = (cpu_seconds() - before) * 1000 / ORDERS
+    cpu_ms = (cpu_used() - before) * 1000 / ORDERS
     print(f"{title}: order -> result p50 {statistics.median(results):.0f} ms, max {max(results)} ms; the whole command p50 "
           f"{statistics.median(commands):.0f} ms; CPU of the servers {cpu_ms:.0f} ms an order, {cpu_ms / hosts:.2f} ms a host", flush=True)
 
@@ -57,9 +53,9 @@ def real_hosts() -> None:
             host.write("/etc/roster/roster.d/nothing.toml", '[[command]]\nname = "nothing"\nrun = ["/bin/true"]\n')
             host.run("systemctl", "start", "roster-host.socket")
             host.roster("reload")
-        stat = "cat /proc/$(systemctl show -P MainPID roster)/stat"
+        pids = {host: host.run("systemctl", "show", "-P", "MainPID", "roster").stdout.strip() for host in hosts[:3]}
         measure("10 hosts with systemd", 10, lambda *words: hosts[0].roster(*words).stdout, "all",
-                lambda: sum(seconds_in(host.run("sh", "-c", stat).stdout) for host in hosts[:3]))
+                lambda: sum(cpu_seconds(pid, host=host) for host, pid in pids.items()))
 
 
 def simulated_hosts(count: int) -> None:
@@ -69,7 +65,7 @@ def simulated_hosts(count: int) -> None:
         with Agent(config=config) as server, subprocess.Popen([BUILD / "tests/bench/simulated_hosts", server.coord, str(count)],
                                                               stdin=subprocess.PIPE):
             measure(f"{count:,} simulated hosts", count, lambda *words: subprocess.check_output([BINARY, *words], text=True), "sim*",
-                    lambda: seconds_in(pathlib.Path(f"/proc/{server.process.pid}/stat").read_text()))
+                    lambda: cpu_seconds(server.process.pid))
 
 
 if __name__ == "__main__":

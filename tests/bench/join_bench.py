@@ -6,13 +6,13 @@ usage: ROSTER_BINARY=build/release/roster tests/bench/join_bench.py
 """
 
 import json
-import os
 import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 import machines
 from installed_hosts import form_cluster, installed_hosts
+from readings import cpu_seconds
 
 OPERATIONS = 10_000
 
@@ -31,12 +31,6 @@ client.stop()
 """
 
 
-def cpu_seconds(host):
-    process = host.run("systemctl", "show", "-P", "MainPID", "roster").stdout.strip()
-    fields = host.run("cat", f"/proc/{process}/stat").stdout.rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def load(host):
     files = pathlib.Path("/var/lib/roster/authority")
     ways = {"plain": {"hosts": "127.0.0.1:2181"},
@@ -44,9 +38,10 @@ def load(host):
                     "keyfile": str(files / "host.key"), "ca": str(files / "authority.pem")}}
     for kind in ("read", "write"):
         for way, options in ways.items():
-            before = cpu_seconds(host)
+            pid = host.run("systemctl", "show", "-P", "MainPID", "roster").stdout.strip()
+            before = cpu_seconds(pid, host=host)
             host.run("/usr/bin/python3", "-c", CLIENT, json.dumps(options), kind, str(OPERATIONS), timeout=600)
-            print(f"{(cpu_seconds(host) - before) / OPERATIONS * 1e6:6.1f} us of CPU time per {kind}, {way}")
+            print(f"{(cpu_seconds(pid, host=host) - before) / OPERATIONS * 1e6:6.1f} us of CPU time per {kind}, {way}")
 
 
 def main():

@@ -20,6 +20,7 @@ import time
 os.environ["ROSTER_BINARY"] = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else "build/release/roster")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
+from readings import cpu_seconds  # noqa: E402
 from roster import Agent, wait_until  # noqa: E402
 
 KILLS, SERVICES, SOCKETS = 20, 1_000, 10_000
@@ -76,11 +77,6 @@ def measure_kills() -> None:
           f"worst of {KILLS} {max(times):.0f} ms (goal: below 300 ms)", flush=True)
 
 
-def cpu_seconds(agent: Agent) -> float:
-    tasks = pathlib.Path(f"/proc/{agent.process.pid}/task").iterdir()
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks) / 1e9
-
-
 def measure_idle(ports: list[int], title: str, settings: str, goal: int) -> None:
     with tempfile.TemporaryDirectory() as home:
         config = pathlib.Path(home, "roster.toml")
@@ -89,9 +85,9 @@ def measure_idle(ports: list[int], title: str, settings: str, goal: int) -> None
             wait_until("all are registered", lambda: len(agent.get("/v1/catalog/services").json()) >= SERVICES)
             time.sleep(SETTLE_SECONDS)
             is_proven = not settings or agent.addresses(f"s{ports[-1]}.virtual.roster.internal")
-            before = cpu_seconds(agent)
+            before = cpu_seconds(agent.process.pid)
             time.sleep(IDLE_SECONDS)
-            share = 100 * (cpu_seconds(agent) - before) / IDLE_SECONDS
+            share = 100 * (cpu_seconds(agent.process.pid) - before) / IDLE_SECONDS
     print(f"idle agent, {SERVICES:,} services and {SOCKETS:,} sockets, {title}: {share:.2f} % of a core (goal: below {goal} %)"
           f"{'' if is_proven else '; NOT VALID: the virtual names are not answered'}", flush=True)
 

@@ -42,6 +42,7 @@ sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folde
 import roster  # noqa: E402
 import wire  # noqa: E402
 from ensembles import OPEN, Writer  # noqa: E402
+from readings import cpu_seconds, metric  # noqa: E402
 from roster import Agent, free_port, wait_until  # noqa: E402
 
 LARGEST, WATCHERS, NODES, OF_A_SERVICE = 3_000, 1_000, 10_000, 20
@@ -79,16 +80,8 @@ def number_after(name: str, text: str) -> float:
     return float(found[1])
 
 
-def metric(agent: Agent, name: str) -> float:
-    return number_after(name, agent.get("/metrics").body.decode())
-
-
 def resident_mb(process: subprocess.Popen[Any], kind: str = "VmRSS") -> float:
     return number_after(kind, pathlib.Path(f"/proc/{process.pid}/status").read_text()) / 1024
-
-
-def cpu_of(process: subprocess.Popen[Any]) -> float:
-    return time.clock_gettime(~process.pid << 3 | 2)
 
 
 def cpu_of_commands() -> float:
@@ -121,7 +114,7 @@ class Server:
         self.name, self.process, self.port, self.dns_port = name, process, port, dns_port
 
     def cpu(self) -> float:
-        return cpu_of(self.process)
+        return cpu_seconds(self.process.pid)
 
     def cpu_when_quiet(self) -> float:
         """Work that a server does after its reply counts too."""
@@ -323,7 +316,7 @@ def restart_all(server: Server, sizes: dict[str, int], encoding: str) -> Json:
     assert load.stdout
     load.stdout.readline()
     before = server.cpu_when_quiet()
-    own = cpu_of_commands() + cpu_of(load)
+    own = cpu_of_commands() + cpu_seconds(load.pid)
     result = result_of(load)
     return {**result, "cpu": (server.cpu() - before) / result["operations"], "load": (cpu_of_commands() - own) / result["operations"]}
 

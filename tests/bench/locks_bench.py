@@ -24,6 +24,7 @@ os.environ.setdefault("ROSTER_BINARY", sys.argv[1] if len(sys.argv) > 1 else "bu
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 from kazoo.client import KazooClient  # noqa: E402
+from readings import cpu_seconds  # noqa: E402
 from roster import BINARY, Agent, free_port, wait_until  # noqa: E402
 
 ROUNDS, CONTENDERS, SECONDS = 200, 20, 5
@@ -100,11 +101,6 @@ def cpu_of_sessions(agent):
         used, seconds = cpu_seconds(agent.process.pid) - before, time.monotonic() - begun
         end.set()
         return sum(each.result() for each in kept) / seconds, 100 * used / seconds
-
-
-def cpu_seconds(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def show(what, figure):

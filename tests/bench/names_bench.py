@@ -42,6 +42,7 @@ sys.path.insert(0, str(root / "tests/system"))
 import private_host  # noqa: E402
 from host_resolvers_test import SystemdResolved, UNPACKED  # noqa: E402
 from private_host import Daemon, is_listening, program, write_file  # noqa: E402
+from readings import cpu_seconds  # noqa: E402
 from roster import BINARY, wait_until  # noqa: E402
 
 AGENT, DNSMASQ, UNBOUND, RESOLVED = "127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.53"
@@ -160,18 +161,14 @@ def shares(directory, agent):
         print(f"{way:32}" + "".join(f"{counts[instance] / 100:10.1f} %" for instance in INSTANCES), flush=True)
 
 
-def cpu_seconds(agent):
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in pathlib.Path(f"/proc/{agent.process.pid}/task").iterdir()) / 1e9
-
-
 def change(agent):
     """Returns the agent's CPU usage in percent of a core while services change."""
     registrations = Registrations(agent)
-    before, begin = cpu_seconds(agent), time.monotonic()
+    before, begin = cpu_seconds(agent.process.pid), time.monotonic()
     for i in range(options.changes * options.seconds):
         registrations.put(f"svc-{i * 7919 % options.names}", address(i % options.names))
         time.sleep(max(0.0, begin + (i + 1) / options.changes - time.monotonic()))
-    return (cpu_seconds(agent) - before) / (time.monotonic() - begin) * 100
+    return (cpu_seconds(agent.process.pid) - before) / (time.monotonic() - begin) * 100
 
 
 def main():

@@ -20,6 +20,7 @@ import time
 os.environ.setdefault("ROSTER_BINARY", sys.argv[1] if len(sys.argv) > 1 else "build/release/roster")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
+from readings import cpu_seconds  # noqa: E402
 from roster import BINARY, Agent  # noqa: E402
 
 SERVICES, INSTANCES_EACH, CHANGES, SECONDS, RUNS = 1_000, 10, 100, 20, 50
@@ -35,11 +36,6 @@ def register(agent: Agent) -> None:
             reply = connection.getresponse()
             assert reply.status == 200, reply.read()
             reply.read()
-
-
-def cpu_seconds(pid: int) -> float:
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 class Page(threading.Thread):

@@ -20,6 +20,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 from browser import Browser  # noqa: E402
 from kazoo.client import KazooClient  # noqa: E402
+from readings import cpu_seconds  # noqa: E402
 from roster import Agent, free_network, wait_until  # noqa: E402
 
 SERVICES, INSTANCES_EACH, CHANGES, SECONDS, RUNS = 500, 10, 100, 20, 20
@@ -73,11 +74,6 @@ def delay(browser: Browser, agent: Agent, view: str) -> None:
         put(connection, f"/v1/agent/check/pass/c-7-{run % INSTANCES_EACH}")
         time.sleep(1.5)
     show(f"a failed check is on the view {view}: median, maximum", f"{statistics.median(times):.0f}, {max(times):.0f} ms")
-
-
-def cpu_seconds(pid: int) -> float:
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def change(agent: Agent) -> tuple[float, float]:

@@ -14,7 +14,6 @@ import ctypes
 import http.client
 import json
 import logging
-import os
 import pathlib
 import re
 import socket
@@ -29,6 +28,7 @@ import machines
 from kazoo.client import KazooClient
 from linked_sites import LinkedSites, wait_linked
 from query_stream import question
+from readings import cpu_seconds, metric
 from roster import wait_until
 
 PORT, ROUNDS, PER_SERVICE, CLONE_NEWNET = 8080, 200, 100, 0x40000000
@@ -77,16 +77,6 @@ def put(host, path):
     with inside(host), contextlib.closing(http.client.HTTPConnection("127.0.0.1", 8500)) as connection:
         connection.request("PUT", path)
         assert connection.getresponse().status == 200
-
-
-def metric(host, name):
-    text = host.run("curl", "-sf", "http://127.0.0.1:8500/v1/agent/metrics?format=prometheus", check=True).stdout
-    return float(re.search(rf"^{name} (\S+)", text, re.M)[1])
-
-
-def processor_seconds(host):
-    fields = pathlib.Path(f"/proc/{host.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def resident(host):
@@ -207,10 +197,10 @@ class Sites(LinkedSites):
         queries.write_text("".join(f"svc-{number}.service.roster.internal A\n" for number in range(20)))
         runs = {self.agent: [], self.unlinked: []}
         for host in list(runs) * 9:
-            before = processor_seconds(host)
+            before = cpu_seconds(host.process.pid)
             out = host.run("dnsperf", "-s", "127.0.0.1", "-p", "8600", "-d", queries, "-l", "1", check=True).stdout
             answers = int(re.search(r"Queries completed:\s+(\d+)", out)[1])
-            runs[host].append((answers, 1e6 * (processor_seconds(host) - before) / answers))
+            runs[host].append((answers, 1e6 * (cpu_seconds(host.process.pid) - before) / answers))
         (rate, cost), (other_rate, other_cost) = ([statistics.median(column) for column in zip(*each)] for each in runs.values())
         print(f"local DNS queries a second, against a host without links: {100 * rate / other_rate:.0f} % (goal 95); "
               f"CPU for each: {cost:.2f} and {other_cost:.2f} us")

@@ -57,16 +57,13 @@ def measure_ready(runs):
     print(f"unit ready -> response of another agent, over {runs:<10}p50 {cuts[49]:.1f} ms, p99 {cuts[98]:.1f} ms   goal p99 < 50 ms")
 
 
-def cpu_seconds(unit):
-    main = subprocess.run(["systemctl", "show", "-P", "MainPID", unit], capture_output=True, text=True, check=True).stdout.strip()
-    fields = pathlib.Path(f"/proc/{main}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def measure_storm(units):
+    from readings import cpu_seconds  # It is beside this script only inside the host.
+
     names = [f"load@{i}" for i in range(units)]
     for verb in "start", "restart", "restart":
-        cpu, begin = cpu_seconds("roster"), time.monotonic()
+        pid = int(subprocess.check_output(["systemctl", "show", "-P", "MainPID", "roster"]))
+        cpu, begin = cpu_seconds(pid), time.monotonic()
         subprocess.run(["systemctl", verb, *names], check=True)
         done = time.monotonic()
         while answers(9600, "load.service.roster.internal") == 0:
@@ -75,19 +72,21 @@ def measure_storm(units):
         while settled.stdout.count('"systemd:load@') < units:
             time.sleep(0.1)
             settled = subprocess.run(["/host/usr/local/bin/roster", "services", "load", "--json"], capture_output=True, text=True)
-        print(f"{units} units, {verb}ed within {done - begin:.1f} s: {cpu_seconds('roster') - cpu:.2f} s of the agent's CPU, "
+        print(f"{units} units, {verb}ed within {done - begin:.1f} s: {cpu_seconds(pid) - cpu:.2f} s of the agent's CPU, "
               f"all registered {time.monotonic() - done:.1f} s later")
 
 
 def main():
     os.environ.setdefault("ROSTER_BINARY", sys.argv[1] if len(sys.argv) > 1 else "build/release/roster")
     sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+    import readings
     from service_test import Service
 
     service = Service("start_beside_another")
     service.setUp()
     try:
         shutil.copy(__file__, service.share)
+        shutil.copy(readings.__file__, service.share)
         service.start_beside_another()
         host = service.host
         host.write("/etc/systemd/system/ready.service",

@@ -16,6 +16,7 @@ import unittest
 
 import cases
 import needs
+from readings import metric
 from roster import BINARY, NO_CONFIG, Agent, absent_if_asked, free_port, wait_until
 
 
@@ -228,10 +229,6 @@ class Hostile(unittest.TestCase):
     def tearDownClass(cls):
         cls.agent.stop()
 
-    def metric(self, pattern):
-        text = self.agent.get("/metrics").body.decode()
-        return sum(float(match) for match in re.findall(rf"^{pattern}(?:{{[^}}]*}})? ([0-9.e+]+)$", text, re.M))
-
     def assert_alive(self):
         self.assertEqual(self.agent.get("/v1/agent/self").status, 200)
         self.assertEqual(self.agent.dig("roster.internal", "SOA")[0], "NOERROR")
@@ -280,7 +277,7 @@ class Hostile(unittest.TestCase):
     @absent_if_asked
     def test_garbage_is_counted(self):
         def counted():
-            return [self.metric(name) for name in ("roster_dns_dropped_total", "roster_coord_connections_dropped_total",
+            return [metric(self.agent, name) for name in ("roster_dns_dropped_total", "roster_coord_connections_dropped_total",
                                                    "roster_http_bad_requests_total")]
 
         before = counted()

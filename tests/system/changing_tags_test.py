@@ -12,6 +12,7 @@ import unittest
 import cases
 import needs
 from bare_hosts import BareHosts
+from readings import ask
 from roster import BINARY, Agent, free_port, pause, wait_until
 
 
@@ -189,10 +190,6 @@ class TwoAgents(unittest.TestCase):
 class JoinedHosts(BareHosts):
     count = 3
 
-    def call(self, host, path, body=None):
-        options = ["-X", "PUT", "-d", json.dumps(body)] if body else []
-        return host.run("curl", "-sS", *options, f"http://127.0.0.1:8500/v1/{path}").stdout.strip()
-
     def test_hosts_that_follow_little_override_and_alias_each_other(self):
         """Here the core lets no host write the znodes of another."""
         for host in self.hosts[1:]:
@@ -202,13 +199,13 @@ class JoinedHosts(BareHosts):
             member.roster("join", server.invite())
         one.roster("register", "--name", "db", "--id", "db-1", "--enable-tag-override", "--check-ttl", "1h")
         other.roster("register", "--name", "app", "--check-alias", f"db-1@{one.name}")
-        self.call(one, "agent/check/update/service:db-1", {"Status": "passing"})
+        ask(one, "/v1/agent/check/update/service:db-1", {"Status": "passing"})
         wait_until("the alias passes", lambda: server.addresses("app") == [other.address])
 
         body = {"Node": one.name, "Address": one.address, "Service": {"ID": "db-1", "Service": "db", "Tags": ["primary"]}}
-        self.assertEqual(self.call(other, "catalog/register", body), "true")
+        self.assertEqual(ask(other, "/v1/catalog/register", body), True)
         wait_until("it has the tag", lambda: server.addresses("primary.db") == [one.address])
-        self.call(one, "agent/check/update/service:db-1", {"Status": "critical"})
+        ask(one, "/v1/agent/check/update/service:db-1", {"Status": "critical"})
         wait_until("the alias fails", lambda: server.addresses("app") == [])
 
 

@@ -1,12 +1,12 @@
 """Cloned hosts: copies of a template, and a copy of a host that has joined a cluster."""
 
-import json
 import pathlib
 import shutil
 
 import cases
 import machines
 from bare_hosts import BareHosts
+from readings import ask, metric
 from roster import wait_until
 
 
@@ -14,15 +14,11 @@ class Clones(BareHosts):
     count = 3
 
     def node_ids(self, host):
-        nodes = json.loads(host.run("curl", "-s", "http://127.0.0.1:8500/v1/catalog/nodes").stdout)
+        nodes = ask(host, "/v1/catalog/nodes")
         return {node["Node"]: node["ID"] for node in nodes}
 
     def own_id(self, host):
         return wait_until("its node is registered", lambda: self.node_ids(host).get(host.name))
-
-    def metric(self, host, name):
-        lines = host.run("curl", "-s", "http://127.0.0.1:8500/metrics").stdout.splitlines()
-        return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
 
     def test_a_copy_of_a_joined_host_cannot_register_until_the_original_stops(self):
         first, second, copy = self.hosts
@@ -51,18 +47,18 @@ class Clones(BareHosts):
         shutil.copytree(data, copy.data, ignore=lambda folder, names: [name for name in names if name.endswith(".sock")])
         copy.start()
 
-        wait_until("the copy notices that its name is taken", lambda: self.metric(copy, "roster_registrar_name_taken") == 1, 30)
-        self.assertEqual(self.metric(copy, "roster_registrar_writes_total"), 0)
-        self.assertEqual(self.metric(copy, "roster_registrar_takeovers_total"), 0)
-        self.assertEqual(self.metric(second, "roster_registrar_takeovers_total"), 0)
+        wait_until("the copy notices that its name is taken", lambda: metric(copy, "roster_registrar_name_taken") == 1, 30)
+        self.assertEqual(metric(copy, "roster_registrar_writes_total"), 0)
+        self.assertEqual(metric(copy, "roster_registrar_takeovers_total"), 0)
+        self.assertEqual(metric(second, "roster_registrar_takeovers_total"), 0)
         self.assertNotIn("connection lost", second.log().split("ready node=")[-1])
 
         second.kill()
         second.start()  # It gets its name back at once.
-        wait_until("it is back", lambda: self.metric(second, "roster_registrar_unsettled") == 0)
-        self.assertEqual(self.metric(copy, "roster_registrar_name_taken"), 1)
+        wait_until("it is back", lambda: metric(second, "roster_registrar_unsettled") == 0)
+        self.assertEqual(metric(copy, "roster_registrar_name_taken"), 1)
         second.stop()
-        wait_until("the copy gets the name", lambda: self.metric(copy, "roster_registrar_name_taken") == 0, 30)
+        wait_until("the copy gets the name", lambda: metric(copy, "roster_registrar_name_taken") == 0, 30)
 
 
 if __name__ == "__main__":

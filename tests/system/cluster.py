@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 import needs
+from readings import metric, samples
 from roster import BINARY, DIG, PATIENCE, Reply, free_network, wait_until
 
 
@@ -70,20 +71,19 @@ peer_plain = true
             return Reply(reply.status, reply.headers, reply.read())
 
     def metrics(self):
-        """Returns all metrics without labels, or nothing if the agent does not respond."""
+        """Returns all metrics, or nothing if the agent does not respond."""
         try:
             text = self.request("GET", "/metrics", timeout=2).body.decode()
         except (OSError, http.client.HTTPException):
             return {}
-        return {name: float(value) for name, value in re.findall(r"^(\w+) ([0-9.e+-]+)$", text, re.M)}
+        return samples(text)
 
     def metric(self, name):
         """Returns a metric of a running agent. Waits until the agent responds."""
         return wait_until(f"{self.name} responds", self.metrics)[name]
 
     def refused(self, reason):
-        text = self.request("GET", "/metrics").body.decode()
-        return float(re.search(rf'^roster_raft_peer_refused_total{{reason="{reason}"}} (\S+)', text, re.M)[1])
+        return metric(self, "roster_raft_peer_refused_total", reason=reason)
 
     def dig(self, name, type="A", *options):
         """Returns the rcode and the output of dig."""

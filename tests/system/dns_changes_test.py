@@ -2,13 +2,13 @@
 """DNS has each change as soon as its write is answered, and reads only the instances that changed."""
 
 import pathlib
-import re
 import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
+from readings import metric  # noqa: E402
 from roster import Agent  # noqa: E402
 
 INSTANCES = 250
@@ -36,7 +36,7 @@ class Changes(unittest.TestCase):
         return len(answers) if rcode == "NOERROR" else rcode
 
     def instances_read(self):
-        return float(re.search(r"^roster_dns_instances_read_total (\S+)", self.agent.get("/metrics").body.decode(), re.M)[1])
+        return metric(self.agent, "roster_dns_instances_read_total")
 
     def test_an_instance_is_in_all_its_names_once_it_is_registered(self):
         for number in range(1, 4):

@@ -13,6 +13,7 @@ import tempfile
 import unittest
 
 import cases
+from readings import metric
 from roster import Agent, free_port, wait_until
 
 SECRET = "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMzQ="
@@ -231,8 +232,7 @@ session_timeout = "4s"
 
     @staticmethod
     def transfers(agent, kind, result="sent"):
-        text = agent.get("/metrics").body.decode()
-        return int(re.search(rf'roster_dns_transfers_total{{kind="{kind}",result="{result}"}} (\d+)', text)[1])
+        return metric(agent, "roster_dns_transfers_total", kind=kind, result=result)
 
     def in_step(self, agent, daemons, zones=ZONES):
         """Waits until all secondaries have the same zones as the agent. A secondary with the agent's serial must have the same records."""

@@ -19,6 +19,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
 import private_host  # noqa: E402
+from readings import metric  # noqa: E402
 from roster import Agent, wait_until, zookeeper  # noqa: E402
 
 HERE, ALLOWED, FOREIGN = "198.51.100.1", "198.51.100.9", "203.0.113.9"
@@ -83,10 +84,6 @@ class Stranger(unittest.TestCase):
             cls.agent.put("/v1/agent/service/register", {"Name": "web", "ID": f"web-{i}", "Address": f"10.0.0.{i}", "Port": 80})
         wait_until("all are answered", lambda: len(cls.agent.dig(WEB, "A", f"@{HERE}", "+tcp")[1]) == 60)
 
-    def metric(self, name):
-        text = self.agent.get("/metrics").body.decode()
-        return sum(float(line.rsplit(" ", 1)[1]) for line in text.splitlines() if line.startswith(name))
-
     def asking(self, source):
         client = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.addCleanup(client.close)
@@ -114,13 +111,13 @@ class Stranger(unittest.TestCase):
         return replies
 
     def test_is_refused_if_its_network_is_not_allowed(self):
-        before = self.metric("roster_dns_prohibited_total")
+        before = metric(self.agent, "roster_dns_prohibited_total")
 
         reply = self.ask(self.asking(FOREIGN), query(WEB))
 
         self.assertEqual(rcode(reply), 5)
         self.assertIn(b"\0\x0f\0\2\0\x12", reply)  # Extended error 18.
-        self.assertEqual(self.metric("roster_dns_prohibited_total"), before + 1)
+        self.assertEqual(metric(self.agent, "roster_dns_prohibited_total"), before + 1)
 
     def test_without_a_cookie_gets_512_octets_and_a_limited_rate(self):
         replies = self.flood(self.asking(ALLOWED), query(WEB), 60)
@@ -129,8 +126,8 @@ class Stranger(unittest.TestCase):
         whole = [reply for reply in replies if answers(reply) > 0]
         self.assertTrue(5 <= len(whole) <= 10, len(whole))
         self.assertTrue(20 <= len(replies) - len(whole) <= 28, len(replies))
-        self.assertGreater(self.metric('roster_dns_dropped_total{reason="rate"}'), 20)
-        self.assertGreater(self.metric("roster_dns_cut_short_total"), 20)
+        self.assertGreater(metric(self.agent, "roster_dns_dropped_total", reason="rate"), 20)
+        self.assertGreater(metric(self.agent, "roster_dns_cut_short_total"), 20)
 
     def test_gets_a_limited_rate_of_replies_to_updates(self):
         labels = b"".join(bytes([len(label)]) + label.encode() for label in "roster.internal".split(".")) + b"\0"
@@ -162,7 +159,7 @@ class Stranger(unittest.TestCase):
         taken = [socket.create_connection((HERE, self.agent.dns_port), 5, (ALLOWED, 0)) for _ in range(3)]
         with socket.create_connection((HERE, self.agent.dns_port), 5, (ALLOWED, 0)) as fourth:
             self.assertEqual(fourth.recv(1), b"")
-        self.assertGreaterEqual(self.metric("roster_dns_tcp_crowded_total"), 1)
+        self.assertGreaterEqual(metric(self.agent, "roster_dns_tcp_crowded_total"), 1)
         for connection in taken:
             message = query(WEB)
             connection.sendall(struct.pack("!H", len(message)) + message)

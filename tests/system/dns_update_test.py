@@ -27,6 +27,7 @@ import dns.update  # noqa: E402
 
 import cases  # noqa: E402
 from private_host import is_listening  # noqa: E402
+from readings import metric  # noqa: E402
 from roster import SERVERS, Agent, wait_until, zookeeper  # noqa: E402
 
 DOMAIN = "roster.internal"
@@ -148,10 +149,6 @@ class Updates(unittest.TestCase):
         agent = Agent(config=config)
         cls.addClassCleanup(agent.stop)
         return agent.start()
-
-    def metric(self, agent, name):
-        found = re.search(rf"^{re.escape(name)} (\S+)$", agent.get("/metrics").body.decode(), re.M)
-        return float(found[1])
 
     def test_an_added_address_is_an_instance_on_all_agents(self):
         self.assertEqual(nsupdate(self.one, f"update add {at('web.service')} 60 A 10.0.0.5"), "NOERROR")
@@ -329,8 +326,8 @@ class Updates(unittest.TestCase):
         self.assertEqual(nsupdate(self.one, f"update add {at('web.service')} 60 TXT no"), "REFUSED")
         self.assertEqual(nsupdate(self.one, "update add www.example. 60 A 10.3.0.1", zone="example"), "NOTAUTH")
         self.assertEqual(self.one.dig("x.dyn." + DOMAIN), ("NXDOMAIN", []))
-        self.assertGreater(self.metric(self.one, 'roster_dns_updates_total{rcode="REFUSED"}'), 0)
-        self.assertGreater(self.metric(self.one, 'roster_dns_updates_total{rcode="NOTAUTH"}'), 0)
+        self.assertGreater(metric(self.one, "roster_dns_updates_total", rcode="REFUSED"), 0)
+        self.assertGreater(metric(self.one, "roster_dns_updates_total", rcode="NOTAUTH"), 0)
 
     def test_a_client_with_a_wrong_clock_gets_the_servers_time(self):
         update = dns.update.UpdateMessage(DOMAIN)
@@ -462,7 +459,7 @@ class Updates(unittest.TestCase):
                        and agent.dig("short.service." + DOMAIN) == ("NXDOMAIN", []))
         # The text, the address and the instance were each removed once, by one of the agents.
         wait_until("three leases are over", lambda: sum(
-            self.metric(agent, "roster_dns_leases_over_total") for agent in (self.one, self.two, *SERVERS.values())) == 3)
+            metric(agent, "roster_dns_leases_over_total") for agent in (self.one, self.two, *SERVERS.values())) == 3)
 
 
     def test_a_requested_lease_is_granted(self):

@@ -6,6 +6,7 @@ import json
 import cases
 import machines
 from nginx_hosts import SITE, NginxHosts, fetch_words
+from readings import ask
 from roster import wait_until
 from systemd_host import SYSTEMD
 
@@ -102,7 +103,7 @@ class TenHosts(NginxHosts):
 
     def test_a_key_becomes_a_file_for_a_token_that_may_read_it_and_push(self):
         def api(path, body):
-            return json.loads(self.console.run("curl", "-sf", "-X", "PUT", f"localhost:8500/v1/acl/{path}", "-d", json.dumps(body)).stdout)
+            return ask(self.console, f"/v1/acl/{path}", body)
 
         def push_with(name, rules):
             api("policy", {"Name": name, "Rules": rules})

@@ -16,6 +16,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
+from readings import metric  # noqa: E402
 from roster import Agent, free_port, pause, wait_until  # noqa: E402
 
 WEB = "web.service.roster.internal"
@@ -173,10 +174,6 @@ class Forwarder(unittest.TestCase):
         return subprocess.run(["dig", "@127.0.0.1", "-p", str(self.agent.dns_port), "+tries=1", "+time=30", *words],
                               capture_output=True, text=True, timeout=60).stdout
 
-    def metric(self, name, agent=None):
-        text = (agent or self.agent).get("/metrics").body.decode()
-        return sum(float(line.rsplit(" ", 1)[1]) for line in text.splitlines() if line.startswith(name))
-
     def test_answers_for_outside_names_and_ours(self):
         out = self.dig("alias.example")
 
@@ -188,23 +185,23 @@ class Forwarder(unittest.TestCase):
         self.assertRegex(self.dig("no.example"), r"example\.\s+\d+\s+IN\s+SOA")
         self.assertRegex(self.dig("www.example", "AAAA"), r"status: NOERROR(.|\n)*ANSWER: 0")
         self.assertIn("127.0.0.1", self.dig("localhost"))
-        self.assertEqual(self.metric("roster_dns_forward_local_total"), 1)
+        self.assertEqual(metric(self.agent, "roster_dns_forward_local_total"), 1)
 
     def test_answers_from_its_cache(self):
         self.dig("ns.example")
-        asked = self.metric("roster_dns_upstream_queries_total")
+        asked = metric(self.agent, "roster_dns_upstream_queries_total")
 
         self.assertRegex(self.dig("NS.example"), r"NS\.example\.\s+3(600|5\d\d)\s+IN\s+A\s+192\.0\.2\.1")
 
-        self.assertEqual(self.metric("roster_dns_upstream_queries_total"), asked)
-        self.assertGreaterEqual(self.metric("roster_dns_forward_hits_total"), 1)
-        self.assertGreaterEqual(self.metric("roster_dns_forward_cache_entries"), 1)
+        self.assertEqual(metric(self.agent, "roster_dns_upstream_queries_total"), asked)
+        self.assertGreaterEqual(metric(self.agent, "roster_dns_forward_hits_total"), 1)
+        self.assertGreaterEqual(metric(self.agent, "roster_dns_forward_cache_entries"), 1)
 
     def test_large_answers_are_truncated_over_udp_but_not_over_tcp(self):
         self.assertIn("ANSWER: 500", self.dig("+tcp", "many.example"))
         cut = self.dig("+ignore", "+noedns", "many.example")
         self.assertRegex(cut, r"flags: qr tc rd ra;")
-        self.assertGreaterEqual(self.metric("roster_dns_upstream_tcp_total"), 1)
+        self.assertGreaterEqual(metric(self.agent, "roster_dns_upstream_tcp_total"), 1)
 
     def test_a_signed_query_gets_a_signed_response(self):
         key = ["-y", f"hmac-sha256:desk:{SECRET}"]
@@ -289,7 +286,7 @@ class HangingServer(unittest.TestCase):
             self.assertEqual((second[:2], second[3] & 15), (b"\0\1", 2))
 
         self.assertRegex(self.dig("hangs-again.example"), r"SERVFAIL(.|\n)*EDE: 22 \(No Reachable Authority\)")
-        self.assertGreaterEqual(self.metric("roster_dns_upstream_timeouts_total"), 2)
+        self.assertGreaterEqual(metric(self.agent, "roster_dns_upstream_timeouts_total"), 2)
 
 
 class Stale(unittest.TestCase):
@@ -310,7 +307,7 @@ class Stale(unittest.TestCase):
 
         self.assertRegex(out, r"short\.example\.\s+30\s+IN\s+A\s+192\.0\.2\.1")
         self.assertIn("EDE: 3 (Stale Answer)", out)
-        self.assertGreaterEqual(self.metric("roster_dns_forward_stale_total"), 1)
+        self.assertGreaterEqual(metric(self.agent, "roster_dns_forward_stale_total"), 1)
         self.assertIn("SERVFAIL", self.dig("www.example"))
 
         self.knot.write(2)
@@ -328,12 +325,12 @@ class Loop(unittest.TestCase):
         agents = [start_agent(self, [f"127.0.0.1:{ports[1 - i]}"], port=ports[i], timeout="300ms") for i in range(2)]
 
         # The first agent sent its probe before the second one was running. The second agent's probe comes back.
-        wait_until("the loop is found", lambda: sum(self.metric("roster_dns_forward_loops_total", agent) for agent in agents) > 0)
+        wait_until("the loop is found", lambda: sum(metric(agent, "roster_dns_forward_loops_total") for agent in agents) > 0)
         wait_until("the log names the server", lambda: any("server=127.0.0.1:" in agent.log() for agent in agents))
 
         for agent in agents:
             self.assertEqual(agent.dig("www.example", "A", "+time=15")[0], "SERVFAIL")
-        sent = [self.metric("roster_dns_upstream_queries_total", agent) for agent in agents]
+        sent = [metric(agent, "roster_dns_upstream_queries_total") for agent in agents]
         self.assertLess(max(sent), 50)
 
     def test_an_agent_does_not_forward_to_itself(self):

@@ -18,6 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 import cases  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Daemon  # noqa: E402
+from readings import metric  # noqa: E402
 from roster import ROOT, wait_until  # noqa: E402
 
 EXAMPLE = ROOT / "examples/haproxy.cfg"
@@ -107,10 +108,6 @@ class Haproxy(unittest.TestCase):
         wait_until("each of them answers", all_answer)
         self.assertEqual(found, numbers)
 
-    def metric(self, start, having=""):
-        text = self.agent.get("/metrics").body.decode()
-        return sum(float(line.rsplit(" ", 1)[1]) for line in text.splitlines() if line.startswith(start) and having in line)
-
     def test_the_example_is_a_valid_configuration(self):
         checked = subprocess.run(["haproxy", "-c", "-f", str(EXAMPLE)], capture_output=True, text=True)
         self.assertEqual((checked.returncode, checked.stderr), (0, ""), checked.stdout)
@@ -130,8 +127,8 @@ class Haproxy(unittest.TestCase):
         self.settle(set(range(20, 55)))
         self.expect_up(range(20, 55))
         self.expect_answers(set(range(20, 55)))
-        self.assertEqual(self.metric("roster_dns_truncated_total"), 0)
-        self.assertEqual(self.metric("roster_dns_queries_total", 'transport="tcp"'), 0)
+        self.assertEqual(metric(self.agent, "roster_dns_truncated_total"), 0)
+        self.assertEqual(metric(self.agent, "roster_dns_queries_total", transport="tcp"), 0)
 
     def test_an_instance_in_maintenance_is_removed_and_comes_back(self):
         self.settle(set(range(40)))

@@ -12,6 +12,7 @@ import cases
 import machines
 import needs
 from bare_hosts import BareHosts
+from readings import ask
 from roster import BINARY, Agent, wait_until
 
 NAMES = ["host1", "host2", "host3", "host4"]
@@ -182,7 +183,7 @@ class Jobs(BareHosts):
         self.assertEqual(self.first.run(*as_nobody).stdout, "403")
 
         def api(path, body):
-            return json.loads(self.first.run("curl", "-sf", "-XPUT", "-d", json.dumps(body), f"localhost:8500/v1/acl/{path}").stdout)
+            return ask(self.first, f"/v1/acl/{path}", body)
 
         api("policy", {"Name": "counter", "Rules": 'command "count" { policy = "write" }\nnode_prefix "" { policy = "read" }'})
         token = ["env", "ROSTER_HTTP_TOKEN=" + api("token", {"Policies": [{"Name": "counter"}]})["SecretID"], BINARY, "jobs", "run"]

@@ -20,6 +20,7 @@ import unittest
 
 import machines
 from bare_hosts import Host
+from readings import ask
 from roster import BINARY, DIG, PATIENCE, wait_until
 
 # Reads a znode or, with a second argument, writes it. The core's plain port listens only on the host itself.
@@ -43,8 +44,7 @@ class SiteHost(Host):
 
     def api(self, path):
         """Returns the JSON of a GET, or None if that fails."""
-        ran = self.run("curl", "-sf", f"http://127.0.0.1:8500{path}")
-        return json.loads(ran.stdout) if ran.returncode == 0 else None
+        return ask(self, path)
 
     def znode(self, path, content=None):
         """Returns the JSON in the first line of a znode of this server, or None if there is none. Writes `content` first."""

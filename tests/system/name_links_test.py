@@ -5,7 +5,6 @@ import collections
 import contextlib
 import os
 import pathlib
-import re
 import socket
 import subprocess
 import tempfile
@@ -14,6 +13,7 @@ import unittest
 import cases
 import private_host
 from private_host import write_file
+from readings import metric
 from roster import Agent, wait_until
 
 NAMES = pathlib.Path("/run/roster/names")
@@ -45,10 +45,6 @@ def links():
             found[path.name.removesuffix(SUFFIX)] = dict(collections.Counter(addresses))
     found.pop("consul", None)
     return found
-
-
-def metric(agent, name):
-    return float(re.search(rf"^{name} (\S+)$", agent.get("/metrics").body.decode(), re.M)[1])
 
 
 class NameLinks(unittest.TestCase):

@@ -10,6 +10,7 @@ import cases
 import machines
 import private_host
 from bare_hosts import BareHosts
+from readings import ask
 from roster import ROOT, wait_until
 
 NAMES = ["host1.example", "host2.example", "host3.example"]
@@ -44,11 +45,8 @@ class NamedServers(BareHosts):
             wait_until(f"{host.name} sees three voters", lambda host=host: host.servers() == VOTERS, 30)
             wait_until(f"{host.name} can invite", lambda host=host: host.roster("invite", fails=None).returncode == 0)
 
-    def ask(self, host, path):
-        return json.loads(host.run("curl", "--silent", "--fail", f"http://127.0.0.1:8500/v1/{path}").stdout or "{}")
-
     def cluster_of(self, host):
-        return self.ask(host, "roster/cluster").get("Cluster")
+        return (ask(host, "/v1/roster/cluster") or {}).get("Cluster")
 
     def await_reason(self, host, word):
         """The host stays outside, accepts no write, and `roster status` fails with the reason."""
@@ -129,7 +127,7 @@ class NamedServers(BareHosts):
             host.launch()
         self.await_voters()
         self.assertEqual({server["RaftID"] for server in json.loads(third.roster("servers", "--json").stdout)["Servers"]}, ids)
-        wait_until("all have their new addresses", lambda: {node["Node"]: node["Address"] for node in self.ask(self.other, "catalog/nodes")} ==
+        wait_until("all have their new addresses", lambda: {node["Node"]: node["Address"] for node in ask(self.other, "/v1/catalog/nodes") or []} ==
                    {host.name: host.address for host in self.hosts}, 30)
         self.assertEqual(self.other.roster("kv", "get", "color").stdout.strip(), "blue")
 
@@ -188,8 +186,8 @@ class NamedServers(BareHosts):
         third.launch()
         self.await_reason(third, "was revoked")
 
-        wait_until("both have the new authority", lambda: self.ask(second, "roster/cluster").get("Ready") and
-                   "NewAuthority" not in self.ask(second, "roster/cluster"), 60)
+        wait_until("both have the new authority", lambda: (ask(second, "/v1/roster/cluster") or {}).get("Ready") and
+                   "NewAuthority" not in (ask(second, "/v1/roster/cluster") or {}), 60)
         wait_until("an invitation lets it in", lambda: third.roster(
             "join", first.roster("invite", "--server", fails=None).stdout.strip() or "none", fails=None).returncode == 0, 30)
         self.await_voters()
@@ -207,7 +205,7 @@ class NamedServers(BareHosts):
 
         third.roster("kv", "delete", "color")
         self.await_voters()
-        wait_until("services came along", lambda: self.ask(third, "catalog/service/web"))
+        wait_until("services came along", lambda: ask(third, "/v1/catalog/service/web"))
 
     def test_without_a_secret_nobody_runs_alone_and_an_invitation_founds_the_cluster_with_its_data(self):
         first, second, third = self.servers

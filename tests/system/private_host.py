@@ -6,7 +6,6 @@ There, a test can change resolv.conf and the configuration of daemons, port 53 i
 
 import os
 import pathlib
-import re
 import select
 import shutil
 import socket
@@ -20,6 +19,7 @@ import cases
 import host_files
 import needs
 from isolation import IS_TEST
+from readings import metric
 from roster import BINARY, PATIENCE, Agent, wait_until
 
 INSIDE = "ROSTER_TEST_PRIVATE_HOST"
@@ -183,5 +183,4 @@ def program(name, where=()):
 
 def queries(agent):
     """Returns the number of queries that the agent has received."""
-    text = agent.get("/metrics").body.decode()
-    return sum(float(value) for value in re.findall(r"^roster_dns_queries_total\S* (\S+)$", text, re.M))
+    return metric(agent, "roster_dns_queries_total")

@@ -5,9 +5,10 @@ import json
 
 import cases
 import machines
+from readings import ask
 from roster import wait_until
 from systemd_host import SYSTEMD
-from ten_hosts import TenHosts, add_unit, get, kill, main_pid, on_each, unplugged
+from ten_hosts import TenHosts, add_unit, kill, main_pid, on_each, unplugged
 
 SETTINGS = """
 [repair]
@@ -31,7 +32,7 @@ class Repair(TenHosts):
 
     def steps(self, name, at=None):
         """The steps of repair in the journal of another host."""
-        entries = get(at or self.first, f"/v1/roster/journal?name={name}")
+        entries = ask(at or self.first, f"/v1/roster/journal?name={name}")
         return [(entry["Change"], entry["Node"]) for entry in entries if entry.get("By", "").startswith("repair")]
 
     def await_step(self, name, step, host, at=None):
@@ -82,7 +83,7 @@ class Repair(TenHosts):
         kill(host, "db", "ABRT")
 
         self.await_step("db", "repaired", host)
-        started = [entry["Reason"] for entry in get(self.first, "/v1/roster/journal?name=db") if entry["Change"] == "repair started"]
+        started = [entry["Reason"] for entry in ask(self.first, "/v1/roster/journal?name=db") if entry["Change"] == "repair started"]
         self.assertEqual([reason.split(":")[0] for reason in started], ["clean", "restart"])
 
     def test_a_full_disk_is_cleaned_although_no_service_fails(self):

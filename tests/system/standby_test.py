@@ -7,6 +7,7 @@ import subprocess
 import cases
 import machines
 from bare_hosts import BareHosts
+from readings import metric
 from roster import pause, wait_until
 
 
@@ -50,13 +51,9 @@ class StandBys(BareHosts):
         """Restarts the agent. Returns its server if that was its first choice."""
         agent.kill()
         agent.start()
-        eventually("it has its session", lambda: self.metric(agent, "roster_client_connects_total"))
+        eventually("it has its session", lambda: metric(agent, "roster_client_connects_total") > 0)
         place = self.places()[agent]
-        return place if self.metric(agent, "roster_client_connect_attempts_total") == 1 else None
-
-    def metric(self, host, name):
-        lines = host.run("curl", "-s", "http://127.0.0.1:8500/metrics").stdout.splitlines()
-        return sum(float(line.split()[1]) for line in lines if line.startswith(name + " "))
+        return place if metric(agent, "roster_client_connect_attempts_total") == 1 else None
 
     def falls_behind(self, host):
         """Writes a key. Returns whether the server lacks more than the last few entries."""

@@ -25,6 +25,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 import cases  # noqa: E402
 import private_host  # noqa: E402
 from private_host import Upstream, getent, register, roster, write_file  # noqa: E402
+from readings import metric  # noqa: E402
 from roster import PATIENCE  # noqa: E402
 
 WEB, LARGE, SIX = (f"{name}.service.roster.internal" for name in ("web", "large", "six"))
@@ -314,9 +315,7 @@ class StubResolvers(unittest.TestCase):
                 self.assertEqual(replies, {question[:2] for question in questions})
 
     def tcp_queries(self):
-        text = self.agent.get("/metrics").body.decode()
-        return sum(float(line.rsplit(" ", 1)[1]) for line in text.splitlines()
-                   if line.startswith("roster_dns_queries_total") and 'transport="tcp"' in line)
+        return metric(self.agent, "roster_dns_queries_total", transport="tcp")
 
 
 class GoLike:

@@ -1,7 +1,6 @@
 """A private host with a real systemd, see the script systemd-host."""
 
 import contextlib
-import json
 import os
 import pathlib
 import shutil
@@ -12,6 +11,7 @@ import time
 import unittest
 
 import needs
+from readings import ask
 from roster import BINARY, PATIENCE, ROOT, wait_until
 
 # Give these to enter(): a systemd host has the programs and users of the private host around it.
@@ -143,4 +143,4 @@ class InstalledAgent(unittest.TestCase):
         return self.host.run("systemctl", "show", "-P", property, "roster").stdout.removesuffix("\n")
 
     def get(self, path):
-        return json.loads(self.host.run("curl", "-sf", f"localhost:8500{path}").stdout)
+        return ask(self.host, path)

@@ -2,12 +2,12 @@
 
 import concurrent.futures
 import contextlib
-import json
 import unittest
 
 import machines
 import needs
 from installed_hosts import form_cluster, installed_hosts
+from readings import ask
 from roster import wait_until
 
 # The kernel's lock on a file in the folder that all hosts share finds out if a part runs twice.
@@ -22,10 +22,6 @@ exec sleep 3600
 def on_each(hosts, work):
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         return list(pool.map(work, hosts))
-
-
-def get(host, path):
-    return json.loads(host.run("curl", "-s", f"localhost:8500{path}").stdout)
 
 
 def add_unit(host, name, port, more=""):
@@ -73,7 +69,7 @@ class TenHosts(unittest.TestCase):
         wait_until("all hosts are here", lambda: len(self.first.members()) == len(self.hosts), 60, every=0.2)
 
     def serving(self, service):
-        return {entry["Node"]["Node"] for entry in get(self.first, f"/v1/health/service/{service}?passing")}
+        return {entry["Node"]["Node"] for entry in ask(self.first, f"/v1/health/service/{service}?passing")}
 
     def await_serving(self, service, *hosts):
         wait_until(f"{service} serves", lambda: self.serving(service) == {host.name for host in hosts}, 30, every=0.2)
@@ -92,7 +88,7 @@ class TenHosts(unittest.TestCase):
     def await_plan(self, hosts, parts):
         """Waits until these hosts share all parts evenly, and run them. Returns the parts by host."""
         def settled():
-            shares = get(self.first, "/v1/roster/shares")
+            shares = ask(self.first, "/v1/roster/shares")
             plan = {worker["Host"]: set(worker["Parts"]) for share in shares for worker in share["Workers"]}
             sizes = [len(held) for held in plan.values()]
             if set(plan) != {host.name for host in hosts} or sum(sizes) != parts or max(sizes) - min(sizes) > 1:
