@@ -13,6 +13,7 @@
 #include "agent/discovery/checks/probe.hpp"
 #include "agent/discovery/sources/api_calls.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/containers/exec.hpp"
 #include "modules/containers/root_duty.hpp"
 #include "modules/containers/settings.hpp"
@@ -42,9 +43,9 @@ public:
         const auto read = decode_json<CheckDefinition>(request, read_check_definition);
         const auto check = read.value.value_or(CheckDefinition());
         checks::ProbeResult result;
-        const auto refusal = find_refusal(check);
-        if (refusal.empty()) result = co_await exec_.run(socket_, check);
-        if (!refusal.empty()) result.status.output = "Not run: " + refusal;
+        const auto allowed = allow(check);
+        if (!allowed.failed()) result = co_await exec_.run(socket_, check);
+        if (allowed.failed()) result.status.output = "Not run: " + allowed.why();
         JsonWriter reply;
         put_status(reply, result.status, output_bytes_kept_max);
         reply.put("timedOut", result.timed_out);
@@ -52,17 +53,18 @@ public:
     }
 
 private:
-    std::string find_refusal(const CheckDefinition& check) {
+    coord::Fallible allow(const CheckDefinition& check) {
         if (check.kind != CheckKind::docker || !find_fault(check).empty())
-            return "the request is not valid";
+            return coord::failure("the request is not valid");
         const auto is_allowed = [&] {
             return !socket_.empty() && (allows_all_ || declared_.contains(command_of(check)));
         };
         if (is_allowed() && std::chrono::steady_clock::now() < valid_until_) return {};
         const auto doubt = read_files();
         if (is_allowed()) return {};
-        return "no file of root's declares this command, or sets checks.enable_script_checks" +
-               (doubt.empty() ? "" : "; " + doubt);
+        return coord::failure(
+            "no file of root's declares this command, or sets checks.enable_script_checks" +
+            (doubt.empty() ? "" : "; " + doubt));
     }
 
     // Returns why a file does not count.

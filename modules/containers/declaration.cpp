@@ -9,6 +9,7 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/interfaces.hpp"
 #include "agent/discovery/sources/labels.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 #include "modules/containers/container.hpp"
 
@@ -171,23 +172,25 @@ private:
         return has_host_port(port) ? port.host_port : port.number;
     }
 
-    [[nodiscard]] std::string find_port_fault(const ContainerPort& port) const {
+    coord::Fallible check_port(const ContainerPort& port) const {
         if (!needs_publishing()) return {};
-        if (!port.is_published) return "its port " + name_port(port) + " is not published";
+        if (!port.is_published)
+            return coord::failure("its port " + name_port(port) + " is not published");
         if (net::is_loopback_host(port.host_address) && !net::is_loopback_host(rules_.node_address))
-            return "its port " + name_port(port) + " is published only on " + port.host_address;
+            return coord::failure("its port " + name_port(port) + " is published only on " +
+                                  port.host_address);
         return {};
     }
 
     [[nodiscard]] std::vector<ContainerPort> usable_ports() const {
         auto ports = container_.ports;
-        std::erase_if(ports, [&](const auto& port) { return !find_port_fault(port).empty(); });
+        std::erase_if(ports, [&](const auto& port) { return check_port(port).failed(); });
         return ports;
     }
 
     void fail_for_lack_of_port() {
         for (const auto& port : container_.ports)
-            if (port.is_published) fail(find_port_fault(port));
+            if (port.is_published) fail(check_port(port).why());
         fail(needs_publishing() ? "it publishes no port" : "it exposes no port: set roster.port");
     }
 
@@ -206,7 +209,7 @@ private:
             return {{},
                     name_wrong_label(key, "the port inside the container, " + name_port(*outer))};
         const auto port = found == ports.end() ? *named : *found;
-        if (auto fault = find_port_fault(port); !fault.empty()) return {{}, std::move(fault)};
+        if (const auto usable = check_port(port); usable.failed()) return {{}, usable.why()};
         return {port, {}};
     }
 

@@ -7,6 +7,7 @@
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/containers/container.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -128,12 +129,12 @@ coord::Task<void> EngineWatch::run(std::shared_ptr<EngineWatch> /*self*/) {
     coord::Backoff backoff(std::chrono::milliseconds(50), std::chrono::seconds(1));
     while (is_wanted()) {
         const auto events = std::make_shared<Events>();
-        const auto fault = co_await follow(events);
+        const auto followed = co_await follow(events);
         // A stream that ends after a while is not a fault, if the next one begins.
         if (events->has_lasted)
             backoff.reset();
         else
-            set_fault(fault);
+            set_fault(followed.why());
         events->is_given_up = true;
         if (events->cancel) events->cancel();
         co_await sources::pause_for(io_, backoff.next());
@@ -142,12 +143,13 @@ coord::Task<void> EngineWatch::run(std::shared_ptr<EngineWatch> /*self*/) {
     fault_.clear();
 }
 
-// Returns why the connection is lost. It speaks the engine's own version: Docker drops old ones.
-coord::Task<std::string> EngineWatch::follow(std::shared_ptr<Events> events) {
+// Fails when the connection is lost. It speaks the engine's own version: Docker drops old ones.
+coord::Task<coord::Fallible> EngineWatch::follow(std::shared_ptr<Events> events) {
     const auto ping = co_await sources::call_api(io_, request_for("/_ping"));
-    if (!ping.fault.empty()) co_return ping.fault;
+    if (ping.outcome.failed()) co_return ping.outcome;
     const auto version = ping.http.find("Api-Version");
-    if (!is_api_version(version)) co_return "it does not answer like Docker or Podman";
+    if (!is_api_version(version))
+        co_return coord::failure("it does not answer like Docker or Podman");
     version_ = fmt::format("/v{}", version);
     is_podman_ = !ping.http.find("Libpod-Api-Version").empty();
     coord::spawn(io_, "container events", read_events(shared_from_this(), events));
@@ -162,7 +164,7 @@ coord::Task<std::string> EngineWatch::follow(std::shared_ptr<Events> events) {
         if (reads_all && !is_first && events->end) break;
         if (reads_all) all_due = began + read_all_every;
         if (is_podman_) listed_stamp_ = database_stamp(podman_root_);
-        if (auto fault = co_await list(reads_all); !fault.empty()) co_return fault;
+        if (auto listed = co_await list(reads_all); listed.failed()) co_return listed;
         // The time that a list has taken says little: it may have waited for a container's lock.
         rests_until_ = Clock::now() +
                        std::max(podman_rest_min, podman_rest_per_container * std::ssize(known_));
@@ -176,7 +178,8 @@ coord::Task<std::string> EngineWatch::follow(std::shared_ptr<Events> events) {
         pause_.expires_after(list_every);
         co_await pause_.async_wait(coord::use_tuple);
     }
-    co_return events->end.value_or("");
+    if (!events->end) co_return coord::Fallible();
+    co_return coord::failure(*events->end);
 }
 
 void EngineWatch::finish_round(const Events& events) {
@@ -196,7 +199,8 @@ coord::Task<void> EngineWatch::read_events(std::shared_ptr<EngineWatch> /*self*/
     request.take_cancel = [events](auto cancel) { events->cancel = std::move(cancel); };
     const auto take = [this](std::string_view line) { return take_event(line); };
     const auto reply = co_await sources::stream_lines(io_, std::move(request), take);
-    events->end = "its events: " + (reply.fault.empty() ? "there are none" : reply.fault);
+    events->end =
+        "its events: " + (reply.outcome.failed() ? reply.outcome.why() : "there are none");
     events->has_lasted = Clock::now() - began > std::chrono::seconds(2);
     pause_.cancel();
 }
@@ -217,9 +221,9 @@ coord::Task<void> EngineWatch::watch_database(std::shared_ptr<EngineWatch> /*sel
     }
 }
 
-std::string EngineWatch::take_event(std::string_view line) {
+coord::Fallible EngineWatch::take_event(std::string_view line) {
     const auto event = parse_event(line);
-    if (!event.value) return event.error;
+    if (!event.value) return coord::failure(event.error);
     const auto& [id, action, time_ms, signal, exit_code] = *event.value;
     if (id.empty() || action.starts_with("exec")) return {};  // Each health check is an exec.
     if (known_.size() >= containers_max && !known_.contains(id)) return {};  // The list says so.
@@ -236,16 +240,16 @@ std::string EngineWatch::take_event(std::string_view line) {
     return {};
 }
 
-coord::Task<std::string> EngineWatch::list(bool reads_all) {
+coord::Task<coord::Fallible> EngineWatch::list(bool reads_all) {
     auto request = request_for(version_ + "/containers/json?all=1");
     request.body_bytes_max = list_bytes_max;
     const auto began_ms = clock_ms_();
     const auto reply = co_await sources::call_api(io_, std::move(request));
-    if (!reply.fault.empty()) co_return reply.fault;
+    if (reply.outcome.failed()) co_return reply.outcome;
     const auto listed = parse_container_list(reply.http.body);
-    if (!listed.value) co_return "its list of containers: " + listed.error;
+    if (!listed.value) co_return coord::failure("its list of containers: " + listed.error);
     if (listed.value->size() > containers_max)
-        co_return fmt::format("it has more than {} containers", containers_max);
+        co_return coord::failure(fmt::format("it has more than {} containers", containers_max));
     std::erase_if(known_, [&](const auto& one) {
         return one.second.declares_nothing && !listed.value->contains(one.first);
     });
@@ -262,7 +266,7 @@ coord::Task<std::string> EngineWatch::list(bool reads_all) {
         const bool has_failed = unanswered_.contains(id) || refused_.contains(id);
         if (!known.declares_nothing && (is_changed || reads_all || has_failed)) read_soon(id);
     }
-    co_return std::string();
+    co_return coord::Fallible();
 }
 
 // ---- single containers
@@ -293,8 +297,8 @@ coord::Task<void> EngineWatch::read_waiting(std::shared_ptr<EngineWatch> /*self*
 void EngineWatch::note_fault(const std::string& id, const sources::ApiReply& reply) {
     unanswered_.erase(id);
     refused_.erase(id);
-    if (reply.fault.empty()) return;
-    const auto fault = fmt::format("container {:.12}: {}", id, reply.fault);
+    if (!reply.outcome.failed()) return;
+    const auto fault = fmt::format("container {:.12}: {}", id, reply.outcome.why());
     auto& known = known_[id];
     if (reply.http.status == 0) {
         unanswered_[id] = fault;
@@ -306,7 +310,7 @@ void EngineWatch::note_fault(const std::string& id, const sources::ApiReply& rep
     }
 }
 
-// Only the fault of the result counts, and whether the engine has replied.
+// Only the outcome of the reply counts, and whether the engine has replied.
 coord::Task<sources::ApiReply> EngineWatch::read(std::string id) {
     const auto path_of = [this](auto one) { return version_ + "/containers/" + one + "/json"; };
     auto reply = co_await sources::call_api(io_, request_for(path_of(id)));
@@ -315,13 +319,14 @@ coord::Task<sources::ApiReply> EngineWatch::read(std::string id) {
         co_return sources::ApiReply();
     }
     auto container = parse_container(reply.http.body);
-    if (reply.fault.empty()) reply.fault = container.error;
-    if (!reply.fault.empty()) co_return reply;
+    if (!reply.outcome.failed() && !container.value)
+        reply.outcome = coord::failure(container.error);
+    if (reply.outcome.failed()) co_return reply;
     const auto mode = container.value->network_mode;
     const auto owner = mode.starts_with(shared_network) ? mode.substr(shared_network.size()) : "";
     if (!container.value->labels.empty() && is_container_id(owner)) {
         auto of_owner = co_await sources::call_api(io_, request_for(path_of(owner)));
-        if (!of_owner.fault.empty() && of_owner.http.status != 404) co_return of_owner;
+        if (of_owner.outcome.failed() && of_owner.http.status != 404) co_return of_owner;
         auto network = parse_container(of_owner.http.body).value.value_or(Container());
         container.value->network_mode = std::move(network.network_mode);
         container.value->addresses = std::move(network.addresses);

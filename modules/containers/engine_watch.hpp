@@ -13,6 +13,7 @@
 
 #include "agent/discovery/sources/api_calls.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/containers/container.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -63,13 +64,13 @@ private:
     };
 
     coord::Task<void> run(std::shared_ptr<EngineWatch> self);
-    coord::Task<std::string> follow(std::shared_ptr<Events> events);
+    coord::Task<coord::Fallible> follow(std::shared_ptr<Events> events);
     coord::Task<void> read_events(std::shared_ptr<EngineWatch> self,
                                   std::shared_ptr<Events> events);
     coord::Task<void> watch_database(std::shared_ptr<EngineWatch> self,
                                      std::shared_ptr<Events> events);
-    std::string take_event(std::string_view line);
-    coord::Task<std::string> list(bool reads_all);
+    coord::Fallible take_event(std::string_view line);
+    coord::Task<coord::Fallible> list(bool reads_all);
     void finish_round(const Events& events);
     void read_soon(const std::string& id);
     coord::Task<void> read_waiting(std::shared_ptr<EngineWatch> self);

@@ -20,6 +20,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 namespace agent::containers {
@@ -51,7 +52,9 @@ struct ExecState {
 coord::Task<coord::Parsed<ExecState>> inspect_exec(boost::asio::io_context* io, std::string url) {
     auto request = exec_request(url + "/json");
     const auto reply = co_await sources::call_api(*io, std::move(request));
-    if (!reply.fault.empty()) co_return coord::Parsed<ExecState>{std::nullopt, reply.fault};
+    const auto errc = reply.http.status == 404 ? std::errc::no_such_process : std::errc();
+    if (reply.outcome.failed())
+        co_return coord::Parsed<ExecState>{std::nullopt, reply.outcome.why(), errc};
     co_return decode_json<ExecState>(reply.http.body, [](const JsonReader& in) {
         const auto* code = in.find("ExitCode");
         const bool has_code = code != nullptr && code->is_int64();
@@ -78,7 +81,7 @@ std::string read_frames(std::string_view stream) {
 coord::Task<checks::ProbeResult> Exec::run(std::string socket, CheckDefinition check) {
     if (const auto overdue = overdue_.find(command_of(check)); overdue != overdue_.end()) {
         const auto state = co_await inspect_exec(&io_, overdue->second);
-        if (!state.value && !state.error.starts_with("404"))
+        if (!state.value && state.code != std::errc::no_such_process)
             co_return failed_exec("the command has timed out, and may still run: " + state.error,
                                   true);
         if (state.value && state.value->is_running)
@@ -93,7 +96,8 @@ coord::Task<checks::ProbeResult> Exec::run(std::string socket, CheckDefinition c
         exec_request(fmt::format("unix:{}:/containers/{}/exec", socket, check.docker_container_id),
                      body.finish());
     const auto made = co_await sources::call_api(io_, std::move(request));
-    if (made.http.status != 201) co_return failed_exec("cannot run the command: " + made.fault);
+    if (made.http.status != 201)
+        co_return failed_exec("cannot run the command: " + made.outcome.why());
     const auto id = decode_json<std::string>(made.http.body, [](const JsonReader& in) {
                         return in.text("Id");
                     }).value.value_or("");
@@ -114,7 +118,8 @@ coord::Task<checks::ProbeResult> Exec::start(std::string url, CheckDefinition ch
     const auto ran = co_await sources::call_api(io_, std::move(request));
     // The engine may close the stream before it knows the exit code.
     while (std::chrono::steady_clock::now() < end) {
-        if (!ran.fault.empty()) co_return failed_exec("cannot run the command: " + ran.fault);
+        if (ran.outcome.failed())
+            co_return failed_exec("cannot run the command: " + ran.outcome.why());
         const auto state = co_await inspect_exec(&io_, url);
         if (!state.value) co_return failed_exec("the exit code is not known: " + state.error);
         if (const auto code = state.value->exit_code; !state.value->is_running) {

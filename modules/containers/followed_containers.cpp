@@ -4,6 +4,7 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/model/shell_word.hpp"
+#include "agent/base/model/unit_transition.hpp"
 #include "agent/discovery/checks/reach.hpp"
 #include "agent/discovery/sources/labels.hpp"
 #include "modules/containers/container.hpp"
@@ -127,7 +128,7 @@ std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
     const auto crash = find_crash(container);
     const auto restarts = out_because(loops ? "restarts in a loop" : "restarts", crash);
     if (container.status == "restarting") return restarts;
-    if (container.status == "stopping") return out_because("stopping");
+    if (container.status == "stopping") return out_because(stopping_output);
     if (container.status == "paused") return out_because("paused");
     if (container.status != "running") {
         // Podman has no state for a container that it is about to restart.
@@ -136,12 +137,12 @@ std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
         if (has_run_out_of_memory(container)) return out_because(crash);
         return std::nullopt;
     }
-    if (lasts(container.told_to_stop_ms, stops_within_ms)) return out_because("stopping");
+    if (lasts(container.told_to_stop_ms, stops_within_ms)) return out_because(stopping_output);
     if (loops && lasts(container.started_ms, stable_after_ms)) return restarts;
     if (container.health == "unhealthy") return out_because("unhealthy", container.health_output);
     // Podman also has "reset" after a pause.
     if (!container.health.empty() && container.health != "healthy")
-        return out_because("starting", "its health check has not passed yet");
+        return out_because(starting_output, "its health check has not passed yet");
     return CheckStatus{Health::passing, {}};
 }
 
@@ -249,7 +250,7 @@ void FollowedContainers::refresh(Offer& offer) {
                                   offer.inside});
     }
     if (depends_on_port && offer.port == PortState::untried) return;
-    const auto* const stage = offer.has_listened ? "it has stopped listening" : "starting";
+    const auto* const stage = offer.has_listened ? "it has stopped listening" : starting_output;
     if (depends_on_port && offer.port == PortState::closed)
         status = out_because(is_away ? "its engine is away" : stage,
                              fmt::format("port {} accepts no connection", service.port));

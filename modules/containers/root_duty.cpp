@@ -9,6 +9,7 @@
 #include "agent/base/model/json_writer.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/containers/container.hpp"
 #include "modules/containers/engine_watch.hpp"
 #include "modules/containers/settings.hpp"
@@ -41,22 +42,25 @@ public:
         std::string socket;
         std::int64_t token = 0;
         std::istringstream(request) >> socket >> token;
-        ContainerNews news{.fault = choose(coord::percent_decode(socket).value_or(""))};
-        if (news.fault.empty()) news = co_await watch_->read_news(token);
+        const auto chosen = choose(coord::percent_decode(socket).value_or(""));
+        ContainerNews news{.fault = chosen.why()};
+        if (!chosen.failed()) news = co_await watch_->read_news(token);
         JsonWriter reply;
         reply.put_fields(news, Defaults::written);
         co_return reply.finish();
     }
 
 private:
-    // Reads the file again when an agent has another socket. Returns an error message, or nothing.
-    std::string choose(const std::string& socket) {
+    // Reads the file again when an agent has another socket.
+    coord::Fallible choose(const std::string& socket) {
         if (watch_ && watch_->socket() == socket) return {};
         const auto trusted = host::read_trusted_config(config_);
-        if (!trusted.value) return "the root helper refuses its configuration: " + trusted.error;
+        if (!trusted.value)
+            return coord::failure("the root helper refuses its configuration: " + trusted.error);
         if (socket.empty() || trusted.value->modules.get<Settings>().socket != socket)
-            return "the agent runs with another containers.socket than " + config_.string() +
-                   " has; set it there, and run 'systemctl restart roster'";
+            return coord::failure("the agent runs with another containers.socket than " +
+                                  config_.string() +
+                                  " has; set it there, and run 'systemctl restart roster'");
         watch_ = std::make_shared<EngineWatch>(io_, socket, clock_ms_);
         return {};
     }

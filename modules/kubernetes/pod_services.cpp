@@ -10,6 +10,7 @@
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 #include "coord/client/client.hpp"
 #include "modules/kubernetes/kubeconfig.hpp"
@@ -99,18 +100,18 @@ coord::Task<void> PodServices::follow(Resource resource) {
                            std::chrono::seconds(is_needed(resource) ? 5 : 60));
     while (!is_stopped_) {
         const auto began = std::chrono::steady_clock::now();
-        std::string fault;
-        if (!progress.is_current) fault = co_await list(resource);
-        if (fault.empty()) fault = co_await watch(resource);
+        coord::Fallible round;
+        if (!progress.is_current) round = co_await list(resource);
+        if (!round.failed()) round = co_await watch(resource);
         const auto took = std::chrono::steady_clock::now() - began;
         if (took >= watch_lasts / 2 && progress.is_current) {
             backoff.reset();
             progress.failures = 0;
         }
-        progress.failures = fault.empty() ? 0 : progress.failures + 1;
-        progress.is_current = progress.is_current && fault.empty();
+        progress.failures = round.failed() ? progress.failures + 1 : 0;
+        progress.is_current = progress.is_current && !round.failed();
         // A connection may break once, and the token of a page may expire.
-        if (progress.failures != 1 || took >= watch_patience) progress.fault = std::move(fault);
+        if (progress.failures != 1 || took >= watch_patience) progress.fault = round.why();
         if (progress.failures > 1 && !is_needed(resource)) followed_.replace(resource, {});
         pass_on();
         if (took < watch_lasts / 2 || !progress.is_current)
@@ -138,20 +139,20 @@ coord::Task<coord::Parsed<net::HttpRequest>> PodServices::request_for(Resource r
     co_return request;
 }
 
-coord::Task<std::string> PodServices::list(Resource resource) {
+coord::Task<coord::Fallible> PodServices::list(Resource resource) {
     std::vector<Object> objects;
     std::string next;
     for (std::size_t pages = 0; pages < pages_max; ++pages) {
         const auto query = next.empty() ? "" : "&continue=" + coord::percent_encode(next);
         auto request = co_await request_for(resource, "limit=100" + query);
-        if (!request.value) co_return request.error;
+        if (!request.value) co_return coord::failure(request.error);
         request.value->timeout = std::chrono::minutes(1);
         request.value->silence_max = api_patience;
         const auto reply = co_await sources::call_api(io_, std::move(*request.value));
-        if (is_stopped_) co_return "stopped";
-        if (!reply.fault.empty()) co_return server_ + ": " + reply.fault;
+        if (is_stopped_) co_return coord::failure("stopped");
+        if (reply.outcome.failed()) co_return coord::failure(server_ + ": " + reply.outcome.why());
         auto page = parse_page(reply.http.body);
-        if (!page.value) co_return server_ + " sent no valid list: " + page.error;
+        if (!page.value) co_return coord::failure(server_ + " sent no valid list: " + page.error);
         if (objects.size() + page.value->objects.size() > objects_max) break;
         std::ranges::move(page.value->objects, std::back_inserter(objects));
         next = std::move(page.value->next);
@@ -160,20 +161,20 @@ coord::Task<std::string> PodServices::list(Resource resource) {
         progress_.at(resource).version = std::move(page.value->version);
         progress_.at(resource).is_current = true;
         pass_on();
-        co_return std::string();
+        co_return coord::Fallible();
     }
-    co_return server_ + ": it has too many objects";
+    co_return coord::failure(server_ + ": it has too many objects");
 }
 
-coord::Task<std::string> PodServices::watch(Resource resource) {
+coord::Task<coord::Fallible> PodServices::watch(Resource resource) {
     auto& progress = progress_.at(resource);
     const auto query =
         fmt::format("watch=true&allowWatchBookmarks=true&timeoutSeconds={}&resourceVersion={}",
                     watch_lasts.count(),
                     coord::percent_encode(progress.version));
     auto request = co_await request_for(resource, query);
-    if (!request.value) co_return request.error;
-    if (!progress.is_current) co_return std::string();
+    if (!request.value) co_return coord::failure(request.error);
+    if (!progress.is_current) co_return coord::Fallible();
     request.value->timeout = watch_patience;
     request.value->take_cancel = [&progress](auto cancel) {
         progress.cancel_watch = std::move(cancel);
@@ -188,21 +189,21 @@ coord::Task<std::string> PodServices::watch(Resource resource) {
     };
     const auto reply = co_await sources::stream_lines(io_, std::move(*request.value), take);
     if (reply.http.status == expired) progress.is_current = false;
-    if (!progress.is_current || reply.fault.empty()) co_return std::string();
-    co_return server_ + ": " + reply.fault;
+    if (!progress.is_current || !reply.outcome.failed()) co_return coord::Fallible();
+    co_return coord::failure(server_ + ": " + reply.outcome.why());
 }
 
-std::string PodServices::take_event(Resource resource, std::string_view line) {
+coord::Fallible PodServices::take_event(Resource resource, std::string_view line) {
     using Kind = WatchEvent::Kind;
     auto event = parse_watch_event(line);
-    if (is_stopped_ || !progress_.at(resource).is_current) return "stopped";
-    if (!event.value) return "it sent no valid event: " + event.error;
+    if (is_stopped_ || !progress_.at(resource).is_current) return coord::failure("stopped");
+    if (!event.value) return coord::failure("it sent no valid event: " + event.error);
     auto& [kind, object, version, code, message] = *event.value;
     if (kind == Kind::error && code == expired) progress_.at(resource).is_current = false;
-    if (kind == Kind::error) return fmt::format("{} {}", code, message);
+    if (kind == Kind::error) return coord::failure(fmt::format("{} {}", code, message));
     if (kind == Kind::removed) followed_.remove(resource, object.key());
     if (kind == Kind::put && followed_.count(resource) >= objects_max)
-        return "it has too many objects";
+        return coord::failure("it has too many objects");
     if (kind == Kind::put) followed_.put(resource, std::move(object));
     progress_.at(resource).version = std::move(version);
     pass_on();

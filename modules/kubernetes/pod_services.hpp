@@ -16,6 +16,7 @@
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 #include "coord/client/client.hpp"
 #include "modules/kubernetes/followed_slices.hpp"
@@ -55,10 +56,9 @@ private:
     };
 
     coord::Task<void> follow(Resource resource);
-    // These return an error message, or nothing.
-    coord::Task<std::string> list(Resource resource);
-    coord::Task<std::string> watch(Resource resource);
-    std::string take_event(Resource resource, std::string_view line);
+    coord::Task<coord::Fallible> list(Resource resource);
+    coord::Task<coord::Fallible> watch(Resource resource);
+    coord::Fallible take_event(Resource resource, std::string_view line);
     coord::Task<coord::Parsed<net::HttpRequest>> request_for(Resource resource, std::string query);
     [[nodiscard]] bool is_needed(Resource resource) const;
     void list_again();

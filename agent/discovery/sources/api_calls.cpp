@@ -4,6 +4,7 @@
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/net/http_client.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -34,22 +35,22 @@ std::string explain_refusal(const net::HttpReply& reply) {
 // An exchange that has timed out may go on for a moment, so it shares this.
 struct LineStream {
     bool add(std::string_view piece) {
-        while (take && fault.empty()) {
+        while (take && !taken.failed()) {
             const auto end = piece.find('\n');
             line += piece.substr(0, end);
-            if (line.size() > bytes_max) fault = "an event is too large";
-            if (end == std::string_view::npos || !fault.empty()) break;
-            if (line.find_first_not_of(" \r") != std::string::npos) fault = take(line);
+            if (line.size() > bytes_max) taken = coord::failure("an event is too large");
+            if (end == std::string_view::npos || taken.failed()) break;
+            if (line.find_first_not_of(" \r") != std::string::npos) taken = take(line);
             line.clear();
             piece.remove_prefix(end + 1);
         }
-        return take && fault.empty();
+        return take && !taken.failed();
     }
 
     TakeLine take;
     std::size_t bytes_max = 0;
     std::string line = {};
-    std::string fault = {};
+    coord::Fallible taken = {};
 };
 
 }  // namespace
@@ -59,15 +60,15 @@ coord::Task<ApiReply> call_api(boost::asio::io_context& io, net::HttpRequest req
     auto answer = co_await net::fetch(io, std::move(request));
     ApiReply reply;
     if (const auto* failure = std::get_if<net::HttpFailure>(&answer)) {
-        reply.fault = failure->message;
+        reply.outcome = coord::failure(failure->message);
         reply.is_silent = failure->is_silent;
         co_return reply;
     }
     reply.http = std::get<net::HttpReply>(std::move(answer));
     if (reply.http.status != 200)
-        reply.fault = explain_refusal(reply.http);
+        reply.outcome = coord::failure(explain_refusal(reply.http));
     else if (reply.http.truncated)
-        reply.fault = fmt::format("its reply exceeds {} MiB", bytes_max >> 20U);
+        reply.outcome = coord::failure(fmt::format("its reply exceeds {} MiB", bytes_max >> 20U));
     co_return reply;
 }
 
@@ -79,7 +80,7 @@ stream_lines(boost::asio::io_context& io, net::HttpRequest request, TakeLine tak
     request.take_body = [stream](std::string_view piece) { return stream->add(piece); };
     auto reply = co_await call_api(io, std::move(request));
     stream->take = nullptr;
-    if (!stream->fault.empty()) reply.fault = stream->fault;
+    if (stream->taken.failed()) reply.outcome = stream->taken;
     co_return reply;
 }
 

@@ -4,30 +4,30 @@
 // Fed by:  the sources for containers and Kubernetes; the bridge to Consul.
 // Thread:  the one that runs `io`.
 // Holds:   a body, and a line of a stream, has at most the request's `body_bytes_max`.
-// Fails:   ApiReply::fault.
+// Fails:   ApiReply::outcome.
 
 #include "agent/base/net/http_client.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 
 #include <boost/asio/io_context.hpp>
 
 #include <chrono>
 #include <functional>
-#include <string>
 #include <string_view>
 
 namespace agent::sources {
 
 struct ApiReply {
-    net::HttpReply http = {};  // its status is 0 if there was no reply
-    std::string fault = {};    // "403 Forbidden: …", "connection refused"; empty for status 200
-    bool is_silent = false;    // see HttpFailure
+    net::HttpReply http = {};      // its status is 0 if there was no reply
+    coord::Fallible outcome = {};  // fails unless the status is 200: "403 Forbidden: …"
+    bool is_silent = false;        // see HttpFailure
 };
 
 coord::Task<ApiReply> call_api(boost::asio::io_context& io, net::HttpRequest request);
 
-// Returns why the stream should end; empty to go on.
-using TakeLine = std::function<std::string(std::string_view line)>;
+// A failure ends the stream.
+using TakeLine = std::function<coord::Fallible(std::string_view line)>;
 // Returns when the stream ends. `take` is not called after that.
 coord::Task<ApiReply>
 stream_lines(boost::asio::io_context& io, net::HttpRequest request, TakeLine take);

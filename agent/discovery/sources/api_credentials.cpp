@@ -6,6 +6,7 @@
 #include "agent/base/config/texts.hpp"
 #include "agent/base/net/tls_client.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <boost/asio/buffer.hpp>
@@ -24,8 +25,7 @@
 namespace agent::sources {
 namespace {
 
-// Returns an error message, or nothing.
-std::string set_tls(const GivenCredentials& given, ApiCredentials& to) {
+coord::Fallible set_tls(const GivenCredentials& given, ApiCredentials& to) {
     namespace ssl = boost::asio::ssl;
     using boost::asio::buffer;
     const bool has_authority = !given.authority.text.empty();
@@ -38,12 +38,14 @@ std::string set_tls(const GivenCredentials& given, ApiCredentials& to) {
     tls.set_password_callback([](std::size_t, auto) { return std::string(); });
     boost::system::error_code error;
     if (has_authority) tls.add_certificate_authority(buffer(given.authority.text), error);
-    if (error) return "the certificate authority is not a certificate in PEM";
+    if (error) return coord::failure("the certificate authority is not a certificate in PEM");
     if (!given.certificate.text.empty() || !given.key.text.empty()) {
         tls.use_certificate_chain(buffer(given.certificate.text), error);
-        if (error) return "the client certificate is not a certificate in PEM";
+        if (error) return coord::failure("the client certificate is not a certificate in PEM");
         tls.use_private_key(buffer(given.key.text), ssl::context::pem, error);
-        if (error) return "the client key is not that of the certificate, or has a password";
+        if (error)
+            return coord::failure(
+                "the client key is not that of the certificate, or has a password");
     }
     to.tls = std::make_shared<ssl::context>(std::move(tls));
     return {};
@@ -68,8 +70,8 @@ coord::Parsed<ApiCredentials> read_credentials(GivenCredentials given, const std
     auto& token = read.token;
     token.erase(token.find_last_not_of(" \t\r\n") + 1);
     if (coord::printable(token) != token) return {{}, place + ": the token must be one line"};
-    const auto fault = given.uses_tls ? set_tls(given, read) : "";
-    if (!fault.empty()) return {{}, place + ": " + fault};
+    const auto tls = given.uses_tls ? set_tls(given, read) : coord::Fallible();
+    if (tls.failed()) return {{}, place + ": " + tls.why()};
     return {std::move(read), {}};
 }
 

@@ -13,6 +13,7 @@
 #include "agent/discovery/sources/labels.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/client/client.hpp"
 #include "modules/consul_move/bridge/consul_access.hpp"
 #include "modules/consul_move/bridge/entries.hpp"
@@ -51,7 +52,7 @@ std::string explain_read(const sources::ApiReply& reply) {
     if (net::read_api_error(reply.http.body) == net::ApiError::not_served)
         return "it is a Roster agent, and consul.url must be one of Consul";
     // Without a leader, Consul holds a query back.
-    return reply.is_silent ? reply.fault + ", or has no leader" : reply.fault;
+    return reply.outcome.why() + (reply.is_silent ? ", or has no leader" : "");
 }
 
 }  // namespace
@@ -113,12 +114,12 @@ coord::Task<void> Bridge::follow() {
         const auto began = Clock::now();
         const auto reads = reads_;
         expect_read();
-        auto fault = co_await read();
+        const auto outcome = co_await read();
         if (reads != reads_) {
             index_ = 0;  // What it has read is not passed on, so the next read must not block.
             continue;
         }
-        if (fault.empty()) {
+        if (!outcome.failed()) {
             backoff.reset();
             has_failed = false;
             fault_.clear();
@@ -126,7 +127,7 @@ coord::Task<void> Bridge::follow() {
         } else {
             // A connection may break once.
             if (std::exchange(has_failed, true) || Clock::now() - began >= query_patience)
-                fault_ = std::move(fault);
+                fault_ = outcome.why();
             index_ = 0;
             access_until_ = {};
             node_.set_outdated(true);
@@ -136,11 +137,11 @@ coord::Task<void> Bridge::follow() {
     }
 }
 
-coord::Task<std::string> Bridge::read() {
+coord::Task<coord::Fallible> Bridge::read() {
     if (Clock::now() >= access_until_) {
         const auto read_files = [this] { return read_consul_access(config_); };
         auto access = co_await coord::on_disk(disk_, read_files);
-        if (!access.value) co_return access.error;
+        if (!access.value) co_return coord::failure(access.error);
         access_ = std::move(*access.value);
         access_until_ = Clock::now() + access_lasts;
     }
@@ -151,23 +152,24 @@ coord::Task<std::string> Bridge::read() {
     request.silence_max = query_patience;
     request.take_cancel = [this](auto cancel) { cancel_read_ = std::move(cancel); };
     auto reply = co_await sources::call_api(io_, std::move(request));
-    if (!reply.fault.empty()) co_return explain_read(reply);
+    if (reply.outcome.failed()) co_return coord::failure(explain_read(reply));
     co_return co_await take(std::move(reply.http));
 }
 
 // Each reply is whole, so an index that has gone back, as after a restore, is as good as any.
-coord::Task<std::string> Bridge::take(net::HttpReply reply) {
+coord::Task<coord::Fallible> Bridge::take(net::HttpReply reply) {
     const auto began = Clock::now();
     const auto reads = reads_;
     const auto parse = [&] { return read_consul_nodes(reply, datacenter_); };
     auto catalog = co_await coord::on_disk(disk_, parse);
-    if (!catalog.value || reads != reads_) co_return catalog.error;
+    if (!catalog.value) co_return coord::failure(catalog.error);
+    if (reads != reads_) co_return coord::Fallible();
     index_ = catalog.value->index;
     plan_.take_consul(std::move(*catalog.value));
     // A large catalog that changes all the time must leave both sides time for other work.
     rest_ = std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - began) +
             std::chrono::milliseconds(10);
-    co_return std::string();
+    co_return coord::Fallible();
 }
 
 void Bridge::publish(const catalog::Publication& publication) {
@@ -236,14 +238,14 @@ coord::Task<void> Bridge::write_waiting() {
         request.url += write.path;
         request.body = write.body;
         const auto reply = co_await sources::call_api(io_, std::move(request));
-        if (reply.fault.empty()) {
+        if (!reply.outcome.failed()) {
             refusals_.erase(write.about);
             continue;
         }
         ++refused_;
         const auto now = Clock::now();
         auto& refusal = refusals_.try_emplace(write.about, Refusal{now}).first->second;
-        refusal = {refusal.first, now, reply.fault};
+        refusal = {refusal.first, now, reply.outcome.why()};
         if (reply.http.status == 403) make_way();
     }
     if (--writers_ > 0) co_return;

@@ -17,6 +17,7 @@
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/client/client.hpp"
 #include "modules/consul_move/bridge/plan.hpp"
 #include "modules/consul_move/bridge/settings.hpp"
@@ -58,9 +59,8 @@ private:
     };
 
     coord::Task<void> follow();
-    // These return an error message, or nothing.
-    coord::Task<std::string> read();
-    coord::Task<std::string> take(net::HttpReply reply);
+    coord::Task<coord::Fallible> read();
+    coord::Task<coord::Fallible> take(net::HttpReply reply);
     void read_again();
     void expect_read();
     void pass_on_after(std::chrono::milliseconds pause);

@@ -14,6 +14,7 @@
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/sources/labels.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <boost/json.hpp>
@@ -105,12 +106,12 @@ void add_health(Entry& entry, const ConsulCheck& check) {
     entry.in_maintenance = is_maintenance;
 }
 
-// Returns an error message, or nothing.
-std::string add_original(Entry entry, ChecksByService& checks, ConsulCatalog& to) {
+coord::Fallible add_original(Entry entry, ChecksByService& checks, ConsulCatalog& to) {
     mend_addresses(entry.service);
     entry.service.meta = portable_meta(std::move(entry.service.meta));
     entry.service.meta[external_source_key] = consul_source;
-    if (auto fault = validate(entry.service); !fault.empty()) return fault;
+    if (auto fault = validate(entry.service); !fault.empty())
+        return coord::failure(std::move(fault));
     entry.status.health = Health::passing;
     for (const auto* of : {&checks[""], &checks[entry.service.id]})
         for (const auto& check : *of) add_health(entry, check);
@@ -150,8 +151,8 @@ bool add_consul_node(const JsonReader& in, const std::string& datacenter, Consul
         const bool is_of_servers = fold_case(entry.service.name) == servers_service;
         is_server = is_server || is_of_servers;
         if (is_marked || is_of_servers || !service.text("Kind").empty()) continue;
-        if (fault.empty()) fault = add_original(entry, checks, to);
-        if (!fault.empty()) to.faults[entry.service.id + " on " + host.name] = fault;
+        const auto added = fault.empty() ? add_original(entry, checks, to) : coord::failure(fault);
+        if (added.failed()) to.faults[entry.service.id + " on " + host.name] = added.why();
     }
     return is_server;
 }

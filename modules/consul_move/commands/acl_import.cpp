@@ -5,6 +5,7 @@
 #include "agent/base/model/service.hpp"
 #include "agent/cli/reply.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/consul_move/commands/consul_items.hpp"
 
 #include <algorithm>
@@ -56,7 +57,7 @@ private:
     void link_legacy_rules(const std::string& accessor, json::object& token);
     [[nodiscard]] bool has_secret(const std::string& accessor, const std::string& secret);
     [[nodiscard]] ApiResult write_token(const json::value& token, const ImportItem& item) const;
-    [[nodiscard]] std::string find_unsettled_link(const json::object& form) const;
+    coord::Fallible check_links(const json::object& form) const;
     void tell_of_templates(const std::string& name, const json::value& holder);
 
     ImportRun& run_;
@@ -96,7 +97,7 @@ void AclImport::read_settings() {
 }
 
 bool AclImport::copy_named(NamedItems& items, const Counterparts& pair, const json::object& form) {
-    ImportItem item{text_at(form, "Name"), form, std::nullopt, find_unsettled_link(form)};
+    ImportItem item{text_at(form, "Name"), form, std::nullopt, check_links(form)};
     const auto present_id = text_at(pair.roster != nullptr ? *pair.roster : *pair.consul, "ID");
     if (pair.roster != nullptr) {
         const auto present = run_.read(Side::roster, items.path(present_id));
@@ -110,7 +111,7 @@ bool AclImport::copy_named(NamedItems& items, const Counterparts& pair, const js
         return run_.roster.put(path, json::serialize(body));
     });
     // A role with the same links still differs if one of its policies does.
-    items.settled.emplace(item.name, true).first->second &= is_settled && item.obstacle.empty();
+    items.settled.emplace(item.name, true).first->second &= is_settled && !item.writable.failed();
     return is_settled;
 }
 
@@ -239,7 +240,7 @@ void AclImport::copy_token(const json::value& token, const json::value& present)
     } else if (is_anonymous && !has_rights) {
         item.present = item.wanted;  // Roster makes its own when it is bootstrapped.
     }
-    item.obstacle = find_unsettled_link(item.wanted);
+    item.writable = check_links(item.wanted);
     if (!run_.settle(item, [&] { return write_token(token, item); })) return;
     tell_of_templates("token " + item.name, token);
     if (is_anonymous && has_rights)
@@ -280,14 +281,15 @@ ApiResult AclImport::write_token(const json::value& token, const ImportItem& ite
     return run_.roster.put("/v1/acl/token?import", json::serialize(body));
 }
 
-std::string AclImport::find_unsettled_link(const json::object& form) const {
+coord::Fallible AclImport::check_links(const json::object& form) const {
     const json::value holder = form;
     for (const auto& [key, items] :
          {std::pair("Policies", &policies_), std::pair("Roles", &roles_)}) {
         for (const auto& link : list_at(holder, key))
             if (const auto name = text_at(link, "Name");
                 !items->settled.contains(name) || !items->settled.at(name))
-                return "its " + items->word + " " + name + " is not the same in Roster";
+                return coord::failure("its " + items->word + " " + name +
+                                      " is not the same in Roster");
     }
     return {};
 }

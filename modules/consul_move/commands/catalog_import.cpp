@@ -5,6 +5,7 @@
 #include "agent/base/model/field_reader.hpp"
 #include "agent/discovery/sources/imported_node.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/consul_move/bridge/entries.hpp"
 #include "modules/consul_move/commands/consul_items.hpp"
 
@@ -155,7 +156,7 @@ void copy_external_service(ImportRun& run, const NodePair& pair, const std::stri
         return run.skip(Imported::left_out, item.name, "a " + kind + " is part of the mesh");
     const auto* present = pair.roster.services.if_contains(id);
     if (present != nullptr) item.present = service_form(*present, pair.roster.checks_of(id));
-    if (!pair.is_settled) item.obstacle = "its node is not the same in Roster";
+    if (!pair.is_settled) item.writable = coord::failure("its node is not the same in Roster");
     run.settle(item, [&] {
         // Under another name, it would be a second instance.
         if (present != nullptr && text_at(*present, "Service") != text_at(service, "Service")) {

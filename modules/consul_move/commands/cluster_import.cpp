@@ -7,6 +7,7 @@
 #include "agent/cli/keys/key_copier.hpp"
 #include "agent/cli/keys/key_spool.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/consul_move/commands/acl_import.hpp"
 #include "modules/consul_move/commands/catalog_import.hpp"
 #include "modules/consul_move/commands/consul_items.hpp"
@@ -127,12 +128,12 @@ std::size_t import_keys(ImportRun& run) {
     return locks;
 }
 
-// Returns why the query has no use in Roster; empty: it has.
-std::string find_query_obstacle(const json::value& query) {
-    if (!text_at(query, "Session").empty()) return "it ends with its session";
+// Fails if the query has no use in Roster.
+coord::Fallible check_query(const json::value& query) {
+    if (!text_at(query, "Session").empty()) return coord::failure("it ends with its session");
     const auto& service = member_at(query, "Service");
     if (!pick_members(service, {"Connect", "Peer", "SamenessGroup"}).empty())
-        return "it asks for the mesh or for another cluster";
+        return coord::failure("it asks for the mesh or for another cluster");
     return {};
 }
 
@@ -169,8 +170,8 @@ void import_queries(ImportRun& run) {
         const auto name = text_at(query, "Name");
         auto id = text_at(query, "ID");
         ImportItem item{name.empty() ? id : name, query_form(query), std::nullopt};
-        if (const auto obstacle = find_query_obstacle(query); !obstacle.empty()) {
-            run.skip(Imported::left_out, item.name, obstacle);
+        if (const auto usable = check_query(query); usable.failed()) {
+            run.skip(Imported::left_out, item.name, usable.why());
             continue;
         }
         if (pair.roster != nullptr) {

@@ -9,6 +9,7 @@
 #include "agent/base/net/url.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -61,8 +62,7 @@ coord::Parsed<std::string> read_consul_token(const std::string& file) {
     return {std::move(token), {}};
 }
 
-// Returns an error message; empty: there is none.
-std::string set_consul_tls(const ConsulOptions& options, net::HttpRequest& request) {
+coord::Fallible set_consul_tls(const ConsulOptions& options, net::HttpRequest& request) {
     namespace ssl = boost::asio::ssl;
     const bool has_authority = !options.ca_file.empty() || !options.ca_path.empty();
     auto tls = has_authority ? ssl::context(ssl::context::tls_client) : net::client_tls();
@@ -74,25 +74,27 @@ std::string set_consul_tls(const ConsulOptions& options, net::HttpRequest& reque
     tls.set_password_callback([](std::size_t, auto) { return std::string(); });
     boost::system::error_code error;
     if (!options.ca_file.empty()) tls.load_verify_file(options.ca_file, error);
-    if (error) return "cannot read a certificate in PEM from " + options.ca_file;
+    if (error) return coord::failure("cannot read a certificate in PEM from " + options.ca_file);
     if (!options.ca_path.empty()) {
         // OpenSSL's own search wants hashes as the names of the files.
         std::error_code unreadable;
         for (const auto& file : std::filesystem::directory_iterator(options.ca_path, unreadable))
             if (file.is_regular_file(unreadable)) tls.load_verify_file(file.path(), error);
-        if (unreadable) return "cannot read " + options.ca_path + ": " + unreadable.message();
+        if (unreadable)
+            return coord::failure("cannot read " + options.ca_path + ": " + unreadable.message());
     }
     if (options.client_cert.empty() != options.client_key.empty())
-        return "give both --client-cert and --client-key, or neither";
+        return coord::failure("give both --client-cert and --client-key, or neither");
     if (!options.client_cert.empty()) {
         tls.use_certificate_chain_file(options.client_cert, error);
         if (error)
-            return "cannot read a certificate in PEM from " +
-                   name_missing_file(options.client_cert);
+            return coord::failure("cannot read a certificate in PEM from " +
+                                  name_missing_file(options.client_cert));
         tls.use_private_key_file(options.client_key, ssl::context::pem, error);
         if (error)
-            return "cannot read the certificate's key from " +
-                   name_missing_file(options.client_key) + ": it must be PEM, without a password";
+            return coord::failure("cannot read the certificate's key from " +
+                                  name_missing_file(options.client_key) +
+                                  ": it must be PEM, without a password");
     }
     request.tls = std::make_shared<ssl::context>(std::move(tls));
     request.tls_server_name = options.tls_server_name;
@@ -152,8 +154,8 @@ std::optional<ApiFailure> ConsulClient::open(const ConsulOptions& options,
     base_.silence_max = net::parse_duration(options.timeout).value_or(std::chrono::minutes(1));
     base_.timeout = std::chrono::hours(1);
     if (url->scheme == net::Url::Scheme::https) {
-        if (auto fault = set_consul_tls(options, base_); !fault.empty())
-            return ApiFailure{exit_failed, std::move(fault)};
+        if (const auto tls = set_consul_tls(options, base_); tls.failed())
+            return ApiFailure{exit_failed, tls.why()};
     }
     return check_sides(roster);
 }

@@ -52,9 +52,9 @@ bool ImportRun::settle(const ImportItem& item, const std::function<ApiResult()>&
     if (item.present)
         outcome = report.mode().overwrites ? Imported::overwritten : Imported::different;
     if (item.present && why.empty()) outcome = Imported::same;
-    if (outcome <= Imported::overwritten && !item.obstacle.empty()) {
+    if (outcome <= Imported::overwritten && item.writable.failed()) {
         outcome = Imported::refused;
-        why = item.obstacle;
+        why = item.writable.why();
     }
     if (outcome <= Imported::overwritten && !report.mode().is_dry) {
         const auto result = write();

@@ -9,6 +9,7 @@
 
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/keys/import_report.hpp"
+#include "coord/base/fallible.hpp"
 #include "modules/consul_move/commands/consul_client.hpp"
 
 #include <boost/json.hpp>
@@ -25,7 +26,7 @@ struct ImportItem {
     std::string name;                            // for the user
     boost::json::object wanted;                  // Consul's, in its form: see consul_items.hpp
     std::optional<boost::json::object> present;  // Roster's
-    std::string obstacle = {};                   // why it must not be written; empty: it may
+    coord::Fallible writable = {};
 };
 
 class ImportRun {
