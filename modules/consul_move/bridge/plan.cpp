@@ -1,4 +1,3 @@
-// Tested by: tests/system/bridge_test.py
 #include "modules/consul_move/bridge/plan.hpp"
 
 #include "agent/base/model/check.hpp"

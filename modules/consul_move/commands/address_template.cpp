@@ -1,4 +1,3 @@
-// Tested by: tests/system/import_files_test.py
 #include "modules/consul_move/commands/address_template.hpp"
 
 #include "agent/base/config/environment.hpp"

@@ -1,4 +1,3 @@
-// Tested by: tests/system/import_files_test.py
 #include "modules/consul_move/commands/consul_config.hpp"
 
 #include "agent/base/config/config_error.hpp"

@@ -1,4 +1,3 @@
-// Tested by: tests/system/import_consul_test.py
 #include "modules/consul_move/commands/consul_items.hpp"
 
 #include "agent/base/config/hcl_text.hpp"
