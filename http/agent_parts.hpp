@@ -19,7 +19,7 @@ struct AgentParts {
     agent::authority::ClusterDoor cluster;
     SinkParts sinks;
     StatusParts status;
-    FleetParts fleet;
+    SiteParts site;
     Extensions extensions;
 };
 

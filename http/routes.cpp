@@ -17,25 +17,20 @@
 #include "http/consul/txn.hpp"
 #include "http/needs.hpp"
 #include "http/roster/cluster.hpp"
-#include "http/roster/coordination.hpp"
 #include "http/roster/core_relay.hpp"
 #include "http/roster/drain.hpp"
 #include "http/roster/envoy.hpp"
 #include "http/roster/event_stream.hpp"
 #include "http/roster/excerpt.hpp"
 #include "http/roster/expected.hpp"
-#include "http/roster/files.hpp"
 #include "http/roster/hosts.hpp"
-#include "http/roster/jobs.hpp"
 #include "http/roster/journal.hpp"
 #include "http/roster/openapi.hpp"
 #include "http/roster/overview.hpp"
-#include "http/roster/progress.hpp"
 #include "http/roster/prometheus.hpp"
 #include "http/roster/quarantine.hpp"
 #include "http/roster/ready.hpp"
 #include "http/roster/restarts.hpp"
-#include "http/roster/shares.hpp"
 #include "http/roster/sinks.hpp"
 #include "http/roster/site_links.hpp"
 #include "http/roster/sites.hpp"
@@ -47,8 +42,6 @@ namespace {
 
 // What Roster's own routes take.
 constexpr Inputs a_body{.has_body = true};
-constexpr Inputs an_entry{.has_body = true, .is_body_opaque = true};
-constexpr Inputs waiting{.values = "index wait max_stale", .flags = "consistent cached"};
 constexpr Inputs a_server{.values = "id address"};
 constexpr Inputs a_relay{.values = "server"};
 constexpr Inputs a_host{.values = "node"};
@@ -67,11 +60,9 @@ constexpr Inputs site_invitation{
     .values = "name", .flags = "no_wan wan", .lists = "address export"};
 constexpr Inputs site_join{
     .values = "name", .flags = "no_wan wan", .lists = "export", .has_body = true};
-constexpr Inputs a_version{.values = "version"};
 constexpr Inputs a_count{.values = "count"};
 constexpr Inputs some_services{.lists = "service"};
 constexpr Inputs some_counts{.lists = "with"};
-constexpr Inputs job_query{.values = "index wait max_stale", .flags = "changes consistent cached"};
 constexpr Inputs journal_query{.values = "name service limit since from to index wait max_stale",
                                .flags = "consistent cached"};
 constexpr Inputs overview_query{.values = "index wait max_stale", .flags = "consistent cached"};
@@ -212,10 +203,6 @@ constexpr Route table[] = {
      .put = {needs::operate, with_parts<put_cluster_invite>, an_invitation}},
     {.pattern = "/v1/roster/cluster/join",
      .put = {needs::operate, with_parts<put_cluster_join>, a_join}},
-    {.pattern = "/v1/roster/commands",
-     .get = {needs::show_commands, with_parts<get_commands>, waiting}},
-    {.pattern = "/v1/roster/commands/",
-     .put = {needs::run_command, with_parts<put_command>, a_body}},
     {.pattern = "/v1/roster/core", .get = {needs::read_agent, get_core}},
     {.pattern = "/v1/roster/core/relay", .get = {needs::use_sessions, get_core_relay, a_relay}},
 
@@ -243,29 +230,12 @@ constexpr Route table[] = {
      .remove = {needs::operate, with_parts<delete_failover>, some_services}},
     {.pattern = "/v1/roster/failover/", .get = {needs::read_service, get_failover, Sight::service}},
 
-    {.pattern = "/v1/roster/files", .get = {needs::show_sets, with_parts<get_file_sets>}},
-    {.pattern = "/v1/roster/files/",
-     .get = {needs::read_set, with_parts<get_file_set>, a_version},
-     .put = {needs::push_set, with_parts<put_file_set>, a_body}},
-
     {.pattern = "/v1/roster/hosts",
      .get = {needs::show_nodes, with_parts<get_hosts>, Sight::everything}},
     {.pattern = "/v1/roster/hosts/", .get = {needs::read_host, with_parts<get_hosts>, Sight::host}},
 
-    {.pattern = "/v1/roster/ids/", .put = {needs::use_sessions, with_parts<put_ids>, a_count}},
-
-    {.pattern = "/v1/roster/jobs", .get = {needs::list_jobs, with_parts<get_jobs>, waiting}},
-    {.pattern = "/v1/roster/jobs/",
-     .get = {needs::list_jobs, with_parts<get_job>, job_query},
-     .remove = {needs::list_jobs, with_parts<delete_job>}},
-
     {.pattern = "/v1/roster/journal",
      .get = {needs::list_changes, with_parts<get_journal>, journal_query, Sight::everything}},
-
-    {.pattern = "/v1/roster/locks", .get = {needs::read_locks, with_parts<get_locks>}},
-    {.pattern = "/v1/roster/locks/",
-     .get = {needs::read_sessions, with_parts<get_lock>},
-     .remove = {needs::operate, with_parts<break_lock>}},
 
     {.pattern = "/v1/roster/master", .get = {needs::read_agent, get_master}},
 
@@ -273,11 +243,6 @@ constexpr Route table[] = {
 
     {.pattern = "/v1/roster/overview",
      .get = {needs::list_services, with_parts<get_overview>, overview_query, Sight::overview}},
-
-    {.pattern = "/v1/roster/progress/",
-     .put = {needs::use_sessions, with_parts<put_progress>, a_body}},
-    {.pattern = "/v1/roster/progress/job/",
-     .put = {needs::anybody, with_parts<put_job_progress>, a_body}},
 
     {.pattern = "/v1/roster/prometheus",
      .get = {needs::show_services, get_prometheus_targets, some_services, Sight::everything}},
@@ -288,10 +253,6 @@ constexpr Route table[] = {
 
     {.pattern = "/v1/roster/questions",
      .put = {needs::read_hosts, with_parts<put_question>, a_body}},
-    {.pattern = "/v1/roster/queue/",
-     .get = {needs::read_sessions, with_parts<get_queue>},
-     .put = {needs::use_sessions, with_parts<put_queue>, an_entry},
-     .remove = {needs::use_sessions, with_parts<take_from_queue>}},
 
     {.pattern = "/v1/roster/ready", .get = {needs::anybody, with_parts<get_ready>, a_probe}},
 
@@ -303,12 +264,6 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/restarts/",
      .put = {needs::change_service, put_restart, a_restart},
      .remove = {needs::change_service, delete_restart}},
-
-    {.pattern = "/v1/roster/shares", .get = {needs::read_sessions, with_parts<get_shares>}},
-    {.pattern = "/v1/roster/shares/",
-     .get = {needs::read_sessions, with_parts<get_share>},
-     .put = {needs::use_sessions, put_share, a_body},
-     .remove = {needs::operate, with_parts<delete_share>}},
 
     {.pattern = "/v1/roster/sinks", .get = {needs::read_agent, with_parts<get_sinks>}},
     {.pattern = "/v1/roster/sinks/render/",

@@ -22,9 +22,9 @@ struct RouteApi : Api {
                  {api, parts.cluster},
                  {api, parts.sinks},
                  {api, parts.status},
-                 {api, parts.fleet}} {}
+                 {api, parts.site}} {}
 
-    struct Groups : AdminApi, ClusterApi, SinkApi, StatusApi, FleetApi {
+    struct Groups : AdminApi, ClusterApi, SinkApi, StatusApi, SiteApi {
     } groups;
 };
 

@@ -3,6 +3,7 @@
 
 #include "modules/consul_move/module.hpp"
 #include "modules/containers/module.hpp"
+#include "modules/fleet/module.hpp"
 #include "modules/kubernetes/module.hpp"
 #include "modules/page/module.hpp"
 
@@ -68,6 +69,23 @@ extension::Program attach_all() {
     else
         refuse(program,
                {.module = "page", .keys = {"http.page"}, .paths = {"/ui/", "/v1/roster/page/"}});
+
+    if constexpr (has("fleet"))
+        fleet::attach(program);
+    else
+        refuse(program,
+               {.module = "fleet",
+                .keys = {"command", "files", "repair"},
+                .commands =
+                    {"barrier", "elect", "files", "id", "jobs", "lock", "locks", "queue", "share"},
+                .paths = {"/v1/roster/commands/",
+                          "/v1/roster/files/",
+                          "/v1/roster/ids/",
+                          "/v1/roster/jobs/",
+                          "/v1/roster/locks/",
+                          "/v1/roster/progress/",
+                          "/v1/roster/queue/",
+                          "/v1/roster/shares/"}});
     return program;
 }
 

@@ -65,12 +65,14 @@ target_compile_options(house_test PRIVATE -O1)  # It matches every line of the p
 target_compile_definitions(house_test PRIVATE HOUSE_ROOT="${PROJECT_SOURCE_DIR}")
 gtest_discover_tests(house_test PROPERTIES LABELS unit)
 
-# Clusters on simulated machines, from seeds; minutes by hand: see its first lines.
-find_sources(simulation *.cpp coord/simulation)
-add_executable(simulation_test ${simulation})
-compile_in_units(simulation_test house_pch 1)
-target_link_libraries(simulation_test PRIVATE agent tests_support)
-gtest_discover_tests(simulation_test DISCOVERY_TIMEOUT 60 PROPERTIES LABELS unit TIMEOUT 1800 COST 200)
+# Clusters on simulated machines, from seeds; minutes by hand: see its first lines. Repair and shares are among their users.
+if(NOT fleet IN_LIST ROSTER_WITHOUT)
+  find_sources(simulation *.cpp coord/simulation)
+  add_executable(simulation_test ${simulation})
+  compile_in_units(simulation_test house_pch 1)
+  target_link_libraries(simulation_test PRIVATE modules tests_support)
+  gtest_discover_tests(simulation_test DISCOVERY_TIMEOUT 60 PROPERTIES LABELS unit TIMEOUT 1800 COST 200)
+endif()
 
 add_subdirectory(system)
 add_subdirectory(bench EXCLUDE_FROM_ALL)

@@ -38,21 +38,12 @@ namespace agent::cli {
     row(look, watch)          \
     row(look, resolve)        \
     row(look, sinks)          \
-    row(look, locks)          \
     row(services, register)   \
     row(services, deregister) \
     row(services, drain)      \
     row(services, expect)     \
     row(programs, run)        \
-    row(programs, lock)       \
-    row(programs, elect)      \
-    row(programs, share)      \
-    row(programs, barrier)    \
-    row(programs, queue)      \
-    row(programs, id)         \
     row(programs, kv)         \
-    row(fleet, files)         \
-    row(fleet, jobs)          \
     row(cluster, invite)      \
     row(cluster, join)        \
     row(cluster, authority)   \

@@ -20,8 +20,10 @@ struct Program {
     config::ModuleSections sections;
     cli::Extensions command_line;
     http::Extensions api;
-    // These build parts, once for each agent. Sources of services start after those of the core.
-    std::vector<void (*)(const Agent&)> sources;
+    // These build parts, once for each agent.
+    std::vector<void (*)(const Agent&)> sources;  // of services: they start after those of the core
+    std::vector<void (*)(const Agent&)>
+        tools;  // they start after the gate, before the master's election
 };
 
 }  // namespace agent::extension

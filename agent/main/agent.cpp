@@ -1,9 +1,9 @@
 #include "agent/main/agent.hpp"
 
 #include "agent/base/config/coord.hpp"
+#include "agent/base/host/boot_id.hpp"
 #include "agent/base/host/core_session.hpp"
 #include "agent/base/host/process.hpp"
-#include "agent/base/host/root_helper.hpp"
 #include "agent/base/model/process_label.hpp"
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/server_link.hpp"
@@ -17,9 +17,6 @@
 #include "agent/discovery/registry/shutdown_drain.hpp"
 #include "agent/discovery/sources/abandoned_imports.hpp"
 #include "agent/discovery/sources/tag_overrides.hpp"
-#include "agent/fleet/jobs/allowed_command.hpp"
-#include "agent/fleet/jobs/child_launcher.hpp"
-#include "agent/fleet/jobs/unit_launcher.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
@@ -105,7 +102,7 @@ Agent::Agent(const extension::Program& program,
                                                            : config::Scripts::refused,
                  [this](const auto& check, const auto& status) {
                      runner_.reported(check, status);
-                     repairer_.wake();
+                     hooks_.on_unit_changed();
                  },
                  [this](const auto& id, auto since) { reach_.unit_started(id, since); }}),
       sink_options_{.clock_ms = wall_clock_ms,
@@ -114,10 +111,9 @@ Agent::Agent(const extension::Program& program,
                     .datacenter = config_.datacenter} {
     warn_of_open_doors(config_);
     note_open_access();
-    declared_.configure({config_.services, config_.node_checks, config_.repairs}, config_.commands);
+    declared_.configure({config_.services, config_.node_checks, config_.repairs},
+                        config_.repair_commands);
     status_.set_refused(std::move(refused));
-    jobs_.add(jobs::command_kind, commands_);
-    jobs_.offer(jobs::command_kind, commands_.offers());
     list_parts();
     if (restored_) {
         http_.publish(restored_);
@@ -127,7 +123,7 @@ Agent::Agent(const extension::Program& program,
         journal_.restored();
         const auto here = narrow(restored_, catalog::Scope::home);
         core_.publish(*here);
-        jobs_.publish(*here);
+        server_requests_.publish(*here);
         if (stands_for_master()) hosts_.publish(*here);
         if (stands_for_master()) services_.publish(*here);
         if (stands_for_master()) address_keeper_.publish(*here);
@@ -255,10 +251,10 @@ void Agent::list_writers() {
         parts_.make<alerts::MajorityWatch>(
             io_, disk_, observation_.alert_command(), majority_options());
     parts_.add(gate_);
-    parts_.add(files_);
-    parts_.add(jobs_);
-    parts_.add(repairer_);
-    parts_.add(version_store_);
+    parts_.add(server_requests_);
+    for (const auto build : program_.tools) build(for_modules());
+    master_.add(acl_);
+    master_.add(links_);
     if (!config_.member_path.empty())
         parts_.make<registry::MemberZnode>(client_, config_.member_path, node_);
     if (core_.is_embedded()) parts_.add(links_);
@@ -275,16 +271,36 @@ void Agent::list_sources() {
 }
 
 extension::Agent Agent::for_modules() {
+    const auto find_api = [this] {
+        const auto listen = with_ports(config_.http.listen, http_.ports());
+        return listen.empty() ? "" : listen.front();
+    };
     return {.parts = parts_,
+            .master = master_,
             .hooks = hooks_,
             .config = config_,
+            .config_file = config_files_.path(),
+            .node = node_,
+            .is_server = core_.is_embedded(),
             .has_root_helper = sockets_ && !config_files_.is_dev(),
+            .is_ready = [this] { return status_.is_ready(); },
+            .find_api = find_api,
             .wall_clock_ms = wall_clock_ms,
             .disk = disk_,
             .client = client_,
+            .clock = clock_,
             .catalog = catalog_,
+            .restored = restored_,
+            .server_requests = server_requests_,
+            .bulletins = bulletins_,
             .registrar = registrar_,
-            .runner = runner_};
+            .runner = runner_,
+            .declared = declared_,
+            .gate = gate_,
+            .notes = notes_,
+            .ill = observation_.ill(),
+            .examine = std::bind_front(&Observation::examine, &observation_),
+            .has_full_disk = [this] { return observation_.has_full_disk(); }};
 }
 
 // All else that these two get is only of this site.
@@ -306,7 +322,7 @@ failover::SiteStoreOptions Agent::site_store_options() {
 // A host that shuts down waits a second at most, and goes on whatever the answer is.
 coord::Task<void> Agent::confirm_with_sites() {
     if (!failover::has_other_sites(catalog_.sites().get())) co_return;
-    if (!jobs_.is_member()) {
+    if (!server_requests_.is_member()) {
         static_cast<void>(co_await site_store_.confirm(1s));
         co_return;
     }
@@ -314,7 +330,7 @@ coord::Task<void> Agent::confirm_with_sites() {
     request.method = "PUT";
     request.url = "/v1/roster/site-confirmation?within=1s";
     request.timeout = 2s;
-    co_await jobs_.pass_on(std::move(request));
+    co_await server_requests_.pass_on(std::move(request));
 }
 
 coord::ClientOptions Agent::client_options() {
@@ -396,7 +412,7 @@ connections::AddressStoreOptions Agent::address_options() {
                                              core_.ensemble(),
                                              [this] { return everything(catalog::Scope::plain); }};
     if (!following_) return options;
-    options.origin += " " + jobs::boot_id();  // After a reboot, no program has an address.
+    options.origin += " " + host::boot_id();  // After a reboot, no program has an address.
     options.always = config_.catalog.always;
     options.follow = [this](std::string service) { return following_->read(std::move(service)); };
     return options;
@@ -535,7 +551,7 @@ Surroundings Agent::surroundings() {
             registrar_,
             runner_,
             declared_,
-            repairer_,
+            hooks_,
             [this] { master_.step_down(); },
             [this](overview::OwnState own) {
                 http_.publish(std::make_shared<const overview::OwnState>(std::move(own)));
@@ -546,17 +562,6 @@ Surroundings Agent::surroundings() {
                 if (dns_) append(metrics, dns_->metrics());
                 return metrics;
             }};
-}
-
-jobs::JobEngineOptions Agent::job_engine_options() {
-    jobs::JobEngineOptions options{
-        .node = node_.name,
-        .is_server = core_.is_embedded(),
-        .is_guarded = [this] { return config_.access_control == config::AccessControl::on; },
-        .clock_ms = [this] { return clock_.is_known() ? clock_.now_ms() : 0; }};
-    options.certificate = servers().certificate;
-    options.servers = servers().joined;
-    return options;
 }
 
 sites::LinksOptions Agent::links_options() {
@@ -585,16 +590,6 @@ sites::LinksOptions Agent::links_options() {
             .use = std::bind_front(&imports::Exchange::use, &exchange_)};
 }
 
-// Only a service of systemd has a root helper.
-std::unique_ptr<jobs::Launcher> Agent::make_launcher() {
-    if (sockets_ && !config_files_.is_dev())
-        return std::make_unique<jobs::UnitLauncher>(io_, host::root_helper_socket);
-    return std::make_unique<jobs::ChildLauncher>(io_, disk_, config_files_.path(), [this] {
-        const auto listen = with_ports(config_.http.listen, http_.ports());
-        return listen.empty() ? "" : listen.front();
-    });
-}
-
 gate::GateOptions Agent::gate_options() {
     return {node_.name,
             [this] { return clock_.now_ms(); },
@@ -602,20 +597,6 @@ gate::GateOptions Agent::gate_options() {
                 return !registrar_.services().contains(id) ||
                        registrar_.service_health(id) == Health::critical;
             }};
-}
-
-repair::RepairHooks Agent::hooks() {
-    return make_repair_hooks(surroundings(), observation_, notes_, *launcher_);
-}
-
-files::KeeperOptions Agent::files_options() {
-    return {
-        node_.name, config_.files, config_.data_dir, [this] { return status_.is_ready(); }, gate_};
-}
-
-files::VersionStoreOptions Agent::version_store_options() {
-    return {[this] { return clock_.now_ms(); },
-            [this](auto entry) { return notes_.make(std::move(entry)); }};
 }
 
 nss::NameLinkOptions Agent::link_options() const {
@@ -691,7 +672,9 @@ http::AgentParts Agent::http_parts() {
                    .notes = notes_,
                    .gate = gate_,
                    .last_zxid = [this] { return client_.last_zxid(); },
-                   .following = following_.get()},
+                   .following = following_.get(),
+                   .server_requests = server_requests_,
+                   .of_modules = hooks_.for_routes},
         .admin = {.acl = acl_, .hosts = hosts_, .core = core_.door()},
         .cluster = membership_.door(),
         .sinks = {.sinks = sinks_, .sink_reports = sink_reports_, .polling_sinks = polling_sinks_},
@@ -699,12 +682,7 @@ http::AgentParts Agent::http_parts() {
                    .quarantine = quarantine_,
                    .questions = observation_.questions(),
                    .look_at_this_host = [this] { return observation_.this_host().look_now(); }},
-        .fleet = {.job_engine = jobs_,
-                  .files = version_store_,
-                  .coordination = coordination_,
-                  .expectations = expectations_,
-                  .sites = site_store_,
-                  .links = links_},
+        .site = {.expectations = expectations_, .sites = site_store_, .links = links_},
         .extensions = program_.api};
 }
 

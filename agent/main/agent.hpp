@@ -35,6 +35,7 @@
 #include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/discovery/failover/site_store.hpp"
 #include "agent/discovery/following/following.hpp"
+#include "agent/discovery/following/server_requests.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/imports/exchange.hpp"
 #include "agent/discovery/nss/name_links.hpp"
@@ -44,18 +45,12 @@
 #include "agent/discovery/sinks/sinks.hpp"
 #include "agent/discovery/sources/declared_services.hpp"
 #include "agent/extension/agent.hpp"
+#include "agent/extension/master.hpp"
 #include "agent/extension/parts.hpp"
 #include "agent/extension/program.hpp"
-#include "agent/fleet/coordination/coordination.hpp"
-#include "agent/fleet/files/keeper.hpp"
-#include "agent/fleet/files/version_store.hpp"
-#include "agent/fleet/jobs/command_handler.hpp"
-#include "agent/fleet/jobs/job_engine.hpp"
 #include "agent/main/core.hpp"
-#include "agent/main/master.hpp"
 #include "agent/main/observation.hpp"
 #include "agent/main/options.hpp"
-#include "agent/main/repairs.hpp"
 #include "agent/status/alerts/majority_watch.hpp"
 #include "agent/status/journal/notes.hpp"
 #include "agent/status/overview/host_keeper.hpp"
@@ -120,14 +115,9 @@ private:
     [[nodiscard]] checks::CheckRunnerOptions runner_options();
     [[nodiscard]] checks::CheckReports check_reports();
     [[nodiscard]] Surroundings surroundings();
-    [[nodiscard]] jobs::JobEngineOptions job_engine_options();
     [[nodiscard]] sites::LinksOptions links_options();
-    [[nodiscard]] std::unique_ptr<jobs::Launcher> make_launcher();
     [[nodiscard]] gate::GateOptions gate_options();
     [[nodiscard]] failover::SiteStoreOptions site_store_options();
-    [[nodiscard]] repair::RepairHooks hooks();
-    [[nodiscard]] files::KeeperOptions files_options();
-    [[nodiscard]] files::VersionStoreOptions version_store_options();
     [[nodiscard]] nss::NameLinkOptions link_options() const;
     [[nodiscard]] host::AgentStatusOptions status_options();
     [[nodiscard]] http::ServerOptions http_options();
@@ -189,19 +179,16 @@ private:
     connections::NameWaits name_waits_{
         io_, [this](auto service) { return addresses_.ask(std::move(service)); }};
     Observation observation_{surroundings()};
-    jobs::JobEngine jobs_{client_, catalog_, job_engine_options()};
+    following::ServerRequests server_requests_{io_, core_.is_embedded(), servers()};
     sites::Links links_{client_, links_options()};
-    Master master_{client_,
-                   node_.name,
-                   session_keeper_,
-                   bulletins_,
-                   hosts_,
-                   services_,
-                   address_keeper_,
-                   observation_,
-                   jobs_,
-                   acl_,
-                   links_};
+    extension::Master master_{client_,
+                              node_.name,
+                              session_keeper_,
+                              bulletins_,
+                              hosts_,
+                              services_,
+                              address_keeper_,
+                              observation_};
     imports::Exchange exchange_{
         client_,
         catalog_,
@@ -230,16 +217,7 @@ private:
     journal::Notes notes_{
         client_, journal_, {node_.name, [this] { return clock_.now_ms(); }, core_.is_embedded()}};
     failover::SiteStore site_store_{client_, catalog_, site_store_options()};
-    coordination::Coordination coordination_{client_};
-    std::unique_ptr<jobs::Launcher> launcher_ = make_launcher();
     gate::Gate gate_{client_, catalog_, gate_options()};
-    jobs::CommandHandler commands_{
-        io_,
-        *launcher_,
-        gate_,
-        {config_.commands, jobs::OwnServices{node_.name, registrar_, runner_, catalog_}}};
-    files::Keeper files_{client_, jobs_, registrar_, runner_, files_options()};
-    files::VersionStore version_store_{client_, jobs_, version_store_options()};
     sinks::SinkReports sink_reports_{client_, node_.name};
     sinks::SinkOptions sink_options_;
     sinks::Sinks sinks_{io_, config_.sinks, sink_options_};
@@ -251,7 +229,6 @@ private:
         io_, disk_, root_work_, catalog::dns_question(config_.dns, config_.zone)};
     host::AgentStatus status_{io_, status_options()};
     coord::Fault open_access_{"agent", "access_open", coord::Severity::notice};
-    repair::Repairer repairer_{client_, gate_, hooks(), config_.repair};
     http::Server http_{http_options(), http_parts()};
     extension::Parts parts_;
 

@@ -1,12 +1,10 @@
 // Runs, reloads and stops the Agent that agent.cpp has built.
-#include "agent/base/config/commands.hpp"
 #include "agent/base/config/coord.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/base/net/interfaces.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
 #include "agent/discovery/sinks/root_sink.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
-#include "agent/fleet/jobs/allowed_command.hpp"
 #include "agent/main/agent.hpp"
 #include "coord/base/log.hpp"
 
@@ -26,23 +24,21 @@ namespace asio = boost::asio;
 // EX_TEMPFAIL: the unit restarts the agent.
 constexpr int start_again_code = 75;
 
+constexpr const char* cannot_work = "reloaded, but this cannot work: ";
+
 // Returns a line for each template and command that cannot work.
 std::string list_file_faults(const config::Config& config) {
-    const std::string but = "reloaded, but this cannot work: ";
     std::string lines;
     if (const auto fault = host::find_command_fault("[alerts]", config.alerts.command);
         !fault.empty())
-        lines = but + fault + "\n";
-    for (const auto& command : config.commands)
-        if (const auto fault = config::find_undeclared_param(command); !fault.empty())
-            lines += but + fault + "\n";
+        lines = cannot_work + fault + "\n";
     for (const auto& sink : config.sinks) {
         const auto fault = sinks::find_template_fault(sink);
         if (!fault) continue;
         if (sink.as_root && fault->kind == sinks::TemplateFault::Kind::forbidden)
             coord::logger("agent").warn("{}", fault->text);
         else
-            lines += but + fault->text + "\n";
+            lines += cannot_work + fault->text + "\n";
     }
     return lines;
 }
@@ -151,11 +147,10 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     core_.reload(rights);
     coord::set_log_levels(next.log.level, next.log.levels);
     observation_.configure(next.alerts);
-    config_.commands = next.commands;
-    jobs_.offer(jobs::command_kind, commands_.offers());
-    files_.configure(next.files);
-    repairer_.configure(next.repair);
-    declared_.configure({next.services, next.node_checks, next.repairs}, next.commands);
+    std::string of_modules;
+    for (const auto& apply : hooks_.reloads)
+        for (const auto& fault : apply(next)) of_modules += cannot_work + fault + "\n";
+    declared_.configure({next.services, next.node_checks, next.repairs}, next.repair_commands);
     declared_.reload();
     auto failure = co_await take_sinks(next.sinks);
     if (dns_) dns_->reload();
@@ -166,7 +161,7 @@ coord::Task<std::string> Agent::take(const config::Config& next) {
     auto keys = fmt::format("{}", fmt::join(config_files_.awaiting_restart(), ","));
     if (!keys.empty()) coord::logger("agent").warn("changes await a restart keys={}", keys);
     status_.set_awaiting_restart(std::move(keys));
-    co_return failure;
+    co_return failure + of_modules;
 }
 
 coord::Task<std::string> Agent::take_sinks(std::vector<config::SinkConfig> next) {

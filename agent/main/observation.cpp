@@ -136,9 +136,7 @@ diagnosis::WitnessOptions Observation::witness_options() {
             .look_at_process = [this](const auto& id, auto& saw) { look_at_process(id, saw); },
             .find_full_disk = [this] { return host_.find_full_disk(); },
             .find_tried =
-                [this](const std::string& id) {
-                    return id.empty() ? failed_repair() : around_.repairer.find_tried(id);
-                }};
+                [this](const std::string& id) { return around_.hooks.find_failed_repair(id); }};
 }
 
 diagnosis::InvestigationOptions Observation::investigation_options() const {
@@ -194,16 +192,9 @@ coord::Task<diagnosis::Sighting> Observation::examine(const std::string& service
     return witness_.examine(service_id, {address, service.port});
 }
 
-// A registered instance has a finding of its own.
-std::string Observation::failed_repair() const {
-    const auto failure = around_.repairer.find_other_failure(
-        [this](const auto& id) { return around_.registrar.services().contains(id); });
-    return valid_utf8(failure, condition_bytes_max);
-}
-
 Problems Observation::problems() const {
     auto all = alerts_.problems();
-    if (auto failure = failed_repair(); !failure.empty())
+    if (auto failure = around_.hooks.find_failed_repair(""); !failure.empty())
         all.push_back({.name = repair_has_failed, .text = std::move(failure)});
     return all;
 }

@@ -12,7 +12,7 @@
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/declared_services.hpp"
-#include "agent/fleet/repair/repairer.hpp"
+#include "agent/extension/agent.hpp"
 #include "agent/main/core.hpp"
 #include "agent/status/alerts/alerter.hpp"
 #include "agent/status/alerts/alerts.hpp"
@@ -44,7 +44,7 @@ struct Surroundings {
     registry::Registrar& registrar;
     const checks::CheckRunner& runner;
     sources::DeclaredServices& declared;
-    const repair::Repairer& repairer;
+    const extension::Hooks& hooks;
     std::function<void()> step_down;                           // as the master
     std::function<void(overview::OwnState)> show;              // in the overview
     std::function<Problems()> problems;                        // of all parts
@@ -81,7 +81,7 @@ public:
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
     [[nodiscard]] Problems problems() const;
 
-    // For repair. An empty id stands for the host.
+    // For modules. An empty id stands for the host.
     coord::Task<diagnosis::Sighting> examine(const std::string& service_id);
     [[nodiscard]] bool has_full_disk() const { return host_.has_full_disk(); }
     [[nodiscard]] const diagnosis::IllList& ill() const { return ill_; }
@@ -94,7 +94,6 @@ private:
     [[nodiscard]] overview::QuestionsOptions questions_options();
     [[nodiscard]] coord::Task<coord::Error> try_write() const;
     void look_at_process(const std::string& service_id, diagnosis::Sighting& saw) const;
-    [[nodiscard]] std::string failed_repair() const;
 
     const Surroundings around_;
     bool is_core_at_risk_ = false;  // one more failure ends its writes

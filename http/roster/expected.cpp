@@ -5,11 +5,11 @@
 #include "agent/base/net/decimal.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
-#include "agent/fleet/jobs/job_engine.hpp"
+#include "agent/discovery/following/server_requests.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/deed.hpp"
-#include "http/roster/jobs.hpp"
+#include "http/roster/to_server.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -69,7 +69,7 @@ std::string find_expected_spelling(Api& api, const std::string& name) {
 }
 
 // On the agent thread. Half of the records are kept for the services that exist.
-coord::Task<Response> write_expected(FleetApi& api,
+coord::Task<Response> write_expected(SiteApi& api,
                                      std::string service,
                                      ExpectedNumber number,
                                      std::string owner,
@@ -93,12 +93,11 @@ coord::Task<Response> write_expected(FleetApi& api,
 
 // `owner` is as Expectation::commanded_by.
 coord::Task<Response>
-submit_expected(FleetApi& api, const Request& request, ExpectedNumber number, std::string owner) {
-    if (api.parts.job_engine.is_member()) {
+submit_expected(SiteApi& api, const Request& request, ExpectedNumber number, std::string owner) {
+    if (api.stores.server_requests.is_member()) {
         auto passed = co_await pass_to_server(api, request, owner);
-        if (passed && passed->status == 404)
-            co_return plain(501, "The servers have an earlier release");
-        co_return std::move(passed).value_or(Response());
+        if (passed.status == 404) co_return plain(501, "The servers have an earlier release");
+        co_return passed;
     }
     PreparedNote note{&api.stores.notes, name_deed(request)};
     note.deed.kind = agent::journal::Subject::service;
@@ -111,8 +110,7 @@ submit_expected(FleetApi& api, const Request& request, ExpectedNumber number, st
     co_return co_await on_agent(api, std::move(write));
 }
 
-coord::Task<Response>
-change_expected(FleetApi& api, const Request& request, ExpectedNumber number) {
+coord::Task<Response> change_expected(SiteApi& api, const Request& request, ExpectedNumber number) {
     using agent::rights::Access;
     using agent::rights::Resource;
     const auto& service = request.parameter;
@@ -180,7 +178,7 @@ coord::Task<Response> get_expected(Api& api, const Request& request) {
     co_return response;
 }
 
-coord::Task<Response> put_expected(FleetApi& api, const Request& request) {
+coord::Task<Response> put_expected(SiteApi& api, const Request& request) {
     const auto count = agent::net::parse_decimal(request.query("count"));
     if (!count || !std::in_range<std::uint16_t>(*count))
         co_return plain(400, "Invalid count: use a number from 0 to 65535");
@@ -188,7 +186,7 @@ coord::Task<Response> put_expected(FleetApi& api, const Request& request) {
     co_return co_await change_expected(api, request, number);
 }
 
-coord::Task<Response> delete_expected(FleetApi& api, const Request& request) {
+coord::Task<Response> delete_expected(SiteApi& api, const Request& request) {
     return change_expected(api, request, std::nullopt);
 }
 

@@ -16,7 +16,7 @@
 namespace http {
 
 coord::Task<Response> get_expected(Api& api, const Request& request);
-coord::Task<Response> put_expected(FleetApi& api, const Request& request);
-coord::Task<Response> delete_expected(FleetApi& api, const Request& request);
+coord::Task<Response> put_expected(SiteApi& api, const Request& request);
+coord::Task<Response> delete_expected(SiteApi& api, const Request& request);
 
 }  // namespace http

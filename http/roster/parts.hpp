@@ -14,20 +14,11 @@ struct ClusterDoor;
 namespace agent::checks {
 class Quarantine;
 }
-namespace agent::coordination {
-class Coordination;
-}
 namespace agent::expectations {
 class ExpectationStore;
 }
 namespace agent::failover {
 class SiteStore;
-}
-namespace agent::files {
-class VersionStore;
-}
-namespace agent::jobs {
-class JobEngine;
 }
 namespace agent::journal {
 class Journal;
@@ -59,10 +50,8 @@ struct StatusParts {
     std::function<coord::Task<void>()> look_at_this_host;  // publishes what it finds
 };
 
-struct FleetParts {
-    agent::jobs::JobEngine& job_engine;
-    agent::files::VersionStore& files;
-    agent::coordination::Coordination& coordination;
+// What holds for the whole site, and its links to others.
+struct SiteParts {
     agent::expectations::ExpectationStore& expectations;
     agent::failover::SiteStore& sites;
     agent::sites::Links& links;
@@ -71,6 +60,6 @@ struct FleetParts {
 using ClusterApi = ApiWith<agent::authority::ClusterDoor>;
 using SinkApi = ApiWith<SinkParts>;
 using StatusApi = ApiWith<StatusParts>;
-using FleetApi = ApiWith<FleetParts>;
+using SiteApi = ApiWith<SiteParts>;
 
 }  // namespace http

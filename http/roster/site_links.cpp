@@ -3,8 +3,8 @@
 
 #include "agent/cluster/sites/links.hpp"
 #include "agent/discovery/failover/site_store.hpp"
-#include "agent/fleet/jobs/job_engine.hpp"
-#include "http/roster/jobs.hpp"
+#include "agent/discovery/following/server_requests.hpp"
+#include "http/roster/to_server.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -55,7 +55,7 @@ coord::Task<Response> change_links(Api& api, const Request& request, LinkWork wo
 }
 
 // A token is a secret, so it does not cross the network.
-coord::Task<Response> order_link(FleetApi& api,
+coord::Task<Response> order_link(SiteApi& api,
                                  const Request& request,
                                  coord::Task<LinkAnswer> (Links::*carry_out)(LinkOrder)) {
     if (!request.principal->caller.address.empty())
@@ -76,22 +76,21 @@ coord::Task<Response> order_link(FleetApi& api,
 
 }  // namespace
 
-coord::Task<Response> put_site_invite(FleetApi& api, const Request& request) {
+coord::Task<Response> put_site_invite(SiteApi& api, const Request& request) {
     return order_link(api, request, &Links::invite);
 }
 
-coord::Task<Response> put_site_join(FleetApi& api, const Request& request) {
+coord::Task<Response> put_site_join(SiteApi& api, const Request& request) {
     return order_link(api, request, &Links::join);
 }
 
-coord::Task<Response> delete_site_link(FleetApi& api, const Request& request) {
-    if (api.parts.job_engine.is_member()) {
+coord::Task<Response> delete_site_link(SiteApi& api, const Request& request) {
+    if (api.stores.server_requests.is_member()) {
         auto passed = co_await pass_to_server(api, request);
         // The caller's next look at this agent lacks the site.
         std::function<coord::Task<bool>()> read = [&api] { return api.parts.sites.catch_up(); };
-        if (passed && passed->status == 200)
-            co_await api.agent.run<bool>(std::move(read), agent_patience);
-        if (passed) co_return std::move(*passed);
+        if (passed.status == 200) co_await api.agent.run<bool>(std::move(read), agent_patience);
+        co_return passed;
     }
     const auto by = co_await find_author(api, request);
     LinkWork work = [&links = api.parts.links, name = request.parameter, by] {

@@ -12,11 +12,11 @@ namespace http {
 
 // These take ?name, ?export and ?wan. They return 202 if the agent restarts: then ask again.
 // Also takes ?address. Returns {"Name", "Token"}.
-coord::Task<Response> put_site_invite(FleetApi& api, const Request& request);
+coord::Task<Response> put_site_invite(SiteApi& api, const Request& request);
 // The body is the token. Returns {"Name", "Site"}.
-coord::Task<Response> put_site_join(FleetApi& api, const Request& request);
+coord::Task<Response> put_site_join(SiteApi& api, const Request& request);
 
 // A host without a server passes it on to one.
-coord::Task<Response> delete_site_link(FleetApi& api, const Request& request);
+coord::Task<Response> delete_site_link(SiteApi& api, const Request& request);
 
 }  // namespace http

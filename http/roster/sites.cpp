@@ -7,12 +7,12 @@
 #include "agent/discovery/failover/failover.hpp"
 #include "agent/discovery/failover/rule_faults.hpp"
 #include "agent/discovery/failover/site_store.hpp"
+#include "agent/discovery/following/server_requests.hpp"
 #include "agent/discovery/registry/registrar.hpp"
-#include "agent/fleet/jobs/job_engine.hpp"
 #include "http/consul/deed.hpp"
 #include "http/consul/lists.hpp"
 #include "http/roster/drain.hpp"
-#include "http/roster/jobs.hpp"
+#include "http/roster/to_server.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
@@ -135,7 +135,7 @@ Response refuse_site_write(const coord::Error& error) {
 }
 
 // Returns `done` once this agent's catalog has the change.
-coord::Task<Response> read_back(FleetApi& api, Response done) {
+coord::Task<Response> read_back(SiteApi& api, Response done) {
     if (done.status != 200) co_return done;
     std::function<coord::Task<bool>()> read = [&api] { return api.parts.sites.catch_up(); };
     const auto is_read = co_await api.agent.run<bool>(std::move(read), agent_patience);
@@ -143,13 +143,8 @@ coord::Task<Response> read_back(FleetApi& api, Response done) {
     co_return plain(503, "The change is written, but this agent has not read it yet");
 }
 
-coord::Task<Response> pass_site_request(FleetApi& api, const Request& request) {
-    auto passed = co_await pass_to_server(api, request);
-    co_return std::move(passed).value_or(plain(503, "No server answers"));
-}
-
-coord::Task<Response> pass_site_change(FleetApi& api, const Request& request) {
-    auto response = co_await pass_site_request(api, request);
+coord::Task<Response> pass_site_change(SiteApi& api, const Request& request) {
+    auto response = co_await pass_to_server(api, request);
     co_return co_await read_back(api, std::move(response));
 }
 
@@ -215,7 +210,7 @@ bool is_offered(const Api& api, const std::string& pattern, const FailoverRule& 
 }
 
 // On the agent thread.
-coord::Task<Response> write_rules(FleetApi& api, RuleChange change, PreparedNote note) {
+coord::Task<Response> write_rules(SiteApi& api, RuleChange change, PreparedNote note) {
     auto& deed = note.deed;
     deed.kind = agent::journal::Subject::service;
     deed.what = change.rule ? "failover rule set" : "failover rule removed";
@@ -234,7 +229,7 @@ coord::Task<Response> write_rules(FleetApi& api, RuleChange change, PreparedNote
     co_return Response();
 }
 
-coord::Task<Response> change_rules(FleetApi& api, const Request& request, RuleChange change) {
+coord::Task<Response> change_rules(SiteApi& api, const Request& request, RuleChange change) {
     const auto note = co_await prepare_site_note(api, request);
     std::function<coord::Task<Response>()> write = [&api, change, note] {
         return write_rules(api, change, note);
@@ -255,7 +250,7 @@ std::variant<Site, Response> find_drained_site(const Api& api, const Request& re
     return plain(404, "Unknown site \"" + shown(request.query("site")) + "\": see 'roster sites'");
 }
 
-coord::Task<Response> change_site_drain(FleetApi& api,
+coord::Task<Response> change_site_drain(SiteApi& api,
                                         const Request& request,
                                         std::string site,
                                         std::optional<agent::Drain> drain) {
@@ -356,8 +351,8 @@ coord::Task<Response> get_failover(Api& api, const Request& request) {
     co_return response;
 }
 
-coord::Task<Response> put_failover(FleetApi& api, const Request& request) {
-    if (api.parts.job_engine.is_member()) co_return co_await pass_site_change(api, request);
+coord::Task<Response> put_failover(SiteApi& api, const Request& request) {
+    if (api.stores.server_requests.is_member()) co_return co_await pass_site_change(api, request);
     RuleChange change{named_services(request)};
     if (const auto named = agent::failover::check_services(change.services); named.failed())
         co_return plain(400, named.why());
@@ -386,8 +381,8 @@ coord::Task<Response> put_failover(FleetApi& api, const Request& request) {
     co_return reply(request, all);
 }
 
-coord::Task<Response> delete_failover(FleetApi& api, const Request& request) {
-    if (api.parts.job_engine.is_member()) co_return co_await pass_site_change(api, request);
+coord::Task<Response> delete_failover(SiteApi& api, const Request& request) {
+    if (api.stores.server_requests.is_member()) co_return co_await pass_site_change(api, request);
     RuleChange change{named_services(request)};
     if (const auto named = agent::failover::check_services(change.services); named.failed())
         co_return plain(400, named.why());
@@ -401,8 +396,8 @@ coord::Task<Response> delete_failover(FleetApi& api, const Request& request) {
     co_return co_await change_rules(api, request, change);
 }
 
-coord::Task<Response> put_site_drain(FleetApi& api, const Request& request) {
-    if (api.parts.job_engine.is_member()) co_return co_await pass_site_change(api, request);
+coord::Task<Response> put_site_drain(SiteApi& api, const Request& request) {
+    if (api.stores.server_requests.is_member()) co_return co_await pass_site_change(api, request);
     auto found = find_drained_site(api, request);
     if (auto* refusal = std::get_if<Response>(&found)) co_return std::move(*refusal);
     if (!agent::failover::has_other_sites(api.catalog.sites()))
@@ -419,8 +414,8 @@ coord::Task<Response> put_site_drain(FleetApi& api, const Request& request) {
     co_return reply(request, out);
 }
 
-coord::Task<Response> delete_site_drain(FleetApi& api, const Request& request) {
-    if (api.parts.job_engine.is_member()) co_return co_await pass_site_change(api, request);
+coord::Task<Response> delete_site_drain(SiteApi& api, const Request& request) {
+    if (api.stores.server_requests.is_member()) co_return co_await pass_site_change(api, request);
     auto found = find_drained_site(api, request);
     if (auto* refusal = std::get_if<Response>(&found)) co_return std::move(*refusal);
     const auto& site = std::get<Site>(found);
@@ -432,10 +427,10 @@ coord::Task<Response> delete_site_drain(FleetApi& api, const Request& request) {
     co_return reply(request, out);
 }
 
-coord::Task<Response> put_site_confirmation(FleetApi& api, const Request& request) {
+coord::Task<Response> put_site_confirmation(SiteApi& api, const Request& request) {
     using agent::failover::confirmation_wait_max;
     using Confirmed = coord::Result<agent::failover::Confirmation>;
-    if (api.parts.job_engine.is_member()) co_return co_await pass_site_request(api, request);
+    if (api.stores.server_requests.is_member()) co_return co_await pass_to_server(api, request);
     auto patience = confirmation_wait_max;
     if (request.has("within")) {
         const auto within = agent::net::parse_duration(request.query("within"));

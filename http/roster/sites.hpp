@@ -20,14 +20,14 @@ coord::Task<Response> get_sites(Api& api, const Request& request);
 coord::Task<Response> get_failover(Api& api, const Request& request);
 
 // These take `service` once or more; PUT also `min` and `to`.
-coord::Task<Response> put_failover(FleetApi& api, const Request& request);
-coord::Task<Response> delete_failover(FleetApi& api, const Request& request);
+coord::Task<Response> put_failover(SiteApi& api, const Request& request);
+coord::Task<Response> delete_failover(SiteApi& api, const Request& request);
 
 // Without `site`, these are about this one. PUT takes `reason` and `until`.
-coord::Task<Response> put_site_drain(FleetApi& api, const Request& request);
-coord::Task<Response> delete_site_drain(FleetApi& api, const Request& request);
+coord::Task<Response> put_site_drain(SiteApi& api, const Request& request);
+coord::Task<Response> delete_site_drain(SiteApi& api, const Request& request);
 
 // Waits up to `within` until the other sites have all that is registered here.
-coord::Task<Response> put_site_confirmation(FleetApi& api, const Request& request);
+coord::Task<Response> put_site_confirmation(SiteApi& api, const Request& request);
 
 }  // namespace http

@@ -4,6 +4,7 @@
 // Fed by:  main.
 // Thread:  agent.
 
+#include "agent/base/model/by_type.hpp"
 #include "coord/proto/records.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -18,7 +19,8 @@ class ConsulStore;
 }
 namespace agent::following {
 class Following;
-}
+class ServerRequests;
+}  // namespace agent::following
 namespace agent::gate {
 class Gate;
 }
@@ -46,6 +48,8 @@ struct Stores {
     // reached it, so that a client can read its own write.
     std::function<coord::Zxid()> last_zxid;
     agent::following::Following* following;  // null: the catalog has everything
+    agent::following::ServerRequests& server_requests;
+    const agent::ByType& of_modules;  // what their routes need; constant while HTTP is served
 };
 
 }  // namespace http

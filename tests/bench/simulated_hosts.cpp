@@ -3,9 +3,9 @@
 //
 // usage: simulated_hosts CONNECT COUNT
 
-#include "agent/fleet/jobs/allowed_command.hpp"
-#include "agent/fleet/jobs/task_receiver.hpp"
 #include "coord/base/log.hpp"
+#include "modules/fleet/jobs/allowed_command.hpp"
+#include "modules/fleet/jobs/task_receiver.hpp"
 
 #include <boost/asio/posix/stream_descriptor.hpp>
 

@@ -2,10 +2,10 @@
 // reports, manifests, and requests to the root helper.
 
 #include "agent/base/model/field_reader.hpp"
-#include "agent/fleet/files/install.hpp"
-#include "agent/fleet/files/manifest.hpp"
-#include "agent/fleet/files/rollout.hpp"
-#include "http/roster/files.hpp"
+#include "modules/fleet/files/install.hpp"
+#include "modules/fleet/files/manifest.hpp"
+#include "modules/fleet/files/rollout.hpp"
+#include "modules/fleet/routes/files.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <filesystem>
@@ -25,7 +25,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     namespace files = agent::files;
     const std::string text(fuzz::Input(bytes, size).rest());
     if (const auto version = files::decode_files(text).value) expect_inside(*version);
-    if (const auto push = http::decode_push("web", text).value; push && !push->request.rollback) {
+    if (const auto push = http::fleet::decode_push("web", text).value;
+        push && !push->request.rollback) {
         const auto pushed = files::combine(push->request.files);
         expect_inside(pushed);
         fuzz::expect(files::decode_files(encode(pushed)).value == pushed);

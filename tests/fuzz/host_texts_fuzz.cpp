@@ -8,9 +8,6 @@
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/base/net/moment.hpp"
-#include "agent/cli/fleet/job_tables.hpp"
-#include "agent/cli/fleet/set_tables.hpp"
-#include "agent/cli/fleet/share_tables.hpp"
 #include "agent/cli/moment.hpp"
 #include "agent/cli/resolver/container_dns.hpp"
 #include "agent/cli/resolver/json_text.hpp"
@@ -23,6 +20,9 @@
 #include "agent/discovery/sinks/haproxy_inherited.hpp"
 #include "agent/discovery/sinks/template_text.hpp"
 #include "agent/status/overview/host_facts.hpp"
+#include "modules/fleet/commands/job_tables.hpp"
+#include "modules/fleet/commands/set_tables.hpp"
+#include "modules/fleet/commands/share_tables.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <array>
@@ -122,16 +122,19 @@ void try_reply(const std::string& text) {
     cli::PrintableStream(out, false) << text;
     expect(coord::printable(out.str(), "\n\t") == out.str());
     cli::PrintableStream(out, true) << cli::format_table({{text, text}});
-    const auto jobs = agent::decode_json<cli::ShownJobs>(text, cli::read_jobs).value;
+    const auto jobs = agent::decode_json<cli::fleet::ShownJobs>(text, cli::fleet::read_jobs).value;
     if (jobs) format_jobs(console, *jobs, 10);
-    if (const auto job = agent::decode_json<cli::ShownJob>(text, cli::read_job).value) {
+    if (const auto job =
+            agent::decode_json<cli::fleet::ShownJob>(text, cli::fleet::read_job).value) {
         format_job(console, *job);
         percent_of(*job);
     }
-    if (const auto share = agent::decode_json<cli::ShownShare>(text, cli::read_share).value)
-        cli::format_shares({*share}, jobs.value_or(cli::ShownJobs()).progress);
-    if (const auto set = agent::decode_json<cli::ShownSet>(text, cli::read_set).value) {
-        cli::format_sets(console, {*set});
+    if (const auto share =
+            agent::decode_json<cli::fleet::ShownShare>(text, cli::fleet::read_share).value)
+        cli::fleet::format_shares({*share}, jobs.value_or(cli::fleet::ShownJobs()).progress);
+    if (const auto set =
+            agent::decode_json<cli::fleet::ShownSet>(text, cli::fleet::read_set).value) {
+        cli::fleet::format_sets(console, {*set});
         format_set(console, *set);
         format_history(console, *set);
     }

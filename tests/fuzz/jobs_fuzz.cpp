@@ -3,10 +3,10 @@
 // The input is also tried as the body of a request that chooses hosts.
 
 #include "agent/base/model/field_reader.hpp"
-#include "agent/fleet/jobs/allowed_command.hpp"
-#include "agent/fleet/jobs/host_choice.hpp"
-#include "agent/fleet/jobs/planner.hpp"
-#include "agent/fleet/jobs/unit_launcher.hpp"
+#include "modules/fleet/jobs/allowed_command.hpp"
+#include "modules/fleet/jobs/host_choice.hpp"
+#include "modules/fleet/jobs/planner.hpp"
+#include "modules/fleet/jobs/unit_launcher.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/publications.hpp"
 
@@ -60,7 +60,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     choose_hosts({.on = {text}});
     jobs::read_progress_name(text);
 
-    const agent::config::CommandConfig command{
+    const agent::jobs::CommandConfig command{
         .name = "x", .run = {"/x", "{a}"}, .params = {{"a", "[a-z]*"}}};
     const auto request = jobs::decode_run_request(text).value;
     const auto allowed = request ? jobs::allow_command({command}, *request).value : std::nullopt;

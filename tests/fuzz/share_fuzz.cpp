@@ -4,9 +4,9 @@
 
 #include "agent/discovery/gate/planned_work.hpp"
 #include "agent/discovery/gate/rule.hpp"
-#include "agent/fleet/repair/cluster_budget.hpp"
-#include "agent/fleet/shares/records.hpp"
-#include "agent/fleet/shares/worker_request.hpp"
+#include "modules/fleet/repair/cluster_budget.hpp"
+#include "modules/fleet/shares/records.hpp"
+#include "modules/fleet/shares/worker_request.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 
 #include <numeric>

@@ -21,9 +21,9 @@
 #include "agent/status/overview/questions.hpp"
 #include "agent/status/overview/service_book.hpp"
 #include "dns/names/answer_compiler.hpp"
-#include "http/roster/job_json.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
+#include "modules/fleet/routes/job_json.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/publications.hpp"
 

@@ -10,19 +10,21 @@
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/discovery/failover/site_store.hpp"
+#include "agent/discovery/following/server_requests.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/discovery/sinks/sinks.hpp"
-#include "agent/fleet/coordination/coordination.hpp"
-#include "agent/fleet/files/version_store.hpp"
-#include "agent/fleet/jobs/job_engine.hpp"
 #include "agent/status/journal/notes.hpp"
 #include "agent/status/overview/host_keeper.hpp"
 #include "agent/status/overview/questions.hpp"
 #include "http/agent_parts.hpp"
 #include "http/routes.hpp"
+#include "modules/fleet/coordination/coordination.hpp"
+#include "modules/fleet/files/version_store.hpp"
+#include "modules/fleet/jobs/job_engine.hpp"
+#include "modules/fleet/routes/parts.hpp"
 #include "modules/list.hpp"
 
 #include <boost/asio/thread_pool.hpp>
@@ -41,7 +43,9 @@ struct HttpParts {
         : io(context),
           clock_ms(node.clock_ms),
           client(io, std::move(core)),
-          registrar(io, client, std::move(node)) {}
+          registrar(io, client, std::move(node)) {
+        of_modules.edit<const http::fleet::Parts*>() = &fleet;
+    }
 
     http::AgentParts all() {
         return {.stores = {.io = io,
@@ -52,7 +56,9 @@ struct HttpParts {
                            .notes = notes,
                            .gate = gate,
                            .last_zxid = [this] { return client.last_zxid(); },
-                           .following = nullptr},
+                           .following = nullptr,
+                           .server_requests = server_requests,
+                           .of_modules = of_modules},
                 .admin = {.acl = acl, .hosts = hosts, .core = core_door},
                 .cluster = cluster_door,
                 .sinks = {.sinks = *sinks,
@@ -62,12 +68,7 @@ struct HttpParts {
                            .quarantine = *quarantine,
                            .questions = questions,
                            .look_at_this_host = []() -> coord::Task<void> { co_return; }},
-                .fleet = {.job_engine = job_engine,
-                          .files = files,
-                          .coordination = coordination,
-                          .expectations = expectations,
-                          .sites = site_store,
-                          .links = links},
+                .site = {.expectations = expectations, .sites = site_store, .links = links},
                 .extensions = agent::modules::program().api};
     }
     static coord::Task<agent::overview::HostFacts>
@@ -99,6 +100,9 @@ struct HttpParts {
     agent::jobs::JobEngine job_engine{
         client, catalog, {"host1", false, [] { return false; }, clock_ms}};
     agent::files::VersionStore files{client, job_engine, {clock_ms}};
+    const http::fleet::Parts fleet{job_engine, files, coordination};
+    agent::ByType of_modules;
+    agent::following::ServerRequests server_requests{io, false, {}};
     agent::sinks::SinkReports sink_reports{client, "host1"};
     agent::sinks::PollingSinks polling_sinks{io, [](const auto&, auto) {}};
     agent::sinks::Sinks no_sinks{io, {}, {clock_ms}};

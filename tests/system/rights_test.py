@@ -84,7 +84,7 @@ def redirector(to):
 def routes():
     """Returns every method of every route from the source. Those that stop the agent come last."""
     found = []
-    source = "".join(path.read_text() for path in [ROOT / "http/routes.cpp", *sorted(ROOT.glob("modules/*/module.cpp"))])
+    source = "".join(path.read_text() for path in [ROOT / "http/routes.cpp", *sorted(ROOT.glob("modules/**/*.cpp"))])
     for pattern, rest in re.findall(r'\{\.pattern = "([^"]+)",(.*?)\}\}', source, re.S):
         for kind, method in (("get", "GET"), ("put", "PUT"), ("remove", "DELETE")):
             if f".{kind} =" in rest:

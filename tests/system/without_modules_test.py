@@ -30,6 +30,10 @@ class WithoutModules(unittest.TestCase):
                 ("kubernetes", "[kubernetes]\nservice_account = true", {}),
                 ("kubernetes", "", {"ROSTER_KUBERNETES_NAME": "east"}),
                 ("consul_move", "[consul]\nurl = 'http://127.0.0.1:1'", {}),
+                ("fleet", "[[command]]\nname = 'a'\nrun = ['/bin/true']", {}),
+                ("fleet", "[[files]]\nset = 'a'", {}),
+                ("fleet", "[repair]\nobserve = true", {}),
+                ("fleet", "[[service]]\nname = 'a'\nunit = 'a.service'\nrepair = 'restart'", {}),
                 ("page", "[http]\npage = true", {})]:
             with self.subTest(text=text, variables=variables):
                 ran = self.validate(text, **variables)
@@ -37,7 +41,7 @@ class WithoutModules(unittest.TestCase):
                 self.assertRegex(ran.stderr, rf"\A.*module {module}\b.*\n\Z")
 
     def test_a_command_of_a_module_is_refused(self):
-        for module, commands in {"consul_move": "import bridge"}.items():
+        for module, commands in {"consul_move": "import bridge", "fleet": "barrier elect files id jobs lock locks queue share"}.items():
             for command in commands.split():
                 ran = self.roster(command, "--help")
                 self.assertEqual(ran.returncode, 2, command)
@@ -45,11 +49,11 @@ class WithoutModules(unittest.TestCase):
 
     def test_a_route_of_a_module_is_refused(self):
         with Agent() as agent:
-            for module, paths in {"page": "/ui /ui/main.js /v1/roster/page/hosts"}.items():
+            for module, paths in {"page": "/ui /ui/main.js /v1/roster/page/hosts", "fleet": "/v1/roster/jobs /v1/roster/locks/a"}.items():
                 for path in paths.split():
                     reply = agent.get(path)
                     self.assertEqual(reply.status, 501, path)
-                    self.assertIn(f"module {module}", reply.body)
+                    self.assertIn(f"module {module}", reply.body.decode())
             self.assertEqual(agent.get("/").status, 200)
 
 

@@ -12,11 +12,9 @@
 #include "agent/base/config/settings/catalog.hpp"
 #include "agent/base/config/settings/checks.hpp"
 #include "agent/base/config/settings/cluster.hpp"
-#include "agent/base/config/settings/commands.hpp"
 #include "agent/base/config/settings/connections.hpp"
 #include "agent/base/config/settings/coord.hpp"
 #include "agent/base/config/settings/dns.hpp"
-#include "agent/base/config/settings/files.hpp"
 #include "agent/base/config/settings/guard.hpp"
 #include "agent/base/config/settings/http.hpp"
 #include "agent/base/config/settings/repair.hpp"
@@ -69,19 +67,17 @@ struct Config {
     CatalogConfig catalog;
     ConnectionsConfig connections;
     AlertsConfig alerts;
-    RepairConfig repair;
     std::vector<Grant> grants;                 // [[grant]]
     std::vector<ServiceDefinition> services;   // [[service]]
     std::vector<CheckDefinition> node_checks;  // [[check]]
     std::vector<SinkConfig> sinks;             // [[sink]]
-    std::vector<CommandConfig> commands;       // [[command]]
-    std::vector<FilesConfig> files;            // [[files]]
     std::vector<RepairRule> repairs;           // of `services` and `node_checks`
 
     ByType modules;  // their settings: see module_sections.hpp
     // What the core must know of those settings.
     std::set<std::string> imported_nodes;  // that this agent writes for other systems
     std::string need_for_all;              // why it must follow all services; empty: it need not
+    std::vector<RepairCommand> repair_commands;
     bool follows_containers = false;
 };
 

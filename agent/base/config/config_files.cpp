@@ -2,6 +2,7 @@
 
 #include "agent/base/config/changed_keys.hpp"
 #include "agent/base/config/environment.hpp"
+#include "agent/base/config/module_sections.hpp"
 #include "agent/base/config/overlooked.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
@@ -20,18 +21,15 @@ namespace {
 
 namespace json = boost::json;
 
-// The tables and keys that Agent::take() applies.
+// The core's tables and keys that Agent::take() applies.
 constexpr std::array reloaded{"access_control",
                               "alerts",
                               "authority",
                               "check",
-                              "command",
-                              "files",
                               "grant",
                               "http.allow",
                               "http.allow_register",
                               "log",
-                              "repair",
                               "service",
                               "sink"};
 
@@ -134,7 +132,12 @@ std::vector<std::string> ConfigFiles::awaiting_restart() const {
     auto keys = changed_keys(at_start_.value(), texts_);
     std::erase_if(keys, [](std::string_view key) {
         const auto table = key.substr(0, key.find('.'));
-        return std::ranges::any_of(reloaded, [&](auto one) { return one == table || one == key; });
+        const auto is_of_module = [&](const auto& one) {
+            return one.is_reloaded && one.key == table;
+        };
+        return std::ranges::any_of(reloaded,
+                                   [&](auto one) { return one == table || one == key; }) ||
+               std::ranges::any_of(module_sections().present, is_of_module);
     });
     return keys;
 }

@@ -1,20 +1,16 @@
 #include "agent/base/config/file.hpp"
 
 #include "agent/base/config/cluster.hpp"
-#include "agent/base/config/commands.hpp"
 #include "agent/base/config/consul_services.hpp"
 #include "agent/base/config/coord.hpp"
 #include "agent/base/config/dns.hpp"
-#include "agent/base/config/file_sets.hpp"
 #include "agent/base/config/hcl_text.hpp"
 #include "agent/base/config/json_text.hpp"
 #include "agent/base/config/module_sections.hpp"
-#include "agent/base/config/repairs.hpp"
 #include "agent/base/config/services.hpp"
 #include "agent/base/config/sinks.hpp"
 #include "agent/base/config/table_reader.hpp"
 #include "agent/base/config/written_table.hpp"
-#include "agent/base/model/plain_name.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/url.hpp"
 #include "agent/base/net/written_host.hpp"
@@ -159,25 +155,6 @@ void read_alerts(TableReader& in, AlertsConfig& alerts) {
     in.finish();
 }
 
-void read_repair(TableReader& in, Config& config) {
-    constexpr milliseconds shortest{100};
-    constexpr milliseconds longest = std::chrono::hours(24);
-    auto& repair = config.repair;
-    in.take("observe", repair.observe, boolean());
-    in.take("attempts_max", repair.attempts_max, integer<unsigned>(1, 100));
-    in.take("window", repair.window, duration(std::chrono::seconds(10), longest));
-    in.take("pause", repair.pause, duration(shortest, std::chrono::hours(1)));
-    in.take("cool_down", repair.cool_down, duration(shortest, longest));
-    in.take("share_percent", repair.share_percent, integer<unsigned>(1, 100));
-    std::optional<std::string> command;
-    in.take("full_disk", command, text_that("the name of a command", [](const auto& name) {
-                return is_plain_name(name) && name != restart_action;
-            }));
-    if (command) check_repair_command(in, "full_disk", *command, config.commands);
-    if (command) config.repairs.push_back({"", "", *command});
-    in.finish();
-}
-
 void read_checks(TableReader& in, ChecksConfig& checks) {
     in.take("enable_script_checks", checks.enable_script_checks, boolean());
     in.take("enable_local_script_checks", checks.enable_local_script_checks, boolean());
@@ -310,18 +287,15 @@ Config read_config(TableReader& in) {
     read_section(in, "connections", config.connections, read_connections);
     read_section(in, "alerts", config.alerts, read_alerts);
     read_grants(in, config.grants);
+    read_sinks(in, config.sinks);
     read_module_sections(in, config);
     ServicesFile declared;
     const auto scripts =
         config.checks.enable_local_script_checks ? Scripts::allowed : Scripts::refused;
-    read_commands(in, config.commands);
-    read_services(in, declared, scripts, &config.commands);
-    config.repairs = std::move(declared.repairs);
-    read_section(in, "repair", config, read_repair);
+    read_services(in, declared, scripts, &config.repair_commands);
+    config.repairs.insert(config.repairs.begin(), declared.repairs.begin(), declared.repairs.end());
     config.services = std::move(declared.services);
     config.node_checks = std::move(declared.node_checks);
-    read_sinks(in, config.sinks);
-    read_file_sets(in, config);
     in.finish();
     complete_names(config);
     return config;
@@ -472,7 +446,7 @@ Configured<ServicesFile> parse_services_file(std::string_view text,
                                              const std::string& file,
                                              Scripts scripts,
                                              std::vector<ConfigError>* warnings,
-                                             const std::vector<CommandConfig>* commands) {
+                                             const std::vector<RepairCommand>* commands) {
     const auto read_all = [&](TableReader& in) {
         ServicesFile declared;
         read_services(in, declared, scripts, commands);
@@ -497,7 +471,7 @@ Configured<Config> load_config(const std::filesystem::path& file) {
 Configured<ServicesFile> load_services_file(const std::filesystem::path& file,
                                             Scripts scripts,
                                             std::vector<ConfigError>* warnings,
-                                            const std::vector<CommandConfig>* commands) {
+                                            const std::vector<RepairCommand>* commands) {
     const auto read = read_text(file);
     if (const auto* errors = std::get_if<Errors>(&read)) return *errors;
     return parse_services_file(

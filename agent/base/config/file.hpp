@@ -9,7 +9,7 @@
 
 #include "agent/base/config/config_fwd.hpp"
 #include "agent/base/config/plain_key.hpp"
-#include "agent/base/config/settings/commands.hpp"
+#include "agent/base/config/settings/repair.hpp"
 #include "agent/base/config/settings/services.hpp"
 #include "agent/base/config/texts.hpp"
 #include "agent/base/config/written_value.hpp"
@@ -40,11 +40,11 @@ Configured<ServicesFile> parse_services_file(std::string_view text,
                                              const std::string& file,
                                              Scripts scripts = Scripts::allowed,
                                              std::vector<ConfigError>* warnings = nullptr,
-                                             const std::vector<CommandConfig>* commands = nullptr);
+                                             const std::vector<RepairCommand>* commands = nullptr);
 Configured<ServicesFile> load_services_file(const std::filesystem::path& file,
                                             Scripts scripts = Scripts::allowed,
                                             std::vector<ConfigError>* warnings = nullptr,
-                                            const std::vector<CommandConfig>* commands = nullptr);
+                                            const std::vector<RepairCommand>* commands = nullptr);
 
 // Fills in the defaults that depend on this machine: the node's name, its address and that of its
 // server. By default, rights are enforced, but only logged if other hosts can use the core without

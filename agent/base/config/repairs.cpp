@@ -1,7 +1,5 @@
 #include "agent/base/config/repairs.hpp"
 
-#include "agent/base/config/commands.hpp"
-
 #include <algorithm>
 #include <fnmatch.h>
 #include <map>

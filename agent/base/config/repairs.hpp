@@ -2,7 +2,7 @@
 // Says what `repair` in this host's files allows, and for which services, checks and units.
 //
 // Fed by:  the services and checks of files, with their rules.
-// Read by: DeclaredServices, for agent/fleet/repair; the root helper.
+// Read by: DeclaredServices, for the part that repairs; the root helper.
 // Thread:  any; pure functions.
 // Holds:   a rule without a service and a check is for a full disk of the host.
 

@@ -1,5 +1,6 @@
 #include "agent/base/config/services.hpp"
 
+#include "agent/base/config/module_sections.hpp"
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/model/addresses.hpp"
 #include "agent/base/model/check_rules.hpp"
@@ -176,12 +177,16 @@ CheckDefinition read_check(TableReader& in) {
 // Reads `repair` of services and checks.
 struct RepairReader {
     std::vector<RepairRule>& rules;
-    const std::vector<CommandConfig>* commands;  // null: they are in another file
+    const std::vector<RepairCommand>* commands;  // null: they are in another file
 
     [[nodiscard]] std::vector<std::string> take(TableReader& in) const {
         std::vector<std::string> actions;
         in.take_one_or_list(
             "repair", actions, text_that(R"("restart" or the name of a command)", is_plain_name));
+        if (const auto repair = check_module_of("repair"); repair.failed() && !actions.empty()) {
+            in.report(repair.why(), "repair");
+            return {};
+        }
         for (const auto& action : actions)
             if (commands != nullptr && action != restart_action)
                 check_repair_command(in, "repair", action, *commands);
@@ -274,12 +279,12 @@ CheckDefinition read_lone_check(TableReader& in,
 
 }  // namespace
 
-std::string find_repair_fault(const std::string& name, const std::vector<CommandConfig>& commands) {
+std::string find_repair_fault(const std::string& name, const std::vector<RepairCommand>& commands) {
     std::vector<std::string_view> known;
     for (const auto& command : commands) {
         known.emplace_back(command.name);
         if (command.name != name) continue;
-        if (command.params.empty()) return {};
+        if (!command.has_params) return {};
         return "a repair cannot give the command \"" + name + "\" its parameters";
     }
     return "there is no [[command]] \"" + name + "\"" + suggestion(name, known);
@@ -288,7 +293,7 @@ std::string find_repair_fault(const std::string& name, const std::vector<Command
 void check_repair_command(TableReader& in,
                           std::string_view key,
                           const std::string& name,
-                          const std::vector<CommandConfig>& commands) {
+                          const std::vector<RepairCommand>& commands) {
     if (auto fault = find_repair_fault(name, commands); !fault.empty())
         in.report(std::move(fault), key);
 }
@@ -296,7 +301,7 @@ void check_repair_command(TableReader& in,
 void read_services(TableReader& in,
                    ServicesFile& out,
                    Scripts scripts,
-                   const std::vector<CommandConfig>* commands) {
+                   const std::vector<RepairCommand>* commands) {
     const RepairReader repairs{out.repairs, commands};
     DeclaredIds service_ids("service");
     DeclaredIds check_ids("check");

@@ -13,7 +13,7 @@ namespace agent::config {
 void read_services(TableReader& in,
                    ServicesFile& out,
                    Scripts scripts,
-                   const std::vector<CommandConfig>* commands = nullptr);
+                   const std::vector<RepairCommand>* commands = nullptr);
 
 // Finds the service that a check names. While it is used, the list must keep its services and
 // their ids.
@@ -31,11 +31,11 @@ private:
 };
 
 // Returns why a repair cannot run the command of this name; empty: it can.
-std::string find_repair_fault(const std::string& name, const std::vector<CommandConfig>& commands);
+std::string find_repair_fault(const std::string& name, const std::vector<RepairCommand>& commands);
 // Reports that as an error at `key`.
 void check_repair_command(TableReader& in,
                           std::string_view key,
                           const std::string& name,
-                          const std::vector<CommandConfig>& commands);
+                          const std::vector<RepairCommand>& commands);
 
 }  // namespace agent::config

@@ -150,4 +150,16 @@ void read_sinks(TableReader& in, std::vector<SinkConfig>& sinks) {
         in.report("at most " + std::to_string(sinks_max) + " sinks are possible", "sink");
 }
 
+std::string find_other_braces(const std::string& what,
+                              const std::vector<std::string>& command,
+                              const std::string& mark) {
+    const auto has = [&](std::string_view part) {
+        return std::ranges::any_of(
+            command, [&](const auto& word) { return word.find(part) != std::string::npos; });
+    };
+    return has("{") && !has("${") && !has(mark)
+               ? what + " has braces, but only " + mark + " is replaced"
+               : "";
+}
+
 }  // namespace agent::config

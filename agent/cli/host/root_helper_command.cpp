@@ -2,9 +2,6 @@
 #include "agent/cli/commands.hpp"
 #include "agent/discovery/connections/root_duty.hpp"
 #include "agent/discovery/sinks/root_duty.hpp"
-#include "agent/fleet/files/root_install.hpp"
-#include "agent/fleet/jobs/unit_launcher.hpp"
-#include "agent/fleet/repair/restart.hpp"
 
 #include <CLI/CLI.hpp>
 #include <memory>
@@ -41,12 +38,6 @@ int run_root_helper(const Choice& choice, const RootHelperArguments& arguments) 
     host::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
     asio::thread_pool pool(4);
     options.default_duty = sinks::make_root_duty(io, arguments.config);
-    options.duties[jobs::command_duty_name] =
-        jobs::make_command_duty(io, pool, arguments.config, arguments.user);
-    options.duties.emplace(repair::restart_duty, [&](std::string request) {
-        return repair::restart_as_root(io, arguments.config, std::move(request));
-    });
-    options.duties[files::root_duty_name] = files::make_root_duty(io, arguments.config);
     for (const auto add : choice.extensions.root_duties)
         add({io, pool, arguments.config, arguments.user, console.clock_ms, options.duties});
     host::RootHelper helper(io, std::move(acceptor), std::move(options));

@@ -1,9 +1,9 @@
 #include "agent/base/config/agent_arguments.hpp"
-#include "agent/base/config/commands.hpp"
 #include "agent/base/config/config.hpp"
 #include "agent/base/config/environment.hpp"
 #include "agent/base/config/overlooked.hpp"
 #include "agent/base/config/repairs.hpp"
+#include "agent/base/config/sinks.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/endpoint.hpp"
@@ -21,7 +21,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <pwd.h>
 #include <set>
 #include <unistd.h>
 #include <utility>
@@ -83,14 +82,6 @@ public:
         const Validation validation{std::bind_front(&UseValidation::report, this),
                                     std::bind_front(&UseValidation::warn, this)};
         for (const auto validate : extensions_.validations) validate(config, validation);
-        for (const auto& command : config.commands) {
-            report(config::find_undeclared_param(command), {});
-            warn(host::find_command_fault("[[command]] " + command.name, command.run));
-            const auto& user = command.user;
-            // NOLINTNEXTLINE(concurrency-mt-unsafe): a command has one thread
-            if (!user.empty() && ::getpwnam(user.c_str()) == nullptr)
-                warn("the user of [[command]] " + command.name + " does not exist: " + user);
-        }
         check_places(config);
         return errors_;
     }
@@ -106,10 +97,9 @@ private:
                 !unknown)
                 warn("the folder of the sink " + sink.name +
                      " does not exist: " + sink.into.parent_path().string());
-            expect_mark("\"validate\" of the sink " + sink.name, sink.validate, "{candidate}");
+            warn(config::find_other_braces(
+                "\"validate\" of the sink " + sink.name, sink.validate, "{candidate}"));
         }
-        for (const auto& files : config.files)
-            expect_mark("\"check\" of the set " + files.set, files.check, "{dir}");
     }
 
     void check_listeners(const config::Config& config) {
@@ -134,17 +124,6 @@ private:
             if (!taken.insert(place->host).second || overlaps)
                 report("another listener of the agent has the port of " + text, {});
         }
-    }
-
-    void expect_mark(const std::string& what,
-                     const std::vector<std::string>& command,
-                     const std::string& mark) const {
-        const auto has = [&](std::string_view part) {
-            return std::ranges::any_of(
-                command, [&](const auto& word) { return word.find(part) != std::string::npos; });
-        };
-        if (has("{") && !has("${") && !has(mark))
-            warn(what + " has braces, but only " + mark + " is replaced");
     }
 
     // A host needs these until it has joined. A server goes on using the secret, to admit others.
@@ -270,7 +249,7 @@ public:
             file,
             has_scripts ? config::Scripts::allowed : config::Scripts::refused,
             &warnings,
-            config_ == nullptr ? nullptr : &config_->commands);
+            config_ == nullptr ? nullptr : &config_->repair_commands);
         for (const auto& warning : warnings)
             warn(file + ":" + std::to_string(warning.line), warning.message);
         if (const auto* declared = std::get_if<config::ServicesFile>(&read)) note(file, *declared);

@@ -24,6 +24,7 @@
 #include "agent/cluster/authority/server_mover.hpp"
 #include "agent/cluster/authority/this_host.hpp"
 #include "coord/base/fault.hpp"
+#include "coord/base/membership.hpp"
 #include "coord/client/client.hpp"
 #include "coord/server/server_options.hpp"
 

@@ -1,5 +1,6 @@
 #include "agent/discovery/sources/declared_services.hpp"
 
+#include "agent/base/config/module_sections.hpp"
 #include "agent/base/config/services.hpp"
 #include "agent/base/config/spelling.hpp"
 #include "coord/base/encoding.hpp"
@@ -13,7 +14,8 @@ namespace {
 
 // Returns why a repair cannot run this action; empty if it can.
 std::string find_action_fault(const std::string& action,
-                              const std::vector<config::CommandConfig>& commands) {
+                              const std::vector<config::RepairCommand>& commands) {
+    if (const auto repair = config::check_module_of("repair"); repair.failed()) return repair.why();
     if (action == config::restart_action) return {};
     auto fault = config::find_repair_fault(action, commands);
     if (fault.empty() || config::nearest(action, {config::restart_action}).empty()) return fault;
@@ -38,7 +40,7 @@ DeclaredServices::DeclaredServices(boost::asio::io_context& io,
       units_(io, [this](const auto& orders) { carry_out(orders); }) {}
 
 void DeclaredServices::configure(config::ServicesFile configured,
-                                 std::vector<config::CommandConfig> commands) {
+                                 std::vector<config::RepairCommand> commands) {
     configured_ = std::move(configured);
     commands_ = std::move(commands);
 }

@@ -7,7 +7,7 @@
 // Holds:   a service of the configuration takes precedence over a unit's with the same id.
 // Fails:   what the registrar refuses is logged, and stays as it was.
 
-#include "agent/base/config/settings/commands.hpp"
+#include "agent/base/config/settings/repair.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/services_dir.hpp"
 #include "agent/discovery/sources/systemd_units.hpp"
@@ -44,7 +44,7 @@ public:
 
     // Sets what roster.toml declares. Call apply() then.
     void configure(config::ServicesFile configured,
-                   std::vector<config::CommandConfig> commands = {});
+                   std::vector<config::RepairCommand> commands = {});
     // Registers everything that files declare: the registrar finds the difference. Returns what is
     // wrong with the files, and what was refused.
     coord::Task<std::string> apply();
@@ -78,7 +78,7 @@ private:
     registry::Registrar& registrar_;
     const DeclaredServicesOptions options_;
     config::ServicesFile configured_;              // by roster.toml
-    std::vector<config::CommandConfig> commands_;  // of roster.toml
+    std::vector<config::RepairCommand> commands_;  // of roster.toml
     std::vector<config::RepairRule> repairs_;      // of that and services.d
     std::vector<config::Repairable> repairables_;  // of both, but not of units
     std::set<std::string> unit_faults_;            // in the Repair= of loaded units

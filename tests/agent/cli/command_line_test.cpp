@@ -17,7 +17,9 @@ using tests::run_command;
 std::vector<std::string> names_of_files() {
     const std::string end = "_command.cpp";
     std::vector<std::string> names;
-    for (const auto* folder : {COMMANDS "/agent/cli", COMMANDS "/modules/consul_move/commands"}) {
+    for (const auto* folder : {COMMANDS "/agent/cli",
+                               COMMANDS "/modules/consul_move/commands",
+                               COMMANDS "/modules/fleet/commands"}) {
         for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
             auto name = entry.path().filename().string();
             if (!name.ends_with(end)) continue;

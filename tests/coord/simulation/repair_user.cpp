@@ -1,6 +1,6 @@
 #include "tests/coord/simulation/repair_user.hpp"
 
-#include "agent/fleet/repair/cluster_budget.hpp"
+#include "modules/fleet/repair/cluster_budget.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 

@@ -5,7 +5,7 @@
 // Holds:   a part has one program at a time, and its fencing numbers increase.
 // Fails:   throws Violation.
 
-#include "agent/fleet/shares/worker.hpp"
+#include "modules/fleet/shares/worker.hpp"
 #include "tests/coord/simulation/client_machine.hpp"
 
 #include <cstdint>

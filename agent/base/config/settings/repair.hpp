@@ -1,7 +1,6 @@
 #pragma once
-// [repair] of roster.toml, and `repair` in services and checks.
+// `repair` in services and checks.
 
-#include <chrono>
 #include <string>
 
 namespace agent::config {
@@ -15,16 +14,10 @@ struct RepairRule {
     bool operator==(const RepairRule&) const = default;
 };
 
-// [repair]: the budgets of what `repair` in a service or check allows.
-struct RepairConfig {
-    bool observe = false;       // only say what would be done
-    unsigned attempts_max = 3;  // for one instance, within `window`
-    std::chrono::milliseconds window{600'000};
-    std::chrono::milliseconds pause{10'000};         // after the first attempt; doubles with each
-    std::chrono::milliseconds cool_down{1'800'000};  // after the last attempt
-    unsigned share_percent = 10;                     // of all hosts may repair at the same time
-
-    bool operator==(const RepairConfig&) const = default;
+// What a rule must know of a [[command]].
+struct RepairCommand {
+    std::string name;
+    bool has_params = false;
 };
 
 }  // namespace agent::config

@@ -85,9 +85,6 @@ TEST(Repairs, a_rule_that_cannot_work_is_an_error_in_its_line) {
     EXPECT_EQ(line_of_repair_error("[[service]]\nname = 'a'\nrepair = true\n"), 3U);
     EXPECT_EQ(line_of_repair_error("[[service]]\nname = 'a'\nrepair = 'unknown'\n"), 3U);
     EXPECT_EQ(line_of_repair_error("[[check]]\nname = 'a'\nttl = '9s'\nrepair = 'restart'\n"), 4U);
-    EXPECT_EQ(line_of_repair_error("[repair]\nfull_disk = 'restart'\n"), 2U);
-    EXPECT_EQ(line_of_repair_error("[repair]\nattempts_max = 0\n"), 2U);
-    EXPECT_EQ(line_of_repair_error("[repair]\nobserve = true\npause = '1s'\n"), 0U);
 }
 
 }  // namespace

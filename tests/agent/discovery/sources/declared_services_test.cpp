@@ -57,9 +57,7 @@ TEST_F(DeclaredServicesTest, a_repair_with_an_unknown_command_is_reported) {
     const auto faults = coord::run_task(io, declared.apply());
 
     EXPECT_TRUE(faults.starts_with((directory / "api.toml").string())) << faults;
-    config::CommandConfig clean;
-    clean.name = "clean";
-    declared.configure({}, {clean});
+    declared.configure({}, {{.name = "clean"}});
     EXPECT_EQ(coord::run_task(io, declared.apply()), "");
 }
 
