@@ -12,7 +12,6 @@
 #include "agent/cli/old_names.hpp"
 #include "agent/cli/table.hpp"
 #include "agent/cli/version.hpp"
-#include "coord/recipe/lock_queue.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -333,19 +332,6 @@ void add_http_addr(CLI::App& command, std::string& address) {
             },
             ""))
         ->capture_default_str();
-}
-
-void add_znode_name(CLI::App& command, const std::string& description, std::string& name) {
-    command.add_option("name", name, description)
-        ->type_name("NAME")
-        ->required()
-        ->check([](const std::string& text) {
-            const bool is_path = text.starts_with('/');
-            return !is_path && coord::lock_path(text)
-                       ? std::string()
-                       : "\"" + text +
-                             "\" is not a valid name: leave out '/' and control characters";
-        });
 }
 
 void add_duration(CLI::App& command,

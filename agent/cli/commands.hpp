@@ -39,9 +39,6 @@ void add_server_changes(CLI::App& servers, Choice& choice);
 // Adds --http-addr, for every command that talks to the agent.
 void add_http_addr(CLI::App& command, std::string& address);
 
-// Adds the required positional NAME, which must be usable as the name of a znode.
-void add_znode_name(CLI::App& command, const std::string& description, std::string& name);
-
 // Adds an option that takes a duration such as `example`. The text has been checked when a command
 // runs; it is empty if the option was not given.
 void add_duration(CLI::App& command,

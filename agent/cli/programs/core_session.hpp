@@ -2,7 +2,7 @@
 // Gives a command its own ZooKeeper session. Its locks and entries end with the command.
 //
 // Fed by:  the agent, which says where the core is; the Client.
-// Read by: lock, elect, barrier.
+// Read by: commands of modules, such as lock and bridge remove.
 // Thread:  main's.
 // Fails:   ApiFailure with exit_no_core, or exit_unreachable without an agent.
 

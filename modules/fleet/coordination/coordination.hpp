@@ -1,7 +1,7 @@
 #pragma once
 // Locks, ids, queues and shares for programs without a ZooKeeper client.
 //
-// Fed by:  modules/fleet/routes/coordination, modules/fleet/routes/shares.
+// Fed by:  routes/coordination, routes/shares.
 // Thread:  agent.
 // Fails:   like the recipes, and with Errc::operation_timeout if the core does not answer in time.
 

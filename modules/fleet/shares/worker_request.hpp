@@ -2,7 +2,7 @@
 // One request of a worker that has no ZooKeeper client: resumes the worker's session, takes and
 // gives up parts, and disconnects.
 //
-// Fed by:  modules/fleet/routes/shares.
+// Fed by:  routes/shares.
 // Thread:  the one that runs `io`.
 // Holds:   the agent keeps nothing: the worker's own requests keep its session alive, so the agent
 //          may restart, and any agent may be asked. A request with an older ticket releases no part,
