@@ -69,11 +69,11 @@ repair::RepairHooks make_repair_hooks(const extension::Agent& agent, jobs::Launc
     return {
         .node = agent.node.name,
         .session_timeout = agent.config.coord.session_timeout,
-        .list = [agent] { return agent.declared.list_repairables(); },
-        .read = [agent](const Repairable& one) { return collect_observations(agent, one); },
-        .examine = [agent](const Repairable& one) { return examine_repairable(agent, one); },
-        .count_hosts = [agent] { return count_hosts(agent); },
-        .common_cause = [agent] { return suspect_common_cause(agent.ill, agent.bulletins.now()); },
+        .list = [&agent] { return agent.declared.list_repairables(); },
+        .read = [&agent](const Repairable& one) { return collect_observations(agent, one); },
+        .examine = [&agent](const Repairable& one) { return examine_repairable(agent, one); },
+        .count_hosts = [&agent] { return count_hosts(agent); },
+        .common_cause = [&agent] { return suspect_common_cause(agent.ill, agent.bulletins.now()); },
         .act =
             [&io, &launcher](const Repairable& one, std::string action) {
                 return action == config::restart_action
@@ -81,8 +81,8 @@ repair::RepairHooks make_repair_hooks(const extension::Agent& agent, jobs::Launc
                            : run_repair(io, launcher, std::move(action));
             },
         .note = [&notes = agent.notes](journal::Entry entry) { notes.write(std::move(entry)); },
-        .hold = [agent](const auto& unit,
-                        bool is_held) { agent.declared.hold_unit(unit, is_held); }};
+        .hold = [&agent](const auto& unit,
+                         bool is_held) { agent.declared.hold_unit(unit, is_held); }};
 }
 
 }  // namespace agent::fleet

@@ -10,7 +10,7 @@
 
 namespace agent::fleet {
 
-// `launcher` must outlive the result.
+// Both must outlive the result.
 repair::RepairHooks make_repair_hooks(const extension::Agent& agent, jobs::Launcher& launcher);
 
 }  // namespace agent::fleet
