@@ -15,7 +15,7 @@
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
-#include "agent/discovery/sources/abandoned_imports.hpp"
+#include "agent/discovery/sources/abandoned_sources.hpp"
 #include "agent/discovery/sources/tag_overrides.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
@@ -266,8 +266,8 @@ void Agent::list_writers() {
 void Agent::list_sources() {
     parts_.add(declared_);
     for (const auto build : program_.sources) build(for_modules());
-    parts_.make<sources::AbandonedImports>(
-        client_, catalog_, config_.imported_nodes, [this] { return master_.is_elected(); });
+    parts_.make<sources::AbandonedSources>(
+        client_, catalog_, config_.source_nodes, [this] { return master_.is_elected(); });
 }
 
 extension::Agent Agent::for_modules() {
@@ -587,7 +587,7 @@ sites::LinksOptions Agent::links_options() {
             .await_catalog = await_catalog,
             .list_servers = list_servers,
             .note = note,
-            .use = std::bind_front(&imports::Exchange::use, &exchange_)};
+            .use = std::bind_front(&remote::Exchange::use, &exchange_)};
 }
 
 gate::GateOptions Agent::gate_options() {

@@ -37,9 +37,9 @@
 #include "agent/discovery/following/following.hpp"
 #include "agent/discovery/following/server_requests.hpp"
 #include "agent/discovery/gate/gate.hpp"
-#include "agent/discovery/imports/exchange.hpp"
 #include "agent/discovery/nss/name_links.hpp"
 #include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/remote/exchange.hpp"
 #include "agent/discovery/sinks/polling_sinks.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/discovery/sinks/sinks.hpp"
@@ -189,7 +189,7 @@ private:
                               services_,
                               address_keeper_,
                               observation_};
-    imports::Exchange exchange_{
+    remote::Exchange exchange_{
         client_,
         catalog_,
         {node_.name, [this] { return clock_.now_ms(); }, [this] { return master_.is_elected(); }}};

@@ -18,12 +18,12 @@ agent::catalog::Publication without_changes(const agent::catalog::Publication& p
             .nodes = {},
             .directory = publication.directory,
             .sites = publication.sites,
-            .imported_directory = publication.imported_directory};
+            .remote_directory = publication.remote_directory};
 }
 
 // The changed instances of other sites. `before` and `after` may be null.
-std::size_t count_changed_imports(const agent::catalog::ServiceView* before,
-                                  const agent::catalog::ServiceView* after) {
+std::size_t count_changed_remote(const agent::catalog::ServiceView* before,
+                                 const agent::catalog::ServiceView* after) {
     if (after == nullptr || !after->abroad) return 0;
     std::size_t count = 0;
     for (const auto& part : after->abroad->parts) {
@@ -42,7 +42,7 @@ CompileBacklog::work_of(const coord::Change<agent::catalog::ServiceView>& servic
     const bool is_waiting = service.after && services_.contains(service.after->name);
     const bool is_whole = compiles_whole_ || !service.before || !service.after || is_waiting;
     return 1 +
-           count_changed_imports(is_waiting ? nullptr : service.before.get(), service.after.get()) +
+           count_changed_remote(is_waiting ? nullptr : service.before.get(), service.after.get()) +
            (is_whole ? service.either().instances.size()
                      : agent::catalog::changed_instances(service).size());
 }

@@ -67,7 +67,7 @@ struct ListChoice {
     [[nodiscard]] bool is_near(const ListItem& item) const {
         if (item.instance != nullptr)
             return agent::catalog::is_same_name(item.instance->record.node(), wanted.read.near) &&
-                   !sites.is_imported(*item.instance);
+                   !sites.is_remote(*item.instance);
         return what == Listed::nodes &&
                agent::catalog::is_same_name(item.node->record.name, wanted.read.near);
     }
@@ -151,7 +151,7 @@ public:
             };
             if (!is_one && !view->instances.empty()) take(catalog.services().at(view->name));
             if (view->abroad) {
-                for (const auto& [site, service] : catalog.imports().at(view->name).by_site)
+                for (const auto& [site, service] : catalog.remote_counts().at(view->name).by_site)
                     if (!is_one || site == where.site) take(service);
             }
             if (is_listed && !wanted.hides(agent::rights::Resource::service, view->name))

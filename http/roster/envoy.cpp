@@ -134,7 +134,7 @@ public:
         constexpr std::size_t quick_instances_max = 50;
         const auto view = narrow(api_.catalog.find_whole(cluster_), agent::catalog::Scope::plain);
         Recipe recipe;
-        recipe.is_slow = view && count_with_imports(*view) > quick_instances_max;
+        recipe.is_slow = view && count_with_remote(*view) > quick_instances_max;
         recipe.finish = [view, cluster = cluster_, index = find_scope().index](List& list) {
             const auto service =
                 view ? agent::sinks::desire(*view, {}) : agent::sinks::DesiredService{};

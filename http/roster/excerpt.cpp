@@ -25,8 +25,8 @@ struct Excerpt {
             return;
         }
         for (auto& service : services) {
-            const auto whole = from.imported().find(service->name);
-            if (whole != from.imported().end()) service = whole->second;
+            const auto whole = from.remote().find(service->name);
+            if (whole != from.remote().end()) service = whole->second;
         }
     }
     void add_node(std::string_view name) {
@@ -91,10 +91,10 @@ coord::Task<Response> get_excerpt(Api& api, const Request& request) {
     const auto sites = has_sites ? api.catalog.share_sites() : nullptr;
     constexpr std::size_t quick_instances_max = 500;
     std::size_t instances = 0;
-    for (const auto& service : excerpt.services) instances += count_with_imports(*service);
+    for (const auto& service : excerpt.services) instances += count_with_remote(*service);
     const Workers::Step write = [&] {
         auto collected = agent::catalog::collect(std::move(excerpt.services), excerpt.nodes);
-        if (!collected.imported.empty()) collected.sites = sites;
+        if (!collected.remote.empty()) collected.sites = sites;
         response.body = encode(collected);
         return true;
     };

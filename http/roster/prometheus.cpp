@@ -31,7 +31,7 @@ std::string label_of(std::string_view key) {
     return "__meta_roster_meta_" + label;
 }
 
-json::object encode_target(const agent::catalog::InstanceView& instance, bool is_imported) {
+json::object encode_target(const agent::catalog::InstanceView& instance, bool is_remote) {
     const auto& record = instance.record;
     const agent::net::HostPort endpoint{std::string(instance.address()), record.port()};
     std::string tags = ",";  // as for Consul: every tag is between two commas
@@ -42,7 +42,7 @@ json::object encode_target(const agent::catalog::InstanceView& instance, bool is
                         {"__meta_roster_zone", text(instance.zone())},
                         {"__meta_roster_health", format(instance.health)},
                         {"__meta_roster_tags", text(tags)}};
-    if (is_imported) labels["__meta_roster_site"] = text(record.datacenter());
+    if (is_remote) labels["__meta_roster_site"] = text(record.datacenter());
     for (const auto& [key, value] : record.meta()) labels[label_of(key)] = text(value);
     return {{"targets", json::array{text(format(endpoint))}}, {"labels", std::move(labels)}};
 }
@@ -86,7 +86,7 @@ public:
             if (record.port() != 0 && !(who && who->is_hidden(record.service(), record.node())))
                 write_element(
                     out,
-                    encode_target(sites.show(*item.instance), sites.is_imported(*item.instance)),
+                    encode_target(sites.show(*item.instance), sites.is_remote(*item.instance)),
                     is_pretty);
         };
         recipe.finish = [who = who_, is_pretty = is_pretty_](List& list) {

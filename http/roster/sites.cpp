@@ -69,7 +69,7 @@ std::map<std::string, SiteSize> measure_sites(const Api& api, const Request& req
     for (const auto& [name, service] : api.catalog.services())
         if (name != agent::servers_service && !hides_service(request, name))
             sizes[""].add(service.view->instances);
-    for (const auto& [name, view] : api.catalog.imported()) {
+    for (const auto& [name, view] : api.catalog.remote()) {
         if (hides_service(request, name)) continue;
         for (const auto& part : view->abroad->parts) sizes[part.site].add(part.instances);
     }
@@ -108,7 +108,7 @@ void add_elsewhere(const Api& api, const Request& request, json::object& to) {
     json::array all;
     std::size_t count = 0;
     std::string_view last;  // The spellings of a name are adjacent.
-    for (const auto& [name, view] : api.catalog.imported()) {
+    for (const auto& [name, view] : api.catalog.remote()) {
         if (agent::catalog::is_same_name(name, std::exchange(last, name)) || !view->abroad->rule)
             continue;
         const auto failover = find_failover(api.catalog.find_whole(name).get());
@@ -203,7 +203,7 @@ bool is_offered(const Api& api, const std::string& pattern, const FailoverRule& 
     const auto is_allowed = [&](const agent::catalog::SitePart& part) {
         return rule.to.empty() || std::ranges::count(rule.to, part.site) > 0;
     };
-    return std::ranges::any_of(api.catalog.imported(), [&](const auto& one) {
+    return std::ranges::any_of(api.catalog.remote(), [&](const auto& one) {
         return agent::catalog::covers(pattern, one.first) &&
                std::ranges::any_of(one.second->abroad->parts, is_allowed);
     });
@@ -298,7 +298,7 @@ void add_drained_services(const Api& api,
         if (site.record.is_own && name != agent::servers_service &&
             !service.view->instances.empty())
             add(*api.catalog.find_whole(name));
-    for (const auto& [name, view] : api.catalog.imported())
+    for (const auto& [name, view] : api.catalog.remote())
         if (view->abroad->find(site.name) != nullptr) add(*api.catalog.find_whole(name));
     const auto more = count - unmoved.size();
     to["Unmoved"] = std::move(unmoved);

@@ -63,17 +63,17 @@ bool count_tags(CatalogView::Service& service, TagUses more) {
 }
 
 // Returns whether a site or one of its tags has come or gone. `before` may be null.
-bool count_imports(CatalogView::Imports& imports,
-                   const agent::catalog::ServiceView* before,
-                   const agent::catalog::ServiceView& after) {
-    bool is_new = std::erase_if(imports.by_site, [&](const auto& site) {
+bool count_remote(CatalogView::RemoteCounts& remote_counts,
+                  const agent::catalog::ServiceView* before,
+                  const agent::catalog::ServiceView& after) {
+    bool is_new = std::erase_if(remote_counts.by_site, [&](const auto& site) {
                       return after.abroad->find(site.first) == nullptr;
                   }) > 0;
     for (const auto& part : after.abroad->parts) {
         const auto* const was = before == nullptr ? nullptr : before->abroad->find(part.site);
         const auto& instances =
             was == nullptr ? agent::catalog::instances_of(nullptr) : was->instances;
-        auto& service = imports.by_site[part.site];
+        auto& service = remote_counts.by_site[part.site];
         TagUses tags;
         for (const auto& instance : part.instances.changes_since(instances))
             count_instance(instance, service.counts, tags);
@@ -159,26 +159,27 @@ void CatalogView::apply_sites(const agent::catalog::Publication& publication, To
         sites_ = publication.sites;
     }
     bool are_names_new = touched.all_services || std::ranges::count(keys, services_key) > 0;
-    bool are_imports_new = false;
+    bool is_remote_new = false;
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (change.after && change.after->abroad) {
-            const auto before = std::exchange(imported_[name], change.after);
-            auto& imports = imports_[name];
-            imports.changed_at = version_;
-            are_names_new = count_imports(imports, before.get(), *change.after) || are_names_new;
-        } else if (imported_.erase(name) > 0) {
-            imports_.erase(name);
+            const auto before = std::exchange(remote_[name], change.after);
+            auto& remote_counts = remote_counts_[name];
+            remote_counts.changed_at = version_;
+            are_names_new =
+                count_remote(remote_counts, before.get(), *change.after) || are_names_new;
+        } else if (remote_.erase(name) > 0) {
+            remote_counts_.erase(name);
             are_names_new = true;
         } else {
             continue;
         }
-        are_imports_new = true;
+        is_remote_new = true;
         keys.push_back(service_key(name));
     }
     if (are_names_new) keys.emplace_back(whole_services_key);
-    if (are_imports_new) keys.emplace_back(imports_key);
-    if (are_imports_new || touched.all_services || std::ranges::count(keys, all_key) > 0)
+    if (is_remote_new) keys.emplace_back(remote_key);
+    if (is_remote_new || touched.all_services || std::ranges::count(keys, all_key) > 0)
         keys.emplace_back(whole_key);
 }
 
@@ -270,18 +271,18 @@ CatalogView::find_whole(std::string_view name) const {
 
 std::vector<std::shared_ptr<const agent::catalog::ServiceView>>
 CatalogView::whole_views(std::string_view service) const {
-    auto spellings = agent::catalog::spellings(imported_, service);
+    auto spellings = agent::catalog::spellings(remote_, service);
     const auto [first, last] = services_.equal_range(agent::catalog::AnyCase{service});
     for (auto at = first; at != last; ++at)
-        if (!imported_.contains(at->first)) spellings.push_back(at->second.view);
+        if (!remote_.contains(at->first)) spellings.push_back(at->second.view);
     return spellings;
 }
 
 std::vector<std::shared_ptr<const agent::catalog::ServiceView>> CatalogView::whole_views() const {
     std::vector<std::shared_ptr<const agent::catalog::ServiceView>> all;
-    std::vector<std::shared_ptr<const agent::catalog::ServiceView>> imported;
-    for (const auto& [name, view] : imported_) imported.push_back(view);
-    std::ranges::set_union(imported,
+    std::vector<std::shared_ptr<const agent::catalog::ServiceView>> remote;
+    for (const auto& [name, view] : remote_) remote.push_back(view);
+    std::ranges::set_union(remote,
                            views(),
                            std::back_inserter(all),
                            agent::catalog::AnyCaseOrder(),
@@ -292,11 +293,11 @@ std::vector<std::shared_ptr<const agent::catalog::ServiceView>> CatalogView::who
 
 CatalogView::ServiceState CatalogView::find_whole_state(std::string_view service) const {
     auto state = find_state(service);
-    const auto [first, last] = imported_.equal_range(agent::catalog::AnyCase{service});
+    const auto [first, last] = remote_.equal_range(agent::catalog::AnyCase{service});
     for (auto at = first; at != last; ++at) {
         const auto& [name, view] = *at;
         state.spellings.append(" +").append(std::to_string(name.size())).append(" ").append(name);
-        state.changed_at = std::max(state.changed_at, imports_.at(name).changed_at);
+        state.changed_at = std::max(state.changed_at, remote_counts_.at(name).changed_at);
         state.index = std::max(state.index, static_cast<std::uint64_t>(view->index));
     }
     return state;

@@ -31,9 +31,9 @@ std::string kv_key(std::string_view key);
 std::string kv_prefix_key(std::string_view prefix);
 inline constexpr std::string_view services_key = "services";  // names and tags
 inline constexpr std::string_view nodes_key = "nodes";
-inline constexpr std::string_view all_key = "all";          // any change of the catalog
-inline constexpr std::string_view sites_key = "sites";      // their records, drains and rules
-inline constexpr std::string_view imports_key = "imports";  // any change of a whole view
+inline constexpr std::string_view all_key = "all";        // any change of the catalog
+inline constexpr std::string_view sites_key = "sites";    // their records, drains and rules
+inline constexpr std::string_view remote_key = "remote";  // any change of a whole view
 // As services_key and all_key, with all sites and their states.
 inline constexpr std::string_view whole_services_key = "whole services";
 inline constexpr std::string_view whole_key = "whole";
@@ -64,7 +64,7 @@ public:
         std::uint64_t changed_at = 0;               // see version()
     };
     // Of one spelling of a service that another site has.
-    struct Imports {
+    struct RemoteCounts {
         std::map<std::string, Service, std::less<>> by_site;  // only their tags and counts
         std::uint64_t changed_at = 0;
     };
@@ -77,7 +77,8 @@ public:
     using Services = agent::catalog::ByAnyCase<Service>;
     using Nodes = agent::catalog::ByAnyCase<std::shared_ptr<const agent::catalog::NodeView>>;
 
-    using Imported = agent::catalog::ByAnyCase<std::shared_ptr<const agent::catalog::ServiceView>>;
+    using WholeViews =
+        agent::catalog::ByAnyCase<std::shared_ptr<const agent::catalog::ServiceView>>;
 
     using ServerNodes = std::map<std::string, std::string, std::less<>>;
     using TimePoint = std::chrono::steady_clock::time_point;
@@ -96,8 +97,10 @@ public:
         return sites_;
     }
     // The whole views of the services that another site has: see catalog/abroad.hpp.
-    [[nodiscard]] const Imported& imported() const { return imported_; }
-    [[nodiscard]] const agent::catalog::ByAnyCase<Imports>& imports() const { return imports_; }
+    [[nodiscard]] const WholeViews& remote() const { return remote_; }
+    [[nodiscard]] const agent::catalog::ByAnyCase<RemoteCounts>& remote_counts() const {
+        return remote_counts_;
+    }
     // As find_service(), find_state() and views(), but with the instances of other sites.
     [[nodiscard]] std::shared_ptr<const agent::catalog::ServiceView>
         find_whole(std::string_view) const;
@@ -137,8 +140,8 @@ private:
     void apply_sites(const agent::catalog::Publication& publication, Touched& touched);
 
     Services services_;
-    Imported imported_;
-    agent::catalog::ByAnyCase<Imports> imports_;  // as `imported_`
+    WholeViews remote_;
+    agent::catalog::ByAnyCase<RemoteCounts> remote_counts_;  // as `remote_`
     std::shared_ptr<const agent::sites::Sites> sites_;
     Nodes nodes_;
     ServerNodes server_nodes_;
@@ -150,7 +153,7 @@ private:
                                                           {nodes_key, 0},
                                                           {all_key, 0},
                                                           {sites_key, 0},
-                                                          {imports_key, 0},
+                                                          {remote_key, 0},
                                                           {whole_services_key, 0},
                                                           {whole_key, 0}};
     bool synced_ = false;

@@ -165,7 +165,7 @@ void SeriesHash::add(const SeriesHash& more) {
     factor *= more.factor;
 }
 
-std::size_t count_with_imports(const agent::catalog::ServiceView& service) {
+std::size_t count_with_remote(const agent::catalog::ServiceView& service) {
     auto count = service.instances.size();
     if (service.abroad)
         for (const auto& part : service.abroad->parts) count += part.instances.size();
@@ -178,7 +178,7 @@ bool Recipe::is_large() const {
     if (base) return base->items > items_max;
     if (nodes.size() + services.size() > names_max) return true;
     std::size_t items = 0;
-    for (const auto& service : services) items += count_with_imports(*service);
+    for (const auto& service : services) items += count_with_remote(*service);
     return items > items_max;
 }
 

@@ -77,7 +77,7 @@ struct List {
 };
 
 // The instances of this site, and of the others if the view is whole.
-std::size_t count_with_imports(const agent::catalog::ServiceView& service);
+std::size_t count_with_remote(const agent::catalog::ServiceView& service);
 
 struct Recipe {
     using Services = std::vector<std::shared_ptr<const agent::catalog::ServiceView>>;

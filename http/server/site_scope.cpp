@@ -139,12 +139,12 @@ void SiteScope::split(Recipe::Services& services, const IsWanted& is_wanted) con
     }
 }
 
-bool SiteScope::is_imported(const InstanceView& instance) const {
+bool SiteScope::is_remote(const InstanceView& instance) const {
     return !others_.empty() && others_.contains(instance.record.datacenter());
 }
 
 const SiteScope::State& SiteScope::state_of(const InstanceView& instance) const {
-    return is_imported(instance) ? others_.find(instance.record.datacenter())->second : home_;
+    return is_remote(instance) ? others_.find(instance.record.datacenter())->second : home_;
 }
 
 bool SiteScope::is_out(const InstanceView& instance) const {
@@ -153,7 +153,7 @@ bool SiteScope::is_out(const InstanceView& instance) const {
 }
 
 agent::catalog::InstanceView SiteScope::show(const InstanceView& instance) const {
-    const bool is_renamed = where_.scope != agent::catalog::Scope::site && is_imported(instance);
+    const bool is_renamed = where_.scope != agent::catalog::Scope::site && is_remote(instance);
     auto copy = instance;
     if (!is_renamed && !is_out(instance)) return copy;
     auto record = instance.record.unpack();

@@ -6,7 +6,7 @@
 // Thread:  the functions and the constructor: http. A SiteScope is a value for any thread.
 // Holds:   without ?dc, a list has only this site. In lists of several sites, the nodes of the others
 //          are <node>.<site>. The instances of a lost or drained site have a critical check. The
-//          `datacenter` of an imported instance is its site.
+//          `datacenter` of a remote instance is its site.
 // Fails:   500 for an unknown site, as in Consul; 501 for what a link does not carry.
 
 #include "agent/discovery/catalog/abroad.hpp"
@@ -48,7 +48,7 @@ public:
     // Replaces each whole view by one for each of its sites. `any` takes the sites that are needed
     // for the instances that `is_wanted`; all if none has any, or if `is_wanted` is empty.
     void split(Recipe::Services& services, const IsWanted& is_wanted = {}) const;
-    [[nodiscard]] bool is_imported(const InstanceView& instance) const;
+    [[nodiscard]] bool is_remote(const InstanceView& instance) const;
     // Whether it gets a critical check because of its site.
     [[nodiscard]] bool is_out(const InstanceView& instance) const;
     // Returns the instance as the list has it.

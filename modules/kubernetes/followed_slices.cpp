@@ -6,7 +6,7 @@
 #include "agent/base/model/service.hpp"
 #include "agent/base/model/shell_word.hpp"
 #include "agent/base/net/decimal.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 #include "agent/discovery/sources/labels.hpp"
 #include "coord/base/parsed.hpp"
 #include "modules/kubernetes/objects.hpp"

@@ -2,7 +2,7 @@
 // Decides which instances the EndpointSlices of a Kubernetes cluster stand for.
 //
 // Fed by:  PodServices, with the objects that it lists and watches.
-// Read by: ImportedNode, through take_changes().
+// Read by: ExternalSource, through take_changes().
 // Thread:  any; pure.
 // Holds:   a change costs time for its Service, not for all. A pod is one instance, in however many
 //          slices it is. With node ports, a node is one instance, and drains when all its pods do.
@@ -11,7 +11,7 @@
 
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 #include "agent/discovery/sources/labels.hpp"
 #include "coord/base/parsed.hpp"
 #include "modules/kubernetes/objects.hpp"

@@ -2,7 +2,7 @@
 // Registers the pods of a Kubernetes cluster's Services.
 //
 // Fed by:  the API server: it lists, watches, and lists again when a watch has expired.
-// Read by: ImportedNode.
+// Read by: ExternalSource.
 // Thread:  agent. The kubeconfig is read on the disk's thread.
 // Holds:   all decisions are made in FollowedSlices. Every agent with [kubernetes] watches, so each
 //          can take over at once, and says beforehand if it could not. A list counts only when it is
@@ -14,7 +14,7 @@
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/registry/registrar.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
@@ -68,7 +68,7 @@ private:
     boost::asio::thread_pool& disk_;
     const Settings config_;
     FollowedSlices followed_;
-    sources::ImportedNode node_;
+    sources::ExternalSource node_;
     std::map<Resource, Progress> progress_;
     std::string server_;  // its host
     bool is_stopped_ = false;

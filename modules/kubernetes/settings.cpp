@@ -30,7 +30,7 @@ void read_settings(config::TableReader& top, config::Config& config) {
     auto& settings = config.modules.edit<Settings>();
     config::read_section(top, "kubernetes", settings, read_keys);
     if (!settings.is_on()) return;
-    config.imported_nodes.insert(settings.name);
+    config.source_nodes.insert(settings.name);
     config.need_for_all = "[kubernetes] is set";
 }
 

@@ -1,9 +1,9 @@
-// The frames that a linked site sends, and the znodes of sites, rules and imports.
+// The frames that a linked site sends, and the znodes of sites, rules and remote instances.
 //
 // Each line of the input is a frame. The whole input is tried as each znode.
 
-#include "agent/discovery/imports/conversation.hpp"
-#include "agent/discovery/imports/site_watch.hpp"
+#include "agent/discovery/remote/conversation.hpp"
+#include "agent/discovery/remote/site_watch.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
 #include "tests/support/publications.hpp"
 
@@ -11,24 +11,24 @@
 
 namespace {
 
-namespace imports = agent::imports;
+namespace remote = agent::remote;
 using fuzz::expect;
 
 // The core would accept every write, and every agent can read it.
-void store(imports::Importer& importer,
-           agent::catalog::ImportTree& tree,
+void store(remote::Receiver& receiver,
+           agent::catalog::RemoteTree& tree,
            std::set<std::string>& paths) {
-    for (const auto& write : importer.next_batch()) {
-        expect(agent::catalog::parse_import_path(write.path).value().site == "east");
-        expect(paths.insert(write.path).second == (write.kind == imports::Write::Kind::create));
-        if (write.kind != imports::Write::Kind::remove) {
+    for (const auto& write : receiver.next_batch()) {
+        expect(agent::catalog::parse_remote_path(write.path).value().site == "east");
+        expect(paths.insert(write.path).second == (write.kind == remote::Write::Kind::create));
+        if (write.kind != remote::Write::Kind::remove) {
             tree.put({write.path, write.content, {}});
             continue;
         }
         paths.erase(write.path);
         tree.removed(write.path, {});
     }
-    importer.written();
+    receiver.written();
     tree.take_changed();
     expect(tree.size() == paths.size());
 }
@@ -42,25 +42,25 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         expect(agent::sites::decode_site(encode(*record)).value == record);
     if (const auto rule = agent::sites::decode_rule("web", text).value)
         expect(agent::sites::decode_rule("web", encode(*rule)).value == rule);
-    agent::catalog::ImportTree others;
+    agent::catalog::RemoteTree others;
     others.put({"/roster/imported/web/1@host1@east", text, {}});
     others.take_changed();
-    imports::check_greeting(text);
+    remote::check_greeting(text);
 
-    auto now = imports::TimePoint() + std::chrono::hours(1);
+    auto now = remote::TimePoint() + std::chrono::hours(1);
     const auto web = support::make_service("web", {{support::make_node("host1", "10.0.0.1")}});
-    imports::Conversation link(
+    remote::Conversation link(
         {"west", {}, {web}}, {{"east", {"10.0.0.1"}, [] { return std::size_t{5}; }}, {}}, now);
-    imports::SiteWatch watch({}, "server1", now);
-    agent::catalog::ImportTree tree;
+    remote::SiteWatch watch({}, "server1", now);
+    agent::catalog::RemoteTree tree;
     std::set<std::string> paths;
     std::istringstream lines(text);
     for (std::string line; !link.find_ending(now) && std::getline(lines, line);) {
         now += std::chrono::milliseconds(700);
         link.receive(line, now);
-        store(link.importer(), tree, paths);
+        store(link.receiver(), tree, paths);
         if (const auto frame = link.next_frame(now))
-            expect(imports::decode_frame(*frame).value.has_value());
+            expect(remote::decode_frame(*frame).value.has_value());
         watch.look_at(link, now);
         expect(agent::sites::decode_site(encode(watch.decide(now, 1'000'000))).value.has_value());
     }

@@ -50,10 +50,10 @@ void follow_consul(std::string_view text) {
     if (!read.value) return;
     agent::bridge::BridgePlan plan("dc1");
     plan.take_consul(*read.value);
-    const auto added = plan.take_imports();
+    const auto added = plan.take_changes();
     fuzz::expect(plan.list_writes().size() == read.value->own_nodes.size());
     plan.take_consul({});
-    const auto removed = plan.take_imports();
+    const auto removed = plan.take_changes();
     fuzz::expect(removed.instances.size() == added.instances.size());
     fuzz::expect(removed.nodes.size() == added.nodes.size());
 }

@@ -2,7 +2,7 @@
 // Makes the publications of the site "east", which is linked to "west" and, farther away, "north".
 
 #include "agent/discovery/catalog/abroad.hpp"
-#include "agent/discovery/catalog/import_tree.hpp"
+#include "agent/discovery/catalog/remote_tree.hpp"
 #include "tests/support/publications.hpp"
 
 #include <algorithm>
@@ -38,16 +38,16 @@ public:
             known.here = instances.empty() ? nullptr : view;
             return;
         }
-        auto imported = view->instances.to_vector();
-        for (auto& instance : imported) {
+        auto remote = view->instances.to_vector();
+        for (auto& instance : remote) {
             change_record(instance, [&](auto& record) { record.datacenter = site; });
             auto node = *instance.node;
             node.record.datacenter = site;
             instance.node = std::make_shared<const agent::catalog::NodeView>(std::move(node));
         }
-        const auto healthy = std::ranges::count_if(imported, agent::catalog::is_serving);
+        const auto healthy = std::ranges::count_if(remote, agent::catalog::is_serving);
         std::erase_if(known.parts, [&](const auto& part) { return part.site == site; });
-        known.parts.push_back({site, imported, {}, static_cast<std::size_t>(healthy)});
+        known.parts.push_back({site, remote, {}, static_cast<std::size_t>(healthy)});
     }
 
     // Has every service, as after a change of the sites.

@@ -16,6 +16,7 @@ import unittest
 
 from kazoo.client import KazooClient
 import cases
+from readings import metric
 from roster import BINARY, ROOT, Agent, free_port, pause, wait_until, zookeeper
 
 DOMAIN = "roster.internal"
@@ -37,11 +38,6 @@ cname = "aliased.service"
 session_timeout = "40s"
 {coord}
 """
-
-
-def metric(agent, name):
-    found = re.search(rf"^{name} (\S+)$", agent.get("/metrics").body.decode(), re.M)
-    return float(found[1])
 
 
 def followed(agent):

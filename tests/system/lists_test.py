@@ -9,7 +9,7 @@ import subprocess
 import unittest
 
 import following_test
-from following_test import metric
+from readings import metric
 from roster import free_port, wait_until
 
 WEB = "/v1/health/service/web"

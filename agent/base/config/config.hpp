@@ -75,8 +75,8 @@ struct Config {
 
     ByType modules;  // their settings: see module_sections.hpp
     // What the core must know of those settings.
-    std::set<std::string> imported_nodes;  // that this agent writes for other systems
-    std::string need_for_all;              // why it must follow all services; empty: it need not
+    std::set<std::string> source_nodes;  // that this agent writes for other systems
+    std::string need_for_all;            // why it must follow all services; empty: it need not
     std::vector<RepairCommand> repair_commands;
     bool follows_containers = false;
 };

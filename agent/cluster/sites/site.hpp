@@ -25,11 +25,11 @@ namespace agent::sites {
 
 inline constexpr std::string_view sites_root = "/roster/sites";
 inline constexpr std::string_view rules_root = "/roster/failover";
-inline constexpr std::string_view imports_root = "/roster/imported";
+inline constexpr std::string_view remote_root = "/roster/imported";
 
 inline constexpr std::size_t sites_max = 32;  // besides the own
 inline constexpr std::size_t rules_max = 1000;
-inline constexpr std::size_t imports_max = 500'000;  // of all sites together
+inline constexpr std::size_t remote_instances_max = 500'000;  // of all sites together
 
 // These stand where the name of a site may stand.
 inline constexpr std::string_view any_site = "any";
@@ -63,7 +63,7 @@ struct SiteRecord {
     bool is_draining = false;   // by its own operators
     Ports ports = Ports::untried;
     std::uint32_t round_trip_ms = 0;  // rewritten only after a large change
-    std::uint32_t left_out = 0;       // instances that it exports, but that were not imported
+    std::uint32_t left_out = 0;       // instances that it exports, but that were not stored
     std::string left_out_why = {};    // of one of them
     std::string keeper = {};          // the node that has the link, or had it last
     bool is_compared = false;         // that node has received the site's complete list

@@ -1,7 +1,7 @@
 #pragma once
 // The instances that a service has in other sites, and the order in which these stand in.
 //
-// Fed by:  SiteViews and SavedCatalog, with the imports of each site.
+// Fed by:  SiteViews and SavedCatalog, with the instances of each site.
 // Read by: select(); DNS, HTTP, sinks and the overview.
 // Thread:  any; values and pure functions.
 // Holds:   a view with `abroad` is "whole": its `instances` are still those of this site. Only a

@@ -102,7 +102,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                               switch_in(nodes),
                               [this] { settle_soon(); },
                               [this](const auto& child, bool is_followed) {
-                                  of_sites.follow_import(child, is_followed);
+                                  of_sites.follow_remote(child, is_followed);
                               },
                               [this](auto names) { views.set_directory(std::move(names)); }},
             options.services_max);
@@ -367,11 +367,11 @@ std::shared_ptr<const ServiceView> Catalog::find_whole(std::string_view name) co
 
 std::shared_ptr<const sites::Sites> Catalog::sites() const { return state_->views.sites(); }
 
-const ImportTree& Catalog::imports() const { return state_->views.imports(); }
+const RemoteTree& Catalog::remote() const { return state_->views.remote(); }
 
 std::vector<coord::Metric> Catalog::metrics() const {
     auto metrics = state_->tree.metrics();
-    append(metrics, imports().metrics());
+    append(metrics, remote().metrics());
     append(metrics, state_->of_sites.metrics());
     return metrics;
 }

@@ -26,7 +26,7 @@
 namespace agent::catalog {
 
 class ChosenPart;
-class ImportTree;
+class RemoteTree;
 
 class Catalog {
 public:
@@ -69,10 +69,10 @@ public:
     // With its instances in other sites, if it has any.
     [[nodiscard]] std::shared_ptr<const ServiceView> find_whole(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const sites::Sites> sites() const;  // see Publication
-    [[nodiscard]] const ImportTree& imports() const;
+    [[nodiscard]] const RemoteTree& remote() const;
     // Completes once everything of this site up to `zxid` is published.
     coord::Task<coord::Result<void>> reached(coord::Zxid zxid, std::chrono::milliseconds patience);
-    // The same, and also sites, rules and imports.
+    // The same, and also sites, rules and remote instances.
     coord::Task<coord::Result<void>> reached_with_sites(coord::Zxid zxid,
                                                         std::chrono::milliseconds patience);
     // Callable from any thread.

@@ -59,11 +59,11 @@ bool ChosenPart::is_wanted(std::string_view service) const {
 
 bool ChosenPart::is_complete() const {
     return is_listed_ && unread_services_.empty() && just_read_.empty() &&
-           waiting_services_.empty() && unread_nodes_.empty() && unread_imports_.empty();
+           waiting_services_.empty() && unread_nodes_.empty() && unread_remote_.empty();
 }
 
 bool ChosenPart::is_unread(const std::string& service) const {
-    return unread_imports_.contains(service) || unread_services_.contains(service) ||
+    return unread_remote_.contains(service) || unread_services_.contains(service) ||
            just_read_.contains(service) || waiting_services_.contains(service);
 }
 
@@ -89,16 +89,16 @@ void ChosenPart::review(const std::string& service) {
     actions_.publish_soon();
 }
 
-void ChosenPart::review_import(const std::string& service) {
-    const bool is_due = imported_directory_->contains(service) && is_wanted(service);
-    if (is_due == imports_.contains(service)) return;
-    for (auto* names : {&imports_, &unread_imports_}) {
+void ChosenPart::review_remote(const std::string& service) {
+    const bool is_due = remote_directory_->contains(service) && is_wanted(service);
+    if (is_due == remote_.contains(service)) return;
+    for (auto* names : {&remote_, &unread_remote_}) {
         if (is_due)
             names->insert(service);
         else
             names->erase(service);
     }
-    actions_.import(escape_component(service), is_due);
+    actions_.follow_remote(escape_component(service), is_due);
     if (!is_due) actions_.publish_soon();
 }
 
@@ -108,19 +108,19 @@ void ChosenPart::review_matching(std::string_view pattern, bool has_star) {
                         : names.spellings(pattern);
     };
     for (const auto service : find_in(*directory_)) review(std::string(service));
-    for (const auto service : find_in(*imported_directory_)) review_import(std::string(service));
+    for (const auto service : find_in(*remote_directory_)) review_remote(std::string(service));
 }
 
 void ChosenPart::review_everything() {
     for (const auto& service : Names(services_)) review(service);
-    for (const auto& service : Names(imports_)) review_import(service);
+    for (const auto& service : Names(remote_)) review_remote(service);
     for (const auto& name : wanted_services_) review_matching(name, false);
     for (const auto& pattern : patterns_) review_matching(pattern, pattern.ends_with('*'));
 }
 
-void ChosenPart::set_imported_directory(std::shared_ptr<const NameList> names) {
-    imported_directory_ = std::move(names);
-    actions_.imported_directory(imported_directory_);
+void ChosenPart::set_remote_directory(std::shared_ptr<const NameList> names) {
+    remote_directory_ = std::move(names);
+    actions_.remote_directory(remote_directory_);
 }
 
 void ChosenPart::follow_node(const std::string& name) {
@@ -151,10 +151,10 @@ void ChosenPart::restore(const SavedCatalog& saved) {
         actions_.service(escape_component(service->name), true);
     }
     for (const auto& node : saved.nodes) follow_node(node->record.name);
-    if (saved.imported_directory) set_imported_directory(saved.imported_directory);
-    for (const auto& service : saved.imported) {
-        imports_.insert(service->name);
-        actions_.import(escape_component(service->name), true);
+    if (saved.remote_directory) set_remote_directory(saved.remote_directory);
+    for (const auto& service : saved.remote) {
+        remote_.insert(service->name);
+        actions_.follow_remote(escape_component(service->name), true);
     }
 }
 
@@ -181,28 +181,28 @@ void ChosenPart::node_read(std::string_view child) {
     if (const auto name = read_component(child)) unread_nodes_.erase(*name);
 }
 
-void ChosenPart::imports_listed(std::vector<std::string> children) {
-    renamed_imports_.clear();
-    set_imported_directory(list_children(std::move(children), names_max_));
+void ChosenPart::remote_listed(std::vector<std::string> children) {
+    renamed_remote_.clear();
+    set_remote_directory(list_children(std::move(children), names_max_));
     review_everything();
 }
 
-void ChosenPart::import_named(std::string_view child, bool exists) {
+void ChosenPart::remote_named(std::string_view child, bool exists) {
     const auto name = read_component(child);
-    const bool has_room = imported_directory_->size() + renamed_imports_.size() < names_max_;
-    if (name && (has_room || !exists)) renamed_imports_.insert_or_assign(*name, exists);
+    const bool has_room = remote_directory_->size() + renamed_remote_.size() < names_max_;
+    if (name && (has_room || !exists)) renamed_remote_.insert_or_assign(*name, exists);
 }
 
-void ChosenPart::import_read(std::string_view child) {
-    if (const auto name = read_component(child)) unread_imports_.erase(*name);
+void ChosenPart::remote_read(std::string_view child) {
+    if (const auto name = read_component(child)) unread_remote_.erase(*name);
 }
 
 void ChosenPart::settle() {
-    if (!renamed_imports_.empty()) {
-        set_imported_directory(
-            std::make_shared<const NameList>(imported_directory_->with(renamed_imports_)));
-        for (const auto& [service, exists] : std::exchange(renamed_imports_, {}))
-            review_import(service);
+    if (!renamed_remote_.empty()) {
+        set_remote_directory(
+            std::make_shared<const NameList>(remote_directory_->with(renamed_remote_)));
+        for (const auto& [service, exists] : std::exchange(renamed_remote_, {}))
+            review_remote(service);
     }
     if (!renamed_.empty()) {
         directory_ = std::make_shared<const NameList>(directory_->with(renamed_));

@@ -28,8 +28,8 @@ struct ChosenPartActions {
     std::function<void(const std::string& child, bool is_followed)> node;
     std::function<void()> publish_soon;
     // The same for a service below /roster/imported, and the names of all that are there.
-    std::function<void(const std::string& child, bool is_followed)> import = {};
-    std::function<void(std::shared_ptr<const NameList> names)> imported_directory = {};
+    std::function<void(const std::string& child, bool is_followed)> follow_remote = {};
+    std::function<void(std::shared_ptr<const NameList> names)> remote_directory = {};
 };
 
 class ChosenPart {
@@ -54,9 +54,9 @@ public:
     void named(std::string_view child, bool exists);
     void service_read(std::string_view child);
     void node_read(std::string_view child);
-    void imports_listed(std::vector<std::string> children);
-    void import_named(std::string_view child, bool exists);
-    void import_read(std::string_view child);
+    void remote_listed(std::vector<std::string> children);
+    void remote_named(std::string_view child, bool exists);
+    void remote_read(std::string_view child);
     void settle();  // after each step of a cache
     [[nodiscard]] bool awaits_nodes() const { return !unread_nodes_.empty(); }
     void published(const Publication& publication);
@@ -66,9 +66,9 @@ private:
 
     [[nodiscard]] bool is_wanted(std::string_view service) const;
     void review(const std::string& service);
-    void review_import(const std::string& service);
+    void review_remote(const std::string& service);
     void review_matching(std::string_view pattern, bool has_star);
-    void set_imported_directory(std::shared_ptr<const NameList> names);
+    void set_remote_directory(std::shared_ptr<const NameList> names);
     void review_everything();
     void follow_node(const std::string& name);
     void release_unused_nodes();
@@ -79,10 +79,10 @@ private:
     std::shared_ptr<const NameList> directory_ = std::make_shared<const NameList>();
     NameList::Changes renamed_;  // since the directory was made
     bool is_listed_ = false;
-    std::shared_ptr<const NameList> imported_directory_ = directory_;
-    NameList::Changes renamed_imports_;
-    Names imports_;  // that are followed
-    Names unread_imports_;
+    std::shared_ptr<const NameList> remote_directory_ = directory_;
+    NameList::Changes renamed_remote_;
+    Names remote_;  // that are followed
+    Names unread_remote_;
 
     Names wanted_services_;  // in lower case
     std::vector<std::string> patterns_;

@@ -1,8 +1,8 @@
 #include "agent/discovery/catalog/saved_catalog.hpp"
 
 #include "agent/base/model/packer.hpp"
-#include "agent/discovery/catalog/import_tree.hpp"
 #include "agent/discovery/catalog/name_list.hpp"
+#include "agent/discovery/catalog/remote_tree.hpp"
 #include "coord/base/freed.hpp"
 #include "coord/proto/jute.hpp"
 
@@ -180,14 +180,14 @@ void read_sites(coord::Decoder& in, SavedCatalog& catalog) {
         const auto service = in.ustring();
         sites.rules.push_back(value_or_fail(in, sites::decode_rule(service, in.ustring())));
     }
-    if (catalog.directory) catalog.imported_directory = read_names(in);
+    if (catalog.directory) catalog.remote_directory = read_names(in);
     if (in.failed()) return;
     for (auto& [name, of_service] : parts) {
         const auto here = std::ranges::lower_bound(catalog.services, name, {}, &ServiceView::name);
         const bool is_here = here != catalog.services.end() && (*here)->name == name;
         auto abroad =
             arrange(is_here ? *here : nullptr, std::move(of_service), sites, sites.rule_of(name));
-        if (!abroad.parts.empty()) catalog.imported.push_back(make_whole(name, std::move(abroad)));
+        if (!abroad.parts.empty()) catalog.remote.push_back(make_whole(name, std::move(abroad)));
     }
     catalog.sites = std::make_shared<const sites::Sites>(std::move(sites));
 }
@@ -296,7 +296,7 @@ void put_site(PieceWriter& pieces, const sites::Site& site, const SavedCatalog& 
     out.ustring(site.drain ? sites::encode_drain(*site.drain) : "");
     std::vector<std::pair<const std::string*, const SitePart*>> parts;
     Nodes nodes;
-    for (const auto& service : catalog.imported) {
+    for (const auto& service : catalog.remote) {
         const auto* const part = service->abroad->find(site.name);
         if (part == nullptr) continue;
         parts.emplace_back(&service->name, part);
@@ -320,7 +320,7 @@ void put_sites(PieceWriter& pieces, const SavedCatalog& catalog) {
         out.ustring(encode(rule));
     }
     if (catalog.directory)
-        put_names(out, catalog.imported_directory ? *catalog.imported_directory : NameList());
+        put_names(out, catalog.remote_directory ? *catalog.remote_directory : NameList());
 }
 
 }  // namespace
@@ -337,7 +337,7 @@ SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
     SavedCatalog catalog;
     for (const auto& service : services) {
         for (const auto& instance : service->instances) add(instance.node);
-        if (service->abroad) catalog.imported.push_back(service);
+        if (service->abroad) catalog.remote.push_back(service);
         if (auto here = narrow(service, Scope::home))
             catalog.services.push_back(without_holds(std::move(here)));
     }
@@ -347,7 +347,7 @@ SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
 
 std::vector<std::shared_ptr<const ServiceView>> list_whole(const SavedCatalog& catalog) {
     std::vector<std::shared_ptr<const ServiceView>> all;
-    std::ranges::set_union(catalog.imported,
+    std::ranges::set_union(catalog.remote,
                            catalog.services,
                            std::back_inserter(all),
                            {},

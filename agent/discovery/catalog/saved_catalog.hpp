@@ -34,8 +34,8 @@ struct SavedCatalog {
     std::vector<std::pair<std::string, std::int64_t>> asked = {};  // and for how many more ms
     // Only in a cluster that is linked to others:
     std::shared_ptr<const sites::Sites> sites = {};
-    std::vector<std::shared_ptr<const ServiceView>> imported = {};  // whole views, by name
-    std::shared_ptr<const NameList> imported_directory = {};        // as `directory`
+    std::vector<std::shared_ptr<const ServiceView>> remote = {};  // whole views, by name
+    std::shared_ptr<const NameList> remote_directory = {};        // as `directory`
 };
 
 // Returns these services and nodes, and the nodes of their instances. Held instances look as if they
@@ -44,7 +44,7 @@ struct SavedCatalog {
 SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
                      const std::vector<std::shared_ptr<const NodeView>>& nodes);
 
-// Returns `services`, with the whole view of each that is imported, and those of other sites alone.
+// Returns `services`, with the whole view of each that other sites have, and those of other sites alone.
 std::vector<std::shared_ptr<const ServiceView>> list_whole(const SavedCatalog& catalog);
 
 std::string encode(const SavedCatalog& catalog);

@@ -48,21 +48,20 @@ SiteCaches::SiteCaches(coord::Client& client,
       rule_mirror_({.read = read_rule, .malformed = skipped_, .entries_max = 2 * sites::rules_max}),
       sites_(client, std::string(sites::sites_root), 2, of_records(site_mirror_.callbacks())),
       rules_(client, std::string(sites::rules_root), 1, of_records(rule_mirror_.callbacks())),
-      imports_(
-          client,
-          std::string(sites::imports_root),
-          2,
-          {.put = [this](const auto& znode) { views_.imports().put(znode); },
-           .removed = [this](auto path, auto zxid) { views_.imports().removed(path, zxid); },
-           .settled =
-               [this](auto /*zxid*/) {
-                   has_imports_ = true;
-                   settled_();
-               },
-           .listed = [&chosen](auto children) { chosen->imports_listed(std::move(children)); },
-           .named = [&chosen](auto child, bool exists) { chosen->import_named(child, exists); },
-           .has_read = [&chosen](auto child) { chosen->import_read(child); }},
-          follows_all ? coord::Following::everything : coord::Following::chosen_and_names) {}
+      remote_(client,
+              std::string(sites::remote_root),
+              2,
+              {.put = [this](const auto& znode) { views_.remote().put(znode); },
+               .removed = [this](auto path, auto zxid) { views_.remote().removed(path, zxid); },
+               .settled =
+                   [this](auto /*zxid*/) {
+                       has_remote_ = true;
+                       settled_();
+                   },
+               .listed = [&chosen](auto children) { chosen->remote_listed(std::move(children)); },
+               .named = [&chosen](auto child, bool exists) { chosen->remote_named(child, exists); },
+               .has_read = [&chosen](auto child) { chosen->remote_read(child); }},
+              follows_all ? coord::Following::everything : coord::Following::chosen_and_names) {}
 
 coord::TreeCacheCallbacks SiteCaches::of_records(coord::TreeCacheCallbacks of_mirror) {
     of_mirror.settled = [this, publish = of_mirror.settled](coord::Zxid zxid) {
@@ -84,19 +83,19 @@ void SiteCaches::stop() {
     for (auto* cache : caches()) cache->stop();
 }
 
-void SiteCaches::follow_import(const std::string& child, bool is_followed) {
-    if (is_followed) return imports_.follow(child);
-    imports_.unfollow(child);
-    views_.imports().drop(read_component(child).value_or(""));
-    has_imports_ = true;
+void SiteCaches::follow_remote(const std::string& child, bool is_followed) {
+    if (is_followed) return remote_.follow(child);
+    remote_.unfollow(child);
+    views_.remote().drop(read_component(child).value_or(""));
+    has_remote_ = true;
 }
 
-bool SiteCaches::synced() const { return sites_.synced() && rules_.synced() && imports_.synced(); }
+bool SiteCaches::synced() const { return sites_.synced() && rules_.synced() && remote_.synced(); }
 
 void SiteCaches::hand_over() {
     if (const auto zxid = std::exchange(records_at_, std::nullopt))
         views_.set_sites(collect_sites(), *zxid);
-    if (std::exchange(has_imports_, false)) views_.take_imports();
+    if (std::exchange(has_remote_, false)) views_.take_remote();
 }
 
 // A record stands before its children.

@@ -1,5 +1,5 @@
 #pragma once
-// Follows the sites, the rules of failover and the imported instances.
+// Follows the sites, the rules of failover and the remote instances.
 //
 // Fed by:  three TreeCaches. Their roots need not exist, so a cluster without links has none of them.
 // Read by: Catalog, through the SiteViews that it fills.
@@ -33,7 +33,7 @@ public:
 
     void start();
     void stop();
-    void follow_import(const std::string& child, bool is_followed);
+    void follow_remote(const std::string& child, bool is_followed);
     [[nodiscard]] bool synced() const;
     // Gives the views what has been read.
     void hand_over();
@@ -44,9 +44,7 @@ public:
 private:
     coord::TreeCacheCallbacks of_records(coord::TreeCacheCallbacks of_mirror);
     [[nodiscard]] sites::Sites collect_sites() const;
-    [[nodiscard]] std::array<coord::TreeCache*, 3> caches() {
-        return {&sites_, &rules_, &imports_};
-    }
+    [[nodiscard]] std::array<coord::TreeCache*, 3> caches() { return {&sites_, &rules_, &remote_}; }
 
     SiteViews& views_;
     const std::function<void()> settled_;
@@ -59,9 +57,9 @@ private:
     coord::Mirror<sites::FailoverRule> rule_mirror_;
     coord::TreeCache sites_;
     coord::TreeCache rules_;
-    coord::TreeCache imports_;
+    coord::TreeCache remote_;
     std::optional<coord::Zxid> records_at_;  // of a step that the views lack
-    bool has_imports_ = false;               // likewise
+    bool has_remote_ = false;                // likewise
 };
 
 }  // namespace agent::catalog

@@ -54,8 +54,8 @@ void SiteViews::set_here(Service& service, std::shared_ptr<const ServiceView> he
     service.here = std::move(here);
 }
 
-void SiteViews::take_imports() {
-    for (const auto& name : imports_.take_changed()) track(name, options_.find_here(name));
+void SiteViews::take_remote() {
+    for (const auto& name : remote_.take_changed()) track(name, options_.find_here(name));
 }
 
 void SiteViews::set_sites(sites::Sites sites, coord::Zxid zxid) {
@@ -63,7 +63,7 @@ void SiteViews::set_sites(sites::Sites sites, coord::Zxid zxid) {
     if (sites == before) return;
     if (!is_same_order(sites, before)) {
         sites_index_ = to_index(zxid);
-        for (const auto& [name, parts] : imports_.services()) track(name, options_.find_here(name));
+        for (const auto& [name, parts] : remote_.services()) track(name, options_.find_here(name));
     }
     index_ = std::max(index_, to_index(zxid));
     is_state_new_ = true;
@@ -135,14 +135,14 @@ void SiteViews::add_changes(Publication& to, TimePoint now) {
         });
     to.index = std::max(to.index, index_);
     to.sites = sites_;
-    to.imported_directory = directory_;
+    to.remote_directory = directory_;
     is_state_new_ = false;
 }
 
 std::shared_ptr<const ServiceView>
 SiteViews::build(const std::string& name, Service& service, TimePoint now) {
-    const auto parts = imports_.services().find(name);
-    if (parts == imports_.services().end() || !sites_) return service.here;
+    const auto parts = remote_.services().find(name);
+    if (parts == remote_.services().end() || !sites_) return service.here;
     auto abroad = arrange(service.here, parts->second, *sites_, sites_->rule_of(name));
     // The sites that `any` has used before do not count for a new rule.
     const auto& shown = service.shown;
@@ -197,8 +197,8 @@ std::shared_ptr<const ServiceView> SiteViews::find_whole(std::string_view name) 
 SiteViews::Published
 SiteViews::restore(const SavedCatalog& saved, const Published& here, TimePoint now) {
     sites_ = saved.sites;
-    for (const auto& view : saved.imported) {
-        imports_.restore(view->name, view->abroad->parts);
+    for (const auto& view : saved.remote) {
+        remote_.restore(view->name, view->abroad->parts);
         track(view->name, nullptr);
     }
     return merge(here, now);
@@ -206,9 +206,9 @@ SiteViews::restore(const SavedCatalog& saved, const Published& here, TimePoint n
 
 void SiteViews::save(SavedCatalog& to) const {
     for (const auto& [name, service] : services_)
-        if (service.shown && service.shown->abroad) to.imported.push_back(service.shown);
+        if (service.shown && service.shown->abroad) to.remote.push_back(service.shown);
     to.sites = sites_;
-    to.imported_directory = directory_;
+    to.remote_directory = directory_;
 }
 
 }  // namespace agent::catalog

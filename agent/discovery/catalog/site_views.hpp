@@ -1,15 +1,15 @@
 #pragma once
 // Adds the instances of other sites to the catalog's publications.
 //
-// Fed by:  CatalogTree, with its publications; SiteCaches, with imports, sites and rules.
+// Fed by:  CatalogTree, with its publications; SiteCaches, with remote instances, sites and rules.
 // Read by: those who have subscribed to all sites, through Catalog.
 // Thread:  agent. Pure: the time is an argument.
-// Holds:   a service without imports keeps its view. A site that is no longer needed for a service
+// Holds:   a service that no other site has keeps its view. A site that a service no longer needs
 //          stays in its answers for `fail_back`, so that the first instance that recovers does not
 //          get all clients.
 
 #include "agent/discovery/catalog/abroad.hpp"
-#include "agent/discovery/catalog/import_tree.hpp"
+#include "agent/discovery/catalog/remote_tree.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"
 
 #include <chrono>
@@ -42,8 +42,8 @@ public:
     explicit SiteViews(SiteViewsOptions options) : options_(std::move(options)) {}
 
     // These change what the next publication has.
-    ImportTree& imports() { return imports_; }
-    void take_imports();  // after a step of its cache
+    RemoteTree& remote() { return remote_; }
+    void take_remote();  // after a step of its cache
     void set_sites(sites::Sites sites, coord::Zxid zxid);
     void set_directory(std::shared_ptr<const NameList> directory);
 
@@ -58,13 +58,13 @@ public:
     Published restore(const SavedCatalog& saved, const Published& here, TimePoint now);
     void save(SavedCatalog& to) const;  // as published last
 
-    [[nodiscard]] const ImportTree& imports() const { return imports_; }
+    [[nodiscard]] const RemoteTree& remote() const { return remote_; }
     [[nodiscard]] const std::shared_ptr<const sites::Sites>& sites() const { return sites_; }
     // Null if no other site has the service.
     [[nodiscard]] std::shared_ptr<const ServiceView> find_whole(std::string_view name) const;
 
 private:
-    // One that has imports, has just had some, or is not published yet.
+    // One that has remote instances, has just had some, or is not published yet.
     struct Service {
         std::shared_ptr<const ServiceView> shown;
         std::shared_ptr<const ServiceView> here;
@@ -81,7 +81,7 @@ private:
     void keep_sites(const std::string& name, Service& service, Abroad& abroad, TimePoint now);
 
     const SiteViewsOptions options_;
-    ImportTree imports_;
+    RemoteTree remote_;
     std::shared_ptr<const sites::Sites> sites_;
     std::shared_ptr<const NameList> directory_;
     std::map<std::string, Service, std::less<>> services_;

@@ -68,8 +68,8 @@ struct Publication {
     // The names of all services, if the catalog has only some of them; otherwise null.
     std::shared_ptr<const NameList> directory = {};
     // Only for readers of all sites. Each stays the same object until it changes.
-    std::shared_ptr<const sites::Sites> sites = {};           // null: there are none, and no rules
-    std::shared_ptr<const NameList> imported_directory = {};  // as `directory`, of other sites
+    std::shared_ptr<const sites::Sites> sites = {};         // null: there are none, and no rules
+    std::shared_ptr<const NameList> remote_directory = {};  // as `directory`, of other sites
 };
 
 using CatalogSubscriber = std::function<void(const std::shared_ptr<const Publication>&)>;

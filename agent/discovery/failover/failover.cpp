@@ -1,6 +1,6 @@
 #include "agent/discovery/failover/failover.hpp"
 
-#include "agent/discovery/catalog/import_tree.hpp"
+#include "agent/discovery/catalog/remote_tree.hpp"
 #include "agent/discovery/catalog/site_choice.hpp"
 
 #include <fmt/format.h>

@@ -49,7 +49,7 @@ void Coverage::add_new(const catalog::Publication& publication) { change(publica
 void Coverage::change(const catalog::Publication& publication, bool adds) {
     auto next = *lists();
     if (publication.directory) next.directory = publication.directory;
-    if (publication.imported_directory) next.imported = publication.imported_directory;
+    if (publication.remote_directory) next.remote = publication.remote_directory;
     change_list(next.services, publication.services, adds, [](auto& view) { return view.name; });
     change_list(next.nodes, publication.nodes, adds, [](auto& view) { return view.record.name; });
     lists_.store(std::make_shared<const Lists>(std::move(next)));

@@ -31,13 +31,13 @@ public:
         using List = std::shared_ptr<const catalog::NameList>;
 
         List directory = std::make_shared<const catalog::NameList>();  // all services
-        List imported = directory;  // all services of other sites
+        List remote = directory;    // all services of other sites
         List services = directory;  // that are followed
         List nodes = directory;
 
         // Whether any site has the service.
         [[nodiscard]] bool knows(std::string_view service) const {
-            return directory->contains_any_case(service) || imported->contains_any_case(service);
+            return directory->contains_any_case(service) || remote->contains_any_case(service);
         }
     };
 

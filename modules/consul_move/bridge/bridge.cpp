@@ -9,7 +9,7 @@
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/api_calls.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 #include "agent/discovery/sources/labels.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
@@ -42,7 +42,7 @@ constexpr std::chrono::seconds access_lasts{5};
 constexpr std::chrono::seconds write_again_after{1};
 // A removal fails if it is repeated before Consul has reported the first.
 constexpr std::chrono::seconds refusal_counts_after{3};
-// ImportedNode resigns after it has been outdated for two seconds.
+// ExternalSource resigns after it has been outdated for two seconds.
 constexpr std::chrono::milliseconds making_way_lasts{2500};
 constexpr std::chrono::seconds make_way_again_after{30};
 constexpr std::size_t consul_writers_max = 8;
@@ -197,9 +197,9 @@ void Bridge::pass_on() {
         plan_.take_roster(name, list_entries(catalog_.find_service(name).get()));
     if (is_stopped_ || !knows_roster_ || index_ == 0) return;
     if (Clock::now() < made_way_ + making_way_lasts) return pass_on_after(write_again_after);
-    const auto imports = plan_.take_imports();
-    node_.take_nodes(imports.nodes);
-    node_.take(imports.instances);
+    const auto changes = plan_.take_changes();
+    node_.take_nodes(changes.nodes);
+    node_.take(changes.instances);
     const auto url = net::parse_url(config_.url).value_or(net::Url());
     node_.set_current(url.host);
     is_due_ = writers_ > 0;

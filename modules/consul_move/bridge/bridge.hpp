@@ -2,10 +2,10 @@
 // Shows the instances of a Consul in our catalog, and ours in Consul's.
 //
 // Fed by:  Consul, through one blocking query; Catalog.
-// Read by: ImportedNode; Consul's catalog/register and catalog/deregister.
+// Read by: ExternalSource; Consul's catalog/register and catalog/deregister.
 // Thread:  agent. Files and Consul's replies are read on the disk's thread.
 // Holds:   all decisions are made in BridgePlan. Every agent with [consul] reads, so each can take
-//          over at once. The one that ImportedNode elects writes to both sides, and only while it
+//          over at once. The one that ExternalSource elects writes to both sides, and only while it
 //          knows both. It makes way if it cannot read, or if Consul denies it a write. It uses at
 //          most nine connections.
 // Fails:   problems(). Both sides keep the last copies.
@@ -15,7 +15,7 @@
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/registry/registrar.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fallible.hpp"
 #include "coord/client/client.hpp"
@@ -75,7 +75,7 @@ private:
     const Settings config_;
     const std::string datacenter_;
     BridgePlan plan_;
-    sources::ImportedNode node_;
+    sources::ExternalSource node_;
     bool is_stopped_ = false;
 
     net::HttpRequest access_;

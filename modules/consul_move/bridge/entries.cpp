@@ -39,9 +39,9 @@ using ChecksByService = std::map<std::string, std::vector<ConsulCheck>>;  // "":
 
 constexpr std::size_t consul_instances_max = 100'000;
 constexpr std::size_t reason_bytes_max = 400;
-constexpr const char* imported_suffix = "-consul";
-constexpr const char* exported_suffix = "-roster";
-constexpr const char* exported_check_prefix = "roster:";
+constexpr const char* consul_suffix = "-consul";
+constexpr const char* roster_suffix = "-roster";
+constexpr const char* copy_check_prefix = "roster:";
 
 // Leaves out the keys that a client may not register: `consul-version`, or Curator's with dots.
 Labels portable_meta(Labels meta) {
@@ -120,8 +120,7 @@ coord::Fallible add_original(Entry entry, ChecksByService& checks, ConsulCatalog
 
 void add_copy(Entry copy, ChecksByService& checks, ConsulCatalog& to) {
     for (const auto& check : checks[copy.service.id])
-        if (check.definition.id == exported_check_prefix + copy.service.id)
-            copy.status = check.status;
+        if (check.definition.id == copy_check_prefix + copy.service.id) copy.status = check.status;
     to.copies[key_of(copy)] = copy;
 }
 
@@ -229,7 +228,7 @@ Entries list_entries(const catalog::ServiceView* service) {
     if (service == nullptr || fold_case(service->name) == servers_service) return entries;
     for (const auto& instance : service->instances) {
         const auto& record = instance.record;
-        const bool is_copy = record.external() && record.node().ends_with(imported_suffix) &&
+        const bool is_copy = record.external() && record.node().ends_with(consul_suffix) &&
                              find_label(record.meta(), external_source_key) == consul_source;
         // An import may have brought our own copies back.
         const bool is_back = instance.node && instance.node->record.meta.contains(bridge_key);
@@ -238,10 +237,10 @@ Entries list_entries(const catalog::ServiceView* service) {
     return entries;
 }
 
-InstanceRecord to_imported_instance(const Entry& entry) {
+InstanceRecord to_roster_instance(const Entry& entry) {
     InstanceRecord instance;
     instance.service = entry.service;
-    instance.node = entry.host.name + imported_suffix;
+    instance.node = entry.host.name + consul_suffix;
     instance.node_address = entry.host.address;
     auto& check = instance.checks.emplace_back();
     check.definition.id = "consul:" + entry.service.id;
@@ -255,9 +254,9 @@ InstanceRecord to_imported_instance(const Entry& entry) {
     return instance;
 }
 
-NodeRecord to_imported_node(const EntryHost& host) {
+NodeRecord to_roster_node(const EntryHost& host) {
     NodeRecord node;
-    node.name = host.name + imported_suffix;
+    node.name = host.name + consul_suffix;
     node.address = host.address;
     node.tagged_addresses = host.tagged_addresses;
     node.meta = host.meta;
@@ -265,8 +264,8 @@ NodeRecord to_imported_node(const EntryHost& host) {
     return node;
 }
 
-Entry to_exported(Entry entry, const std::string& datacenter) {
-    entry.host.name += exported_suffix;
+Entry to_consul_copy(Entry entry, const std::string& datacenter) {
+    entry.host.name += roster_suffix;
     entry.host.meta = portable_meta(std::move(entry.host.meta));
     entry.host.meta[bridge_key] = datacenter;
     entry.service.meta = portable_meta(std::move(entry.service.meta));
@@ -276,7 +275,7 @@ Entry to_exported(Entry entry, const std::string& datacenter) {
 
 std::string registration_json(const Entry& copy) {
     boost::json::object check;
-    check["CheckID"] = exported_check_prefix + copy.service.id;
+    check["CheckID"] = copy_check_prefix + copy.service.id;
     check["Name"] = "Health in Roster";
     check["ServiceID"] = copy.service.id;
     check["Status"] = format(copy.status.health);

@@ -80,11 +80,11 @@ coord::Parsed<ConsulCatalog> read_consul_nodes(const net::HttpReply& reply,
 Entries list_entries(const catalog::ServiceView* service);
 
 // The copy in Roster.
-InstanceRecord to_imported_instance(const Entry& entry);
-NodeRecord to_imported_node(const EntryHost& host);
+InstanceRecord to_roster_instance(const Entry& entry);
+NodeRecord to_roster_node(const EntryHost& host);
 
 // The copy in Consul, as read_consul_nodes() will return it.
-Entry to_exported(Entry entry, const std::string& datacenter);
+Entry to_consul_copy(Entry entry, const std::string& datacenter);
 std::string registration_json(const Entry& copy);
 // Without an id: the whole node.
 std::string deregistration_json(const std::string& node, const std::string& id);

@@ -82,33 +82,33 @@ void BridgePlan::take_roster(const std::string& service, Entries entries) {
     changed_.insert(service);
 }
 
-Imports BridgePlan::take_imports() {
+RosterChanges BridgePlan::take_changes() {
     for (const auto& [instance, name] : std::exchange(clashes_, {})) changed_.insert(name);
     for (const auto& name : changed_)
-        for (const auto& key : std::exchange(services_[name].exported, {})) exported_.erase(key);
-    Imports imports;
+        for (const auto& key : std::exchange(services_[name].in_consul, {})) in_consul_.erase(key);
+    RosterChanges changes;
     const Entries none;
     for (const auto& name : std::exchange(changed_, {})) {
         auto& service = services_[name];
         const auto found = consul_.services.find(name);
         const auto& of_consul = found == consul_.services.end() ? none : found->second;
-        import_service(service, of_consul, imports);
-        export_service(service, of_consul);
+        copy_to_roster(service, of_consul, changes);
+        copy_to_consul(service, of_consul);
         service.outdated = list_outdated(service.of_roster, of_consul);
         if (service.of_roster.empty() && of_consul.empty()) services_.erase(name);
     }
-    return imports;
+    return changes;
 }
 
-void BridgePlan::import_service(Service& service, const Entries& of_consul, Imports& to) {
-    auto before = std::exchange(service.imported, {});
+void BridgePlan::copy_to_roster(Service& service, const Entries& of_consul, RosterChanges& to) {
+    auto before = std::exchange(service.in_roster, {});
     for (const auto* entry : choose_copies(of_consul, service.of_roster)) {
-        auto instance = to_imported_instance(*entry);
+        auto instance = to_roster_instance(*entry);
         const auto path = instance_path(entry->service.name, entry->service.id, instance.node);
-        if (!service.imported.try_emplace(path, *entry).second) continue;
+        if (!service.in_roster.try_emplace(path, *entry).second) continue;
         auto& [host, instances] = hosts_[entry->host.name];
         if (instances == 0 || host != entry->host)
-            to.nodes[instance.node] = to_imported_node(entry->host);
+            to.nodes[instance.node] = to_roster_node(entry->host);
         host = entry->host;
         const auto known = before.extract(path);
         if (!known) ++instances;
@@ -118,21 +118,21 @@ void BridgePlan::import_service(Service& service, const Entries& of_consul, Impo
         to.instances[path] = std::nullopt;
         if (--hosts_[entry.host.name].instances > 0) continue;
         hosts_.erase(entry.host.name);
-        to.nodes[to_imported_node(entry.host).name] = std::nullopt;
+        to.nodes[to_roster_node(entry.host).name] = std::nullopt;
     }
 }
 
-void BridgePlan::export_service(Service& service, const Entries& of_consul) {
+void BridgePlan::copy_to_consul(Service& service, const Entries& of_consul) {
     for (const auto* entry : choose_copies(service.of_roster, of_consul)) {
         if (entry->is_frozen) continue;
-        const auto copy = to_exported(*entry, datacenter_);
+        const auto copy = to_consul_copy(*entry, datacenter_);
         const auto key = key_of(copy);
-        const auto neighbour = exported_.lower_bound({key.first, ""});
-        const bool is_other_node = neighbour != exported_.end() &&
+        const auto neighbour = in_consul_.lower_bound({key.first, ""});
+        const bool is_other_node = neighbour != in_consul_.end() &&
                                    neighbour->first.first == key.first &&
                                    neighbour->second.host.name != copy.host.name;
-        if (!is_other_node && exported_.try_emplace(key, copy).second)
-            service.exported.push_back(key);
+        if (!is_other_node && in_consul_.try_emplace(key, copy).second)
+            service.in_consul.push_back(key);
         else
             clashes_[name_entry(*entry)] = entry->service.name;
     }
@@ -140,19 +140,19 @@ void BridgePlan::export_service(Service& service, const Entries& of_consul) {
 
 std::vector<ConsulWrite> BridgePlan::list_writes() const {
     std::vector<ConsulWrite> writes;
-    for (const auto& [key, copy] : exported_) {
+    for (const auto& [key, copy] : in_consul_) {
         const auto found = consul_.copies.find(key);
         if (found != consul_.copies.end() && is_written(copy, found->second)) continue;
         if (consul_.other_nodes.contains(key.first)) continue;
         writes.push_back({name_entry(copy), "/v1/catalog/register", registration_json(copy)});
     }
     const auto is_used = [this](const std::string& node) {
-        const auto next = exported_.lower_bound({node, ""});
-        return next != exported_.end() && next->first.first == node;
+        const auto next = in_consul_.lower_bound({node, ""});
+        return next != in_consul_.end() && next->first.first == node;
     };
     const auto* const deregister = "/v1/catalog/deregister";
     for (const auto& [key, copy] : consul_.copies)
-        if (!exported_.contains(key) && is_used(key.first))
+        if (!in_consul_.contains(key) && is_used(key.first))
             writes.push_back({name_entry(copy),
                               deregister,
                               deregistration_json(copy.host.name, copy.service.id)});
@@ -170,8 +170,8 @@ std::map<std::string, std::string> BridgePlan::list_faults() const {
             faults[instance] = "the import has copied that node, and Consul's instance has changed "
                                "or gone since. Deregister the node in Roster";
     for (const auto& node : consul_.other_nodes)
-        for (auto next = exported_.lower_bound({node, ""});
-             next != exported_.end() && next->first.first == node;
+        for (auto next = in_consul_.lower_bound({node, ""});
+             next != in_consul_.end() && next->first.first == node;
              ++next)
             faults[name_entry(next->second)] = "Consul has a node of that name that is not ours";
     return faults;

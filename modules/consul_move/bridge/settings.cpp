@@ -2,7 +2,7 @@
 
 #include "agent/base/config/table_reader.hpp"
 #include "agent/base/net/url.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 
 namespace agent::bridge {
 namespace {
@@ -40,7 +40,7 @@ void read_settings(config::TableReader& top, config::Config& config) {
     auto& settings = config.modules.edit<Settings>();
     config::read_section(top, "consul", settings, read_keys);
     if (!settings.is_on()) return;
-    config.imported_nodes.insert(sources::bridge_node);
+    config.source_nodes.insert(sources::bridge_node);
     config.need_for_all = "[consul] is set";
 }
 

@@ -6,7 +6,7 @@
 #include "agent/cli/console.hpp"
 #include "agent/cli/programs/core_session.hpp"
 #include "agent/cli/reply.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/client/client.hpp"
@@ -39,7 +39,7 @@ struct BridgeOptions {
 };
 
 coord::Task<int> refuse_while_bridged(const Console& console, coord::Client& client) {
-    const auto lock = sources::import_lock(sources::bridge_node);
+    const auto lock = sources::source_lock(sources::bridge_node);
     const auto agents = co_await client.get_children(lock);
     if (agents ? agents->names.empty() : agents.error() == coord::Errc::no_node) co_return exit_ok;
     ApiFailure failure;
@@ -99,11 +99,11 @@ std::variant<std::set<std::string>, ApiFailure> list_copied_nodes(const ApiClien
         if (name.ends_with("-consul")) names.insert(name);
     const auto nodes =
         read_objects(get_whole(api, "/v1/catalog/nodes?consistent"), [](const JsonReader& node) {
-            return std::pair(node.text("Node"), node.inner("Meta").text(sources::imported_by_key));
+            return std::pair(node.text("Node"), node.inner("Meta").text(sources::source_node_key));
         });
     if (const auto* failure = std::get_if<ApiFailure>(&nodes)) return *failure;
-    for (const auto& [name, imported_by] : std::get<0>(nodes)) {
-        if (imported_by == sources::bridge_node)
+    for (const auto& [name, source] : std::get<0>(nodes)) {
+        if (source == sources::bridge_node)
             names.insert(name);
         else
             names.erase(name);

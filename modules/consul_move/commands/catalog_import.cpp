@@ -3,7 +3,7 @@
 
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/field_reader.hpp"
-#include "agent/discovery/sources/imported_node.hpp"
+#include "agent/discovery/sources/external_source.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/fallible.hpp"
 #include "modules/consul_move/bridge/entries.hpp"

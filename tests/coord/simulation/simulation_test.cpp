@@ -212,7 +212,7 @@ TEST(Simulation, the_next_leader_finishes_every_change_of_members) {
         {"lost disk replaced", "server invited", "member demoted", "leader lost between steps"});
 }
 
-TEST(Simulation, after_any_faults_imports_equal_exports) {
+TEST(Simulation, after_any_faults_remote_instances_equal_exports) {
     run([](SimulatedWorld& world) { SiteHistory(world).run(); },
         sites_by_default,
         {"kill", "links compete", "link deaf", "link closed", "sites cut", "site stale"});

@@ -42,7 +42,7 @@ void SiteHistory::run() {
     run_for(world_.dice.time(1s, 10s));
     is_calm_ = true;
     for (const auto& server : servers_) server->stop_changing();
-    run_to([this] { return are_equal(); }, "imports do not become equal to exports");
+    run_to([this] { return are_equal(); }, "remote instances do not become equal to exports");
 
     cut_until_ = SimulatedTime::max();
     for (const auto& server : servers_) server->finish();
@@ -106,7 +106,7 @@ bool SiteHistory::are_equal() const {
     for (std::size_t i = 0; i < servers_.size(); ++i) {
         const auto& server = *servers_[i];
         const auto& other = *servers_[(i + 2) % servers_.size()];
-        if (!server.is_quiet() || !server.is_linked() || server.imported() != other.exported() ||
+        if (!server.is_quiet() || !server.is_linked() || server.remote() != other.exported() ||
             server.exported() != servers_[i ^ 1U]->exported())
             return false;
     }

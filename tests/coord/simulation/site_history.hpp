@@ -2,7 +2,7 @@
 // One simulated history of two linked sites with two servers each. Both have their trees in one core,
 // below a chroot. Besides the faults of the core, links break, fall silent, and compete.
 //
-// Holds:   after the faults, both sites are linked, and their imports equal the other's instances.
+// Holds:   after the faults, both sites are linked, and each has stored the other's instances.
 // Fails:   throws Violation.
 
 #include "tests/coord/simulation/simulated_server.hpp"

@@ -1,6 +1,6 @@
 #include "tests/coord/simulation/site_server.hpp"
 
-#include "agent/discovery/catalog/import_tree.hpp"
+#include "agent/discovery/catalog/remote_tree.hpp"
 
 #include <utility>
 
@@ -110,8 +110,8 @@ std::shared_ptr<SimulatedSiteLink> SiteServer::open_link() {
 }
 
 void SiteServer::check(const agent::catalog::Publication& publication) {
-    const bool has_lasting = catalog_.imports().services().contains("lasting");
-    insist(has_lasting || !has_lasting_, "an import is gone, though its instance exists");
+    const bool has_lasting = catalog_.remote().services().contains("lasting");
+    insist(has_lasting || !has_lasting_, "a remote instance is gone, though its original exists");
     has_lasting_ = has_lasting;
     if (publication.sites && std::exchange(was_linked_, is_linked()) != is_linked())
         ++world().tally[was_linked_ ? "site linked" : "site stale"];
@@ -172,9 +172,9 @@ SiteServer::Ports SiteServer::exported() const {
     return ports;
 }
 
-SiteServer::Ports SiteServer::imported() const {
+SiteServer::Ports SiteServer::remote() const {
     Ports ports;
-    for (const auto& [service, parts] : catalog_.imports().services())
+    for (const auto& [service, parts] : catalog_.remote().services())
         for (const auto& part : parts) add_ports(ports, part.instances);
     return ports;
 }

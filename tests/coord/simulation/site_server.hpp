@@ -2,10 +2,10 @@
 // A server's agent of one site, with the real Catalog and Exchange, and a link between two of them. It
 // changes the instances of its site all the time.
 //
-// Holds:   an instance that never changes does not leave the imports.
+// Holds:   an instance that never changes does not leave the other site.
 // Fails:   throws Violation.
 
-#include "agent/discovery/imports/exchange.hpp"
+#include "agent/discovery/remote/exchange.hpp"
 #include "tests/coord/simulation/client_machine.hpp"
 
 #include <deque>
@@ -59,7 +59,7 @@ public:
     void finish();
 
     [[nodiscard]] Ports exported() const;
-    [[nodiscard]] Ports imported() const;
+    [[nodiscard]] Ports remote() const;
     [[nodiscard]] bool is_linked() const;
     [[nodiscard]] bool is_quiet() const { return is_quiet_; }
     [[nodiscard]] bool is_over() const override { return client_.state() == SessionState::closed; }
@@ -74,7 +74,7 @@ private:
     const Names names_;
     Client client_;
     agent::catalog::Catalog catalog_{client_};
-    agent::imports::Exchange exchange_;
+    agent::remote::Exchange exchange_;
     bool has_lasting_ = false;
     bool was_linked_ = false;
     bool is_changing_ = true;

@@ -174,7 +174,7 @@ TEST_F(SiteNaming, lets_a_prepared_query_fail_over_unless_its_name_has_a_site) {
     EXPECT_EQ(addresses("other.query.north"), missing);
 }
 
-TEST_F(SiteNaming, has_the_sites_while_imports_are_compiled_in_slices) {
+TEST_F(SiteNaming, has_the_sites_while_remote_instances_are_compiled_in_slices) {
     CompileBacklog backlog(1, false);
     linked.set("west", "a", {{in_west}});
     face.compiler.apply(

@@ -265,8 +265,8 @@ TEST_F(SitesApi, puts_other_sites_into_an_excerpt_only_on_request) {
         return agent::catalog::decode_catalog(reply.body).value.value();
     };
     EXPECT_FALSE(excerpt("service/web").sites);
-    EXPECT_EQ(excerpt("service/far&sites").imported.size(), 1U);
-    EXPECT_EQ(excerpt("host/h1&sites").imported.size(), 1U);
+    EXPECT_EQ(excerpt("service/far&sites").remote.size(), 1U);
+    EXPECT_EQ(excerpt("host/h1&sites").remote.size(), 1U);
 }
 
 }  // namespace

@@ -7,13 +7,13 @@
 namespace agent::kubernetes {
 namespace {
 
-TEST(KubernetesSettings, make_the_agent_import_the_cluster_as_a_node) {
+TEST(KubernetesSettings, make_the_cluster_the_node_of_an_external_source) {
     const auto config = tests::good("[kubernetes]\nservice_account = true\nname = 'east'");
 
     EXPECT_FALSE(config.modules.get<Settings>().uses_node_ports);
-    EXPECT_EQ(config.imported_nodes, std::set<std::string>{"east"});
+    EXPECT_EQ(config.source_nodes, std::set<std::string>{"east"});
     EXPECT_FALSE(config.need_for_all.empty());
-    EXPECT_TRUE(tests::good("[kubernetes]").imported_nodes.empty());
+    EXPECT_TRUE(tests::good("[kubernetes]").source_nodes.empty());
 }
 
 TEST(KubernetesSettings, name_what_cannot_work) {

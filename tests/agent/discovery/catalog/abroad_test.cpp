@@ -5,8 +5,8 @@
 #include "agent/discovery/connections/targets.hpp"
 #include "agent/discovery/nss/name_link_table.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
-#include "tests/support/imports.hpp"
 #include "tests/support/publications.hpp"
+#include "tests/support/remote_instances.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

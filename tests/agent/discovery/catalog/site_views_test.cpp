@@ -1,8 +1,8 @@
 #include "agent/discovery/catalog/site_views.hpp"
 
 #include "agent/discovery/catalog/selection.hpp"
-#include "tests/support/imports.hpp"
 #include "tests/support/publications.hpp"
+#include "tests/support/remote_instances.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -32,9 +32,9 @@ protected:
         step.services.push_back({std::exchange(here, after), after});
         return views.merge(std::make_shared<const Publication>(std::move(step)), now);
     }
-    SiteViews::Published import(const support::ImportedInstance& instance) {
-        views.imports().put(support::import_znode(instance, static_cast<std::int64_t>(++index)));
-        views.take_imports();
+    SiteViews::Published follow_remote(const support::RemoteInstance& instance) {
+        views.remote().put(support::remote_znode(instance, static_cast<std::int64_t>(++index)));
+        views.take_remote();
         return views.take_changes(now);
     }
     static std::vector<std::string> answer_of(const ServiceView& view) {
@@ -58,8 +58,8 @@ protected:
 };
 
 TEST_F(SiteViewsTest, a_change_abroad_is_none_for_readers_of_this_site) {
-    const auto of_web = import({"east", "1"});
-    const auto of_db = import({"east", "1", "db"});
+    const auto of_web = follow_remote({"east", "1"});
+    const auto of_db = follow_remote({"east", "1", "db"});
 
     EXPECT_EQ(of_web->services.at(0).before, here);
     EXPECT_EQ(of_web->services.at(0).after->abroad->here, here);
@@ -70,7 +70,7 @@ TEST_F(SiteViewsTest, a_change_abroad_is_none_for_readers_of_this_site) {
 }
 
 TEST_F(SiteViewsTest, a_site_that_has_stood_in_stays_for_a_while) {
-    import({"east", "1"});
+    follow_remote({"east", "1"});
     EXPECT_THAT(answer(), ElementsAre("10.0.0.1"));
     set_here({Health::critical});
     EXPECT_THAT(answer(), ElementsAre("192.0.2.1"));
@@ -97,8 +97,8 @@ TEST_F(SiteViewsTest, hosts_fail_back_at_different_times) {
     EXPECT_EQ(times.size(), 60U);
 }
 
-TEST_F(SiteViewsTest, the_imports_of_a_removed_site_go_at_once_and_a_confirmation_changes_none) {
-    import({"east", "1"});
+TEST_F(SiteViewsTest, the_instances_of_a_removed_site_go_at_once_and_a_confirmation_changes_none) {
+    follow_remote({"east", "1"});
     all.all.front().record.confirmed = 7;
     views.set_sites(all, coord::Zxid{8});
     EXPECT_THAT(views.take_changes(now)->services, IsEmpty());
@@ -116,16 +116,16 @@ TEST_F(SiteViewsTest, a_new_service_waits_until_all_sites_have_been_read) {
     EXPECT_THAT(set_here({Health::critical})->services, IsEmpty());
 
     unread.clear();
-    const auto published = import({"east", "1"});
+    const auto published = follow_remote({"east", "1"});
 
     EXPECT_EQ(published->services.at(0).before, nullptr);
     EXPECT_EQ(published->services.at(0).after->instances.size(), 1U);
 }
 
-TEST_F(SiteViewsTest, a_saved_catalog_has_imports_and_rules) {
+TEST_F(SiteViewsTest, a_saved_catalog_has_remote_instances_and_rules) {
     set_here({});
-    import({"east", "1"});
-    import({"east", "1", "db"});
+    follow_remote({"east", "1"});
+    follow_remote({"east", "1", "db"});
     auto saved = collect({here}, {});
     views.save(saved);
 

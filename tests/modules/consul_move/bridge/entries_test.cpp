@@ -45,7 +45,7 @@ TEST(BridgeEntries, tells_a_failed_agent_and_a_check_that_has_not_run_from_a_fai
 }
 
 TEST(BridgeEntries, maintenance_in_consul_becomes_a_drain_with_its_reason) {
-    const auto copy = to_imported_instance(
+    const auto copy = to_roster_instance(
         read_web(R"({"CheckID": "_node_maintenance", "Status": "critical", "Notes": "new disk"})"));
 
     EXPECT_EQ(copy.node, "a-consul");
@@ -84,7 +84,7 @@ TEST(BridgeEntries, an_invalid_instance_is_a_fault_and_the_mesh_is_left_out) {
 
 TEST(BridgeEntries, what_it_registers_in_consul_is_read_as_its_copy_and_never_as_an_original) {
     const auto service = support::make_service("web", {{support::make_node("a", "192.0.2.1")}});
-    const auto copy = to_exported(list_entries(service.get()).at(0), "dc1");
+    const auto copy = to_consul_copy(list_entries(service.get()).at(0), "dc1");
     const auto sent = boost::json::parse(registration_json(copy)).as_object();
     boost::json::object node{{"Node", sent.at("Node")}, {"Meta", sent.at("NodeMeta")}};
     node["Services"].emplace_array().push_back(sent.at("Service"));

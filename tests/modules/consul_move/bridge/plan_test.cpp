@@ -25,7 +25,7 @@ struct BridgePlanTest : testing::Test {
     static ConsulCatalog with_copies(const Entries& originals) {
         ConsulCatalog catalog;
         for (const auto& original : originals) {
-            const auto copy = to_exported(original, "dc1");
+            const auto copy = to_consul_copy(original, "dc1");
             catalog.copies[key_of(copy)] = copy;
             catalog.own_nodes[key_of(copy).first] = copy.host.name;
         }
@@ -33,7 +33,7 @@ struct BridgePlanTest : testing::Test {
     }
     // Returns "+" for a registration, and "-" for a removal, with what it is about.
     std::vector<std::string> writes() {
-        plan.take_imports();
+        plan.take_changes();
         std::vector<std::string> all;
         for (const auto& write : plan.list_writes())
             all.push_back((write.path == "/v1/catalog/register" ? "+" : "-") + write.about);
@@ -46,11 +46,11 @@ struct BridgePlanTest : testing::Test {
 TEST_F(BridgePlanTest, an_instance_of_consul_comes_with_its_node_and_the_last_one_takes_it_along) {
     const auto path = [](const char* id) { return instance_path("web", id, "a-consul"); };
     plan.take_consul({.services = {{"web", {web("a", 80), web("a", 81)}}}});
-    const auto both = plan.take_imports();
+    const auto both = plan.take_changes();
     plan.take_consul({.services = {{"web", {web("a", 80)}}}});
-    const auto one = plan.take_imports();
+    const auto one = plan.take_changes();
     plan.take_consul({});
-    const auto none = plan.take_imports();
+    const auto none = plan.take_changes();
 
     EXPECT_THAT(both.instances, ElementsAre(Key(path("web-80")), Key(path("web-81"))));
     EXPECT_EQ(both.nodes.at("a-consul").value().address, "192.0.2.1");
@@ -78,7 +78,7 @@ TEST_F(BridgePlanTest, an_instance_that_both_sides_have_is_not_copied) {
     plan.take_roster("web", {web("ours", 80)});
     plan.take_consul({.services = {{"web", {web("theirs", 80)}}}});
 
-    EXPECT_THAT(plan.take_imports().instances, IsEmpty());
+    EXPECT_THAT(plan.take_changes().instances, IsEmpty());
     EXPECT_THAT(writes(), IsEmpty());
 }
 

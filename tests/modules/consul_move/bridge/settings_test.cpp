@@ -11,7 +11,7 @@ TEST(BridgeSettings, make_the_agent_follow_all_services) {
     const auto config = tests::good("[consul]\nurl = 'http://127.0.0.1:8500'");
 
     EXPECT_TRUE(config.modules.get<Settings>().is_on());
-    EXPECT_EQ(config.imported_nodes, std::set<std::string>{"consul-bridge"});
+    EXPECT_EQ(config.source_nodes, std::set<std::string>{"consul-bridge"});
     EXPECT_FALSE(config.need_for_all.empty());
 }
 

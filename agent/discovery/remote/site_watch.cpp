@@ -1,0 +1,103 @@
+#include "agent/discovery/remote/site_watch.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace agent::remote {
+namespace {
+
+using sites::Ports;
+using sites::SiteState;
+
+constexpr unsigned failed_rounds_max = 3;
+constexpr std::chrono::seconds round_every{2};
+constexpr std::chrono::seconds hopeless_round_every{5};
+
+// Each write reaches all agents, and may change the order of the sites.
+bool is_large_change(std::int64_t before_ms, std::int64_t now_ms) {
+    return std::abs(now_ms - before_ms) > std::max<std::int64_t>(3, before_ms / 5);
+}
+
+}  // namespace
+
+// A keeper that never got the complete list was not current. Otherwise links that break at once could
+// pass a site from server to server, and it would stay linked.
+SiteWatch::SiteWatch(sites::SiteRecord stored, std::string keeper, TimePoint now)
+    : record_(std::move(stored)),
+      why_(record_.why),
+      steady_at_(now + steady_after),
+      next_round_(now) {
+    if (record_.state == SiteState::linked && record_.is_compared) current_at_ = now;
+    if (record_.state == SiteState::lost) failed_rounds_ = failed_rounds_max;
+    record_.keeper = std::move(keeper);
+    record_.is_compared = false;
+}
+
+void SiteWatch::look_at(Conversation& link, TimePoint now) {
+    record_.is_draining = link.is_other_draining().value_or(record_.is_draining);
+    record_.confirmed = std::max(record_.confirmed, link.exporter().confirmed());
+    const auto current_at = link.current_at();
+    // A link that has just begun says less than the reason for which the last one ended.
+    if (current_at && now - *current_at < stale_after / 2)
+        why_.clear();
+    else if (why_.empty() || now - link.begun() > stale_after)
+        why_ = link.explain_lag(now);
+    if (!current_at) return;
+    current_at_ = std::max(*current_at, current_at_.value_or(*current_at));
+    record_.is_compared = true;
+    const auto round_trip = link.round_trip();
+    if (round_trip && is_large_change(record_.round_trip_ms, round_trip->count()))
+        record_.round_trip_ms = static_cast<std::uint32_t>(round_trip->count());
+    // The number of them may change with each frame.
+    const auto left_out = static_cast<std::uint32_t>(link.receiver().left_out());
+    if (now < next_count_ && (left_out == 0) == (record_.left_out == 0)) return;
+    next_count_ = now + stale_after;
+    record_.left_out = left_out;
+    record_.left_out_why = link.receiver().left_out_why();
+}
+
+const sites::SiteRecord& SiteWatch::decide(TimePoint now, std::int64_t now_ms) {
+    const bool was_linked = record_.state == SiteState::linked;
+    if (current_at_ && now - *current_at_ < stale_after) {
+        if (!was_linked) {
+            steady_at_ = record_.since_ms == 0 ? now : now + steady_after;
+            record_.since_ms = now_ms;
+            failed_rounds_ = 0;
+        }
+        record_.state = SiteState::linked;
+        record_.is_steady = record_.is_steady || now >= steady_at_;
+        record_.why.clear();
+        return record_;
+    }
+    if (was_linked) {
+        const auto silence = now - current_at_.value_or(now);
+        record_.since_ms =
+            now_ms - std::chrono::duration_cast<std::chrono::milliseconds>(silence).count();
+    }
+    const bool is_lost = record_.ports == Ports::accepted && failed_rounds_ >= failed_rounds_max;
+    record_.state = is_lost ? SiteState::lost : SiteState::stale;
+    record_.is_steady = false;
+    record_.why = why_.empty() ? does_not_answer : why_;
+    return record_;
+}
+
+bool SiteWatch::take_due_round(TimePoint now) {
+    const bool is_linked = record_.state == SiteState::linked;
+    if (now < next_round_ || (is_linked && record_.ports == Ports::accepted)) return false;
+    next_round_ = now + (failed_rounds_ < failed_rounds_max ? round_every : hopeless_round_every);
+    return true;
+}
+
+// Only a site that is linked is known to be alive while its ports fail.
+void SiteWatch::report_round(bool has_accepted) {
+    failed_rounds_ = has_accepted ? 0 : std::min(failed_rounds_ + 1, failed_rounds_max);
+    const bool is_linked = record_.state == SiteState::linked;
+    if (has_accepted)
+        record_.ports = Ports::accepted;
+    else if (is_linked && record_.ports == Ports::accepted)
+        failed_rounds_ = 0;
+    else if (is_linked && failed_rounds_ == failed_rounds_max)
+        record_.ports = Ports::never;
+}
+
+}  // namespace agent::remote
