@@ -5,9 +5,9 @@
 // Fed by:  ServiceNames, with whole views, and with the version that has only this site.
 // Read by: Responder, through AnswerTable::find_in_site(); QueryNames.
 // Thread:  agent.
-// Holds:   a service that no other site has needs nothing here. A change in another site replaces only the
-//          names of that site, `any` and `all`; the plain name only with a rule. Browsing and zone
-//          transfers never have other sites.
+// Holds:   a service without remote instances has nothing here. A change in another site replaces
+//          only the names of that site, `any` and `all`; the plain name only with a rule. Browsing
+//          and zone transfers never have other sites.
 // Fails:   tags above the limit are left out and counted; those of this site come first.
 
 #include "dns/names/compilation.hpp"

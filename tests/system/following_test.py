@@ -128,7 +128,8 @@ class SameAnswers(Cluster):
         wait_until("there is a master", lambda: all(agent.get("/v1/roster/overview").json()["Core"]["Servers"] for agent in (full, sparing)))
         # These tell about the agent that is asked, or about the time.
         own = re.compile(r"/metrics|/v1/agent/(?!members)|/v1/roster/(cluster|core|events|excerpt|hosts|journal|page/(changes|pulse))|/v1/snapshot|/v1/status")
-        patterns = re.findall(r'\{\.pattern = "([^"]+)",\s*\.get', "".join(path.read_text() for path in [ROOT / "http/routes.cpp", *sorted(ROOT.glob("modules/**/*.cpp"))]))
+        sources = [ROOT / "http/routes.cpp", *sorted(ROOT.glob("modules/**/*.cpp"))]
+        patterns = re.findall(r'\{\.pattern = "([^"]+)",\s*\.get', "".join(path.read_text() for path in sources))
         paths = [pattern + end for pattern in patterns if not own.match(pattern) for end in (("web", "server") if pattern.endswith("/") else ("",))]
         paths += ["/v1/health/state/critical", "/v1/query/front/execute", "/v1/health/service/web?explain&passing", "/v1/roster/drain/web-2",
                   "/v1/roster/drain?node=server", "/v1/roster/page/instances?service=web", "/v1/catalog/service/nothing"]

@@ -4,8 +4,8 @@
 // Fed by:  Conversation, with the catalog's publications and the other site's replies.
 // Thread:  agent. Pure: the time is an argument.
 // Holds:   only the newest state of an instance waits, and at most `window_bytes` are on their way.
-//          Remote instances and the service `consul` are never sent. No call visits more than a few thousand
-//          instances.
+//          Remote instances and the service `consul` are never sent. No call visits more than
+//          a few thousand instances.
 
 #include "agent/cluster/sites/link.hpp"
 #include "agent/discovery/catalog/views.hpp"
