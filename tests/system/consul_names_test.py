@@ -11,7 +11,7 @@ import cases
 import machines
 from bare_hosts import BareHosts
 from real_consul import Consul
-from roster import BINARY, DIG, Agent, wait_until
+from roster import BINARY, DIG, DIG_ON_LOOPBACK, Agent, wait_until
 
 CONFIG = """domain = "consul"
 data_dir = "{folder}/data"
@@ -28,7 +28,8 @@ TAGS = {1: ["v1.0.1", "blue"], 2: ["V1.1.0", "a.b.c.d.e.f", "0.1"], 3: ["v1.0.1"
 
 
 def dig(server, *words):
-    return subprocess.run([*DIG, "@127.0.0.1", "-p", str(server.dns_port), *words], capture_output=True, text=True, check=True).stdout
+    command = (*DIG, "@127.0.0.1") if "AXFR" in words else DIG_ON_LOOPBACK
+    return subprocess.run([*command, "-p", str(server.dns_port), *words], capture_output=True, text=True, check=True).stdout
 
 
 def register(server, number, tags, **more):

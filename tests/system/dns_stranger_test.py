@@ -20,7 +20,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 import cases  # noqa: E402
 import private_host  # noqa: E402
 from readings import metric  # noqa: E402
-from roster import Agent, wait_until, zookeeper  # noqa: E402
+from roster import DIG_ON_LOOPBACK, Agent, wait_until, zookeeper  # noqa: E402
 
 HERE, ALLOWED, FOREIGN = "198.51.100.1", "198.51.100.9", "203.0.113.9"
 WEB = "web.service.roster.internal"
@@ -280,7 +280,7 @@ class FailStatic(unittest.TestCase):
 
     @staticmethod
     def dig(agent, name):
-        return subprocess.run(["dig", "@127.0.0.1", "-p", str(agent.dns_port), "+tries=1", "+time=2", name],
+        return subprocess.run([*DIG_ON_LOOPBACK, "-p", str(agent.dns_port), "+tries=1", "+time=2", name],
                               capture_output=True, text=True, timeout=20).stdout
 
 

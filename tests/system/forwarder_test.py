@@ -17,7 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import cases  # noqa: E402
 from readings import metric  # noqa: E402
-from roster import Agent, free_port, pause, wait_until  # noqa: E402
+from roster import DIG_ON_LOOPBACK, Agent, free_port, pause, wait_until  # noqa: E402
 
 WEB = "web.service.roster.internal"
 CONFIG = """
@@ -171,7 +171,7 @@ class Forwarder(unittest.TestCase):
         wait_until("web is answered", lambda: cls.agent.addresses(WEB) == ["10.0.0.1"])
 
     def dig(self, *words):
-        return subprocess.run(["dig", "@127.0.0.1", "-p", str(self.agent.dns_port), "+tries=1", "+time=30", *words],
+        return subprocess.run([*DIG_ON_LOOPBACK, "-p", str(self.agent.dns_port), "+time=30", *words],
                               capture_output=True, text=True, timeout=60).stdout
 
     def test_answers_for_outside_names_and_ours(self):

@@ -32,6 +32,9 @@ PATIENCE = float(os.environ.get("TEST_PATIENCE", "4"))
 # The session timeout of an agent whose session must expire in a test. Its client reconnects after two thirds of it without a response.
 SHORT_SESSION = "4s"
 DIG = ("dig", "+tries=1", f"+time={round(2 * PATIENCE)}")
+# dig sets SO_REUSEPORT, as the agent does. So the kernel may give it the very port that it has chosen for an agent, and dig would take
+# its own query for a response without records. It cannot if it asks from another address.
+DIG_ON_LOOPBACK = (*DIG, "-b", "127.0.0.2", "@127.0.0.1")
 # With TEST_FOLLOW=asked, a test's agents follow only what they are asked for: see Agent.follow_asked().
 FOLLOW = os.environ.get("TEST_FOLLOW", "all")
 SERVERS = {}  # that they ask, by ensemble
@@ -184,7 +187,8 @@ class Agent:
 
     def dig(self, name, type="A", *options):
         """Returns the rcode and the answers as 'name ttl class type rdata'."""
-        out = subprocess.run([*DIG, "@127.0.0.1", "-p", str(self.dns_port), "+noall", "+comments",
+        dig = (*DIG, "@127.0.0.1") if type == "AXFR" else DIG_ON_LOOPBACK  # A transfer uses TCP, and is allowed by address.
+        out = subprocess.run([*dig, "-p", str(self.dns_port), "+noall", "+comments",
                               "+answer", *options, name, type], capture_output=True, text=True, timeout=20 * PATIENCE).stdout
         rcode = re.search(r"status: (\w+)", out)
         answers = [line for line in out.splitlines() if line and not line.startswith(";")]
