@@ -22,7 +22,7 @@ OLD_PYTHON = "#!/usr/bin/python3\n\n\ndef old(text):\n    print(text)\n"
 
 class Lint(unittest.TestCase):
     def setUp(self) -> None:
-        needs.packages("git", "clang-format-14", "clang-tidy-14", "shellcheck", "eslint", "mypy")
+        needs.packages("git", "clang-format-14", "clang-tidy-22", "shellcheck", "eslint", "mypy")
         needs.unpacked("ruff")
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="roster-lint-"))
         self.addCleanup(shutil.rmtree, self.folder)
@@ -58,7 +58,7 @@ class Lint(unittest.TestCase):
 
     def findings(self, *arguments: str) -> tuple[int, list[str]]:
         """The exit code, and what was found in new lines: "coord/new.cpp:5 modernize-use-nullptr"."""
-        commands = [{"directory": str(self.folder), "file": str(path), "command": f"c++ -std=c++20 -c {path}"}
+        commands = [{"directory": str(self.folder), "file": str(path), "command": f"c++ -std=c++20 -I{self.folder} -c {path}"}
                     for path in self.folder.glob("coord/*.cpp")]
         self.write("build/release/compile_commands.json", json.dumps(commands))
         code, said = self.lint(*arguments)
@@ -87,12 +87,33 @@ class Lint(unittest.TestCase):
         self.assertLessEqual({"coord/old.cpp:5 modernize-use-nullptr", "modules/page/files/old.js:1 no-var", "examples/old:4 no-untyped-def"},
                              set(self.findings("--all")[1]))
 
-    def test_sources_that_are_left_out_are_named_at_the_end(self) -> None:
+    def test_sources_that_are_left_out_fail_the_run(self) -> None:
         self.write("coord/new.cpp", "int* third() { return 0; }\n")
         self.write("unbuilt/new.cpp", "int* third() { return 0; }\n")
 
+        self.assertEqual(self.findings("--budget", "0"), (3, []))
+        self.assertRegex(self.said, r"clang-tidy: 0 of 2 files.*\n.*LEFT OUT.* unbuilt/new.cpp.*\n.*LEFT OUT.* 1 files.*budget.*\n.*INCOMPLETE.*\n\Z")
+
+    def test_a_clean_source_is_checked_again_only_if_it_may_have_other_findings(self) -> None:
+        self.write("coord/kind.hpp", "#pragma once\nusing Kind = int;\n")
+        self.write("coord/new.cpp", '#include "coord/kind.hpp"\n\nKind third() { return 0; }\n')
+        self.assertEqual(self.findings("--budget", "0")[0], 3)
+        self.assertEqual(self.findings(), (0, []))
         self.assertEqual(self.findings("--budget", "0"), (0, []))
-        self.assertRegex(self.said, r"clang-tidy: 0 of 2 files.*\n.*LEFT OUT.* unbuilt/new.cpp.*\n.*LEFT OUT.*budget.* coord/new.cpp\n.*INCOMPLETE.*\n\Z")
+
+        self.write(".clang-tidy", (ROOT / ".clang-tidy").read_text() + "# another rule\n")
+        self.assertEqual(self.findings("--budget", "0")[0], 3)
+        self.assertEqual(self.findings(), (0, []))
+
+        self.write("coord/kind.hpp", "#pragma once\nusing Kind = int*;\n")
+        for _ in range(2):
+            self.assertEqual(self.findings(), (1, ["coord/new.cpp:3 modernize-use-nullptr"]))
+
+    def test_a_source_that_does_not_compile_is_never_clean(self) -> None:
+        self.write("coord/old.cpp", OLD.replace("#include <cstddef>\n", "") + "int third() { return 0; }\n")
+
+        for _ in range(2):
+            self.assertEqual(self.findings(), (1, ["coord/old.cpp:4 clang-diagnostic-error"]))
 
     def test_new_javascript_is_checked(self) -> None:
         script = OLD_SCRIPT + "export const title = (page) => (page.title ||= document.head?.title ?? '');\n"
