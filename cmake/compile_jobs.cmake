@@ -1,4 +1,5 @@
-# Chooses how many compilers run at once, and how much memory each may take, by the memory of the machine or container.
+# Chooses how many compilers run at once, how much memory each may take, and into how many units the sources are divided.
+# It goes by the memory and the processors of the machine or container.
 
 cmake_host_system_information(RESULT mebibytes QUERY TOTAL_PHYSICAL_MEMORY)
 foreach(file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
@@ -15,14 +16,22 @@ endforeach()
 set(ROSTER_BUILD_MEBIBYTES ${mebibytes} CACHE STRING "The memory that the build may use")
 include(ProcessorCount)
 ProcessorCount(processors)
+set(ROSTER_BUILD_PROCESSORS ${processors} CACHE STRING "The processors that the build may use")
 
 set(job_mebibytes 3000)  # The largest unit fits into this, if GCC collects its garbage in time.
 math(EXPR jobs "${ROSTER_BUILD_MEBIBYTES} / ${job_mebibytes}")
 if(jobs EQUAL 0)
   set(jobs 1)
   set(ROSTER_SMALL_UNITS ON)
-elseif(jobs GREATER processors AND processors GREATER 0)
-  set(jobs ${processors})
+elseif(jobs GREATER ROSTER_BUILD_PROCESSORS AND ROSTER_BUILD_PROCESSORS GREATER 0)
+  set(jobs ${ROSTER_BUILD_PROCESSORS})
+endif()
+
+# The fewest units keep three compilers busy. For more, each unit is divided, so no sources meet that do not meet on a small
+# machine. A package is the same program wherever it is built.
+math(EXPR parts_of_a_unit "(${jobs} + 2) / 3")
+if(ROSTER_PORTABLE)
+  set(parts_of_a_unit 1)
 endif()
 set_property(GLOBAL PROPERTY JOB_POOLS compilers=${jobs})
 set(CMAKE_JOB_POOL_COMPILE compilers)

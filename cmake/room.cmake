@@ -53,12 +53,23 @@ add_library(house STATIC ${PROJECT_SOURCE_DIR}/cmake/boost_sources.cpp ${PROJECT
 target_link_libraries(house PUBLIC house_flags)
 precompile(house_pch ${PROJECT_SOURCE_DIR}/cmake/house_pch.hpp)
 
-# compile_in_units(TARGET OWNER COUNT): compiles the sources of the target as COUNT units of about the same size,
-# with the precompiled header of OWNER. Every unit instantiates and optimises the same templates again, so few
-# units are fastest. A folder is never divided. Names in anonymous namespaces must be unique within a unit.
+# describe_for_editors(TARGET SOURCES...): gives each source an entry of its own in compile_commands.json, which otherwise has only
+# the units. Nothing builds these objects.
+function(describe_for_editors target)
+  add_library(${target}_for_editors OBJECT EXCLUDE_FROM_ALL ${ARGN})
+  target_compile_definitions(${target}_for_editors PRIVATE $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
+  target_include_directories(${target}_for_editors PRIVATE $<TARGET_PROPERTY:${target},INCLUDE_DIRECTORIES>)
+endfunction()
+
+# compile_in_units(TARGET OWNER COUNT): compiles the sources of the target as COUNT units of about the same size, or a
+# multiple of that on a large machine, with the precompiled header of OWNER.
+# Every unit instantiates and optimises the same templates again, so few units take the least processor time.
+# A folder is never divided. Names in anonymous namespaces must be unique within a unit.
 function(compile_in_units target owner count)
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.cpp$")
+  describe_for_editors(${target} ${sources})
+  math(EXPR count "${count} * ${parts_of_a_unit}")
   set(total 0)
   foreach(source ${sources})
     file(SIZE ${source} bytes)

@@ -5,6 +5,8 @@ import json
 import os
 import pathlib
 import re
+import runpy
+import shlex
 import shutil
 import stat
 import subprocess
@@ -156,12 +158,48 @@ class Packaging(unittest.TestCase):
         tiny, small, large = (self.configure("-DBUILD_TESTING=OFF", f"-DROSTER_BUILD_MEBIBYTES={size}") for size in (1900, 3800, 10 ** 6))
 
         self.assertEqual([jobs for _, jobs in (tiny, small, large)], [1, 1, len(os.sched_getaffinity(0))])
-        self.assertGreater(len(tiny[0]), 3 * len(small[0]), "small units")
+        self.assertGreater(sum("/Unity/" in file for file in tiny[0]), 3 * sum("/Unity/" in file for file in small[0]), "small units")
+
+    def test_more_processors_divide_the_units_and_never_mix_them(self):
+        def units(processors, *options):
+            commands, jobs = self.configure("-DBUILD_TESTING=OFF", "-DROSTER_BUILD_MEBIBYTES=64000", f"-DROSTER_BUILD_PROCESSORS={processors}",
+                                            *options)
+            self.assertEqual(jobs, processors)
+            return [set(re.findall('#include "(.*)"', pathlib.Path(file).read_text())) for file in commands if "/Unity/" in file]
+
+        few, many = units(2), units(8)
+
+        self.assertGreater(len(many), 2 * len(few))
+        self.assertEqual(set().union(*many), set().union(*few))
+        self.assertEqual([part for part in many if not any(part <= unit for unit in few)], [])
+
+    def test_an_editor_finds_how_each_source_is_compiled(self):
+        commands, _ = self.configure("-DBUILD_TESTING=ON")
+
+        sources = [str(source) for top in ROOT.iterdir() if top.name not in ("build", "examples") for source in top.rglob("*.cpp")]
+        self.assertEqual([source for source in sources if source not in commands], [])
+        command = shlex.split(commands[str(ROOT / "coord/base/log.cpp")])
+        subprocess.run([*command[:command.index("-o")], "-fsyntax-only", command[-1]], check=True)
+
+    def test_the_time_of_a_build_is_estimated_from_the_steps_that_are_done(self):
+        progress = runpy.run_path(str(ROOT / "packaging/progress"))
+        self.configure("-DBUILD_TESTING=OFF")
+        due = progress["find_due"](self.directory / "build", ["roster"])
+        header, = (output for output in due if output.endswith(".gch"))
+
+        def estimate(seconds, jobs):
+            return progress["estimate_seconds"](due, {header: seconds}, jobs)
+
+        self.assertEqual(progress["estimate_seconds"](due, {}, 2), 0)
+        self.assertGreater(estimate(10, 1), 20 * 10)
+        self.assertAlmostEqual(estimate(20, 2), estimate(10, 1))
+        self.assertAlmostEqual(estimate(10, 1000), estimate(10, 2000), msg="the longest step is the limit")
 
     def start_build(self, ninja):
         """Runs a copy of packaging/build with this script as ninja. Returns it, and the process id of that ninja."""
         (self.directory / "packaging").mkdir()
         script = shutil.copy(ROOT / "packaging/build", self.directory / "packaging")
+        shutil.copy(ROOT / "packaging/progress", self.directory / "packaging")
         self.fake("cmake", "true")
         self.fake("ninja", f"echo $$ >started; {ninja}; exec sleep 1000")
         build = subprocess.Popen([script, "release", "roster"], env={"PATH": f"{self.directory / 'bin'}:/usr/bin:/bin"},
