@@ -596,6 +596,9 @@ gate::GateOptions Agent::gate_options() {
             [this](const auto& id) {
                 return !registrar_.services().contains(id) ||
                        registrar_.service_health(id) == Health::critical;
+            },
+            [this](const auto& service) {
+                return catalog::spellings_in_byte_order(expectations_.records(), service);
             }};
 }
 

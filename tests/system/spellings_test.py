@@ -85,6 +85,13 @@ class Spellings(unittest.TestCase):
 
         self.assertEqual(self.first.request("PUT", "/v1/roster/drain/10.0.0.1?if_safe").status, 412)
 
+    def test_the_gate_minds_a_number_under_a_spelling_that_no_instance_has(self):
+        self.assertEqual(self.roster("expect", "WEB", "3").returncode, 0)
+        self.register(self.first, "web", "10.0.0.1")
+        self.await_addresses("web", ["10.0.0.1"])
+
+        self.assertEqual(self.first.request("PUT", "/v1/roster/drain/10.0.0.1?if_safe").status, 412)
+
     def test_a_restart_sees_that_another_spelling_is_back(self):
         self.register(self.first, "web", "10.0.0.1")
         self.register(self.second, "Web", "10.0.0.2")

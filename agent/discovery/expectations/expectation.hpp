@@ -40,6 +40,8 @@ struct Expectation {
     // Who has set `commanded`: "1000@host1". Empty: somebody who may change all instances of the name.
     std::string commanded_by = {};
 
+    // Whether the number overrules that of the definitions, and those under other spellings.
+    [[nodiscard]] bool is_final() const { return commanded && commanded_by.empty(); }
     // The number in force: so many instances should serve. 0: the service may be gone.
     [[nodiscard]] std::optional<std::uint16_t> number() const {
         if (!commanded) return declared;

@@ -130,6 +130,8 @@ struct Gate::State {
             spellings.insert(fold_case(instance.service));
             for (const auto& view : catalog.find_spellings(instance.service))
                 spellings.insert(view->name);
+            for (auto& spelling : options.find_expected_spellings(instance.service))
+                spellings.insert(std::move(spelling));
         }
         Numbers numbers;
         if (spellings.empty()) co_return numbers;
@@ -149,10 +151,9 @@ struct Gate::State {
                 record && permit.is_whole_host && record->lost_on == permit.host(options.node);
             ++znode;
             if (!record) continue;
-            const bool is_final = record->commanded && record->commanded_by.empty();
-            if (!is_final && commanded.contains(service)) continue;
+            if (!record->is_final() && commanded.contains(service)) continue;
             auto& number = numbers[service];
-            if (is_final && commanded.insert(service).second) number = 0;
+            if (record->is_final() && commanded.insert(service).second) number = 0;
             number = std::max<std::size_t>(number,
                                            may_mend ? record->number().value_or(0)
                                                     : record->number_for_gate(options.clock_ms()));

@@ -46,6 +46,9 @@ struct GateOptions {
     std::function<std::int64_t()> clock_ms;  // the core's
     // Whether this host knows that its instance does not serve. The catalog may not know it yet.
     std::function<bool(const std::string& id)> is_down = [](const auto&) { return false; };
+    // Under which spellings the service has a record of what is expected, as far as this host knows.
+    std::function<std::vector<std::string>(const std::string& service)> find_expected_spellings =
+        [](const auto&) { return std::vector<std::string>(); };
 };
 
 class Gate {

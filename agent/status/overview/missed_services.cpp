@@ -88,9 +88,10 @@ const expectations::Expectation& MissedServices::find(std::string_view service) 
     const auto [first, last] = records_.equal_range(catalog::AnyCase{service});
     const auto found = std::ranges::max_element(first, last, {}, [](const auto& entry) {
         const auto& record = entry.second->expectation;
-        const bool is_final = record.commanded && record.commanded_by.empty();
-        return std::tuple(
-            is_final, record.number().value_or(0), record.is_missed(), !record.is_notice());
+        return std::tuple(record.is_final(),
+                          record.number().value_or(0),
+                          record.is_missed(),
+                          !record.is_notice());
     });
     return found == last ? none : found->second->expectation;
 }
