@@ -188,26 +188,41 @@ private:
     }
 
     // Each spelling of a name has its own election. Of two winners, the later one gives up.
-    coord::Task<std::string> find_other_spelling(coord::Zxid fence) {
+    coord::Task<coord::Result<std::string>> find_other_spelling(coord::Zxid fence) {
         const auto elections = co_await client_.get_children(std::string(elections_root));
-        if (!elections) co_return "";
+        if (!elections) co_return elections.error();
         for (const auto& name : elections->names) {
             if (name == options_.name || fold_case(name) != fold_case(options_.name)) continue;
             const auto lock =
                 co_await coord::read_lock(client_, std::string(elections_root) + "/" + name);
+            if (!lock && lock.error() != coord::Errc::no_node) co_return lock.error();
             if (lock && !lock->owners.empty() && lock->owners.front().fence < fence) co_return name;
         }
-        co_return "";
+        co_return std::string();
+    }
+
+    // Registers the winner of an election. Returns the exit code if its program must not run.
+    coord::Task<std::optional<int>> begin_to_lead(coord::Zxid fence) {
+        auto other = co_await find_other_spelling(fence);
+        while (!other && other.error() == coord::Errc::connection_loss)
+            other = co_await find_other_spelling(fence);
+        if (!other && other.error() == coord::Errc::session_expired) co_return exit_lost;
+        if (!other)
+            co_return complain(
+                {exit_failed, "cannot read the elections: " + other.error().message()});
+        if (!other->empty())
+            co_return complain({exit_failed,
+                                *other + " has a leader, and lookups take it for " + options_.name +
+                                    ": use one spelling on all hosts"});
+        const auto refusal = co_await registration_->begin();
+        if (refusal) co_return complain(*refusal);
+        co_return std::nullopt;
     }
 
     coord::Task<int> run_once(coord::Zxid fence) {
         if (registration_) {
-            if (const auto other = co_await find_other_spelling(fence); !other.empty())
-                co_return complain({exit_failed,
-                                    other + " has a leader, and lookups take it for " +
-                                        options_.name + ": use one spelling on all hosts"});
-            const auto refusal = co_await registration_->begin();
-            if (refusal) co_return complain(*refusal);
+            const auto code = co_await begin_to_lead(fence);
+            if (code) co_return *code;
         }
         host::RunnerOptions runner{.program = options_.program, .is_guarded = true};
         runner.environment = {{"ROSTER_LOCK", options_.name},
