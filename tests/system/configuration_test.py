@@ -326,6 +326,10 @@ class Configured(unittest.TestCase):
 
         wait_until("none is named", lambda: named() == [])
 
+        for number in range(12):
+            self.write(f"{number:02}.conf", "")
+        wait_until("eight are named, and the others are counted", lambda: named()[7:] == ["07.conf and 4 more"])
+
     def test_the_default_of_several_ports_is_the_port(self):
         ports = [{"Name": "admin", "Port": 9090}, {"Name": "http", "Port": 8080, "Default": True}]
         definition = 'service { name = "%s"\n ports = [{ name = "admin", port = 9090 }, { name = "http", port = 8080, default = true }] }'

@@ -79,9 +79,13 @@ void replace_address(CheckDefinition& check, const std::string& from, const std:
         replace_at(check.http, scheme + 3);
 }
 
+bool lacks_default_port(const ServiceDefinition& service) {
+    return service.port == 0 && !service.ports.empty() && service.unit.empty() &&
+           service.socket_path.empty();
+}
+
 std::string find_address_fault(const ServiceDefinition& service) {
-    if (service.port == 0 && !service.ports.empty() && service.unit.empty() &&
-        service.socket_path.empty())
+    if (lacks_default_port(service))
         return "Invalid ports: mark one of them as the default, or give a port";
     auto fault = find_fault("service address", service.address);
     for (const auto& [tag, tagged] : service.tagged_addresses)

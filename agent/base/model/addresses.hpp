@@ -14,7 +14,7 @@
 namespace agent {
 
 // "[fd00::1]" becomes "fd00::1". "10.0.0.5:8080" also sets the port, unless the service has another
-// one. A service that has only `ports` gets the one that is marked as the default.
+// one. A service that has only `ports` gets its only one, or the one that is marked as the default.
 void mend_addresses(ServiceDefinition& service);
 void mend_addresses(NodeRecord& node);
 
@@ -22,6 +22,7 @@ void mend_addresses(NodeRecord& node);
 void replace_address(ServiceDefinition& service, const std::string& from, const std::string& to);
 void replace_address(CheckDefinition& check, const std::string& from, const std::string& to);
 
+bool lacks_default_port(const ServiceDefinition& service);
 std::string find_address_fault(const ServiceDefinition& service);
 std::string find_address_fault(const NodeRecord& node);
 

@@ -92,6 +92,9 @@ Parsed<SavedService> decode_service(std::string_view json) {
                          .has_expired = in.flag("expired", false)};
     service.overridden_tags = in.get<decltype(service.overridden_tags)>("overriddenTags");
     mend_addresses(service.definition);
+    // Release 0.4.0 accepted several ports without a default one.
+    if (lacks_default_port(service.definition))
+        service.definition.port = service.definition.ports.front().port;
     // Earlier releases accepted any address.
     const bool is_address_valid = find_address_fault(service.definition).empty();
     if (error.empty() && is_address_valid) error = validate(service.definition);

@@ -35,14 +35,14 @@ constexpr std::chrono::milliseconds quiet{100};
 constexpr std::chrono::milliseconds unquiet_max{1'000};
 constexpr std::chrono::seconds absent_retry{1};
 constexpr std::size_t files_max = 10'000;
-constexpr std::size_t overlooked_max = 8;
+constexpr std::size_t overlooked_named_max = 8;
 
 bool same(const config::ServicesFile& a, const config::ServicesFile& b) {
     return a.services == b.services && a.node_checks == b.node_checks && a.repairs == b.repairs;
 }
 
 // A link whose target is gone counts, so that it is refused and its services stay.
-bool is_readable_entry(const fs::path& file) {
+bool is_file_or_dead_link(const fs::path& file) {
     std::error_code gone;
     return fs::is_regular_file(file, gone) ||
            (fs::is_symlink(file, gone) && !fs::exists(file, gone));
@@ -223,7 +223,7 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
         for (const auto& file : changed_files) {
             if (!config::is_services_file(file))
                 note_unread(file);
-            else if (is_readable_entry(file))
+            else if (is_file_or_dead_link(file))
                 read(file);
             else
                 files.erase(file);
@@ -240,7 +240,7 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
              entry.increment(error)) {
             if (!config::is_services_file(entry->path()))
                 note_unread(entry->path());
-            else if (is_readable_entry(entry->path()))
+            else if (is_file_or_dead_link(entry->path()))
                 present.insert(entry->path().string());
         }
         if (error && error != std::errc::no_such_file_or_directory && !directory.empty()) {
@@ -266,7 +266,8 @@ struct ServicesDir::State : std::enable_shared_from_this<State> {
     void note_unread(const std::string& file) {
         if (!config::seems_overlooked(file))
             overlooked.erase(file);
-        else if (overlooked.size() < overlooked_max && overlooked.insert(file).second)
+        else if (overlooked.size() < files_max && overlooked.insert(file).second &&
+                 overlooked.size() <= overlooked_named_max)
             coord::logger("agent.services_dir").warn("{}: {}", file, config::unread_services);
     }
 
@@ -402,9 +403,17 @@ Problems ServicesDir::problems() const {
              .about = file,
              .next_here = "roster validate " + shell_word(file)});
     }
-    for (const auto& file : state_->overlooked)
-        all.push_back(
-            {"file_not_read", file + ": " + config::unread_services, Severity::notice, file});
+    const auto& overlooked = state_->overlooked;
+    std::size_t named = 0;
+    for (const auto& file : overlooked) {
+        const auto others = ++named == overlooked_named_max ? overlooked.size() - named : 0;
+        all.push_back({"file_not_read",
+                       file + (others == 0 ? "" : fmt::format(" and {} more", others)) + ": " +
+                           config::unread_services,
+                       Severity::notice,
+                       file});
+        if (others > 0) break;
+    }
     for (const auto& complaint : state_->complaints)
         all.push_back({"declaration_ignored", complaint, Severity::notice, complaint});
     return all;

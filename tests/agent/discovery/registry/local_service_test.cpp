@@ -30,6 +30,18 @@ TEST(LocalService, comes_back_from_its_line_with_its_owner) {
     EXPECT_TRUE(decode_service(encode(service, Drain{"disk"})).value->has_maintenance);
 }
 
+TEST(LocalService, that_was_saved_with_several_ports_and_no_default_gets_the_first) {
+    auto service = web_of_user();
+    service.definition.port = 0;
+    service.definition.ports = {{"http", 8080, false}, {"admin", 9090, false}};
+
+    const auto saved = decode_service(encode(service, {}));
+
+    ASSERT_TRUE(saved.value) << saved.error;
+    EXPECT_EQ(saved.value->service.definition.port, 8080);
+    EXPECT_EQ(saved.value->service.definition.ports, service.definition.ports);
+}
+
 TEST(LocalService, belongs_to_its_user_and_its_unit_unless_a_file_declares_it) {
     auto service = web_of_user();
     EXPECT_TRUE(service.belongs_to({"1000", "other.service"}));
