@@ -38,8 +38,8 @@ bool is_worth_keeping(const List& list, bool is_first, std::size_t bytes_max) {
         bytes += section->piece->text.size();
         if (section.use_count() == 1) unshared_bytes += section->piece->text.size();
     }
-    return list.status == 200 && bytes <= bytes_max &&
-           !(is_first && list.body && unshared_bytes > first_bytes_max);
+    if (is_first && list.body && unshared_bytes > first_bytes_max) return false;
+    return list.status == 200 && bytes <= bytes_max;
 }
 
 }  // namespace

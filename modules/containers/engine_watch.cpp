@@ -312,7 +312,9 @@ void EngineWatch::note_fault(const std::string& id, const sources::ApiReply& rep
 
 // Only the outcome of the reply counts, and whether the engine has replied.
 coord::Task<sources::ApiReply> EngineWatch::read(std::string id) {
-    const auto path_of = [this](auto one) { return version_ + "/containers/" + one + "/json"; };
+    const auto path_of = [this](const auto& one) {
+        return version_ + "/containers/" + one + "/json";
+    };
     auto reply = co_await sources::call_api(io_, request_for(path_of(id)));
     if (reply.http.status == 404) {
         note_removal(id);

@@ -104,7 +104,7 @@ struct HttpParts {
     agent::ByType of_modules;
     agent::following::ServerRequests server_requests{io, false, {}};
     agent::sinks::SinkReports sink_reports{client, "host1"};
-    agent::sinks::PollingSinks polling_sinks{io, [](const auto&, auto) {}};
+    agent::sinks::PollingSinks polling_sinks{io, [](const auto&, const auto&) {}};
     agent::sinks::Sinks no_sinks{io, {}, {clock_ms}};
     agent::checks::Quarantine empty_quarantine{"/dev/null"};
 

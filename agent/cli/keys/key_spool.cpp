@@ -49,7 +49,7 @@ void KeySpool::finish() {
 
 void KeySpool::replay(const KeyListReader::Take& take) {
     if (!file_) return;
-    std::rewind(file_.get());
+    if (std::fseek(file_.get(), 0, SEEK_SET) != 0) return fail_of_file();
     KeyListReader reader(KeySource::api);  // The fields are checked already.
     std::array<char, 65536> piece{};
     while (const auto got = std::fread(piece.data(), 1, piece.size(), file_.get()))

@@ -53,6 +53,7 @@ struct Permit {
 
     // The host of its instances, if `holding` has written the permit.
     [[nodiscard]] const std::string& host(const std::string& holding) const {
+        // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): callers pass a member.
         return work == Work::drain && !drained_host.empty() ? drained_host : holding;
     }
     bool operator==(const Permit&) const = default;

@@ -16,6 +16,7 @@ Registrar::Registrar(boost::asio::io_context& io, coord::Client& client, Registr
     assert(state_->options.clock_ms);
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): a shared_ptr owns each state that stop() uses.
 Registrar::~Registrar() { stop(); }
 
 void Registrar::start() {

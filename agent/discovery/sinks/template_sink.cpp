@@ -24,7 +24,7 @@ DesiredSet example_set() {
 }
 
 Parsed<std::string> fill_in_file(const std::filesystem::path& source, const DesiredSet& set) {
-    const auto read = read_template(source);
+    auto read = read_template(source);
     if (!read.value) return read;
     auto checked = fill_in(*read.value, to_json(example_set())).text;
     if (!checked.value) return checked;

@@ -15,9 +15,9 @@ bool is_kept_by_roster(const std::string& name) {
             (name.ends_with(".roster-new") || name.find(".before-roster") != std::string::npos));
 }
 
-bool lies_in(const std::filesystem::path& path, const std::filesystem::path& folder) {
-    return std::mismatch(folder.begin(), folder.end(), path.begin(), path.end()).first ==
-           folder.end();
+bool lies_in(const std::filesystem::path& inner, const std::filesystem::path& outer) {
+    return std::mismatch(outer.begin(), outer.end(), inner.begin(), inner.end()).first ==
+           outer.end();
 }
 
 // A key may be protected only by its folder, as in /etc/ssl/private. The folders that also contain

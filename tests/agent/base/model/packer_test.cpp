@@ -32,7 +32,7 @@ TEST(PackedMap, lists_the_last_value_of_each_key_in_order) {
     EXPECT_EQ(Plain(map.begin(), map.end()), (Plain{{"a", {"one", "two"}}, {"b", {"new"}}}));
     EXPECT_EQ(map.get("b"), Words{"new"});
     EXPECT_EQ(map.get("c"), std::nullopt);
-    EXPECT_TRUE(map.find("c") == map.end());
+    EXPECT_TRUE(map.find("c") == map.end());  // NOLINT(*-container-contains): this tests find().
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ TEST_F(OwnServicesTest, finds_a_named_service_elsewhere_though_it_is_not_registe
     ASSERT_FALSE(agent.add(test_service("web", "well")));
     ASSERT_TRUE(await([&] { return agent.catalog().find_service("web") != nullptr; }));
     RunningAgent empty(io, {address_of(core)});
-    checks::CheckRunner runner(io, {}, {[](const auto&, auto) {}, {}});
+    checks::CheckRunner runner(io, {}, {[](const auto&, const auto&) {}, {}});
     const OwnServices find{"host2", empty.registrar(), runner, agent.catalog()};
 
     EXPECT_EQ(find(std::nullopt, {"db", "web"}).elsewhere, std::set<std::string>{"web"});
