@@ -253,7 +253,7 @@ void ListWriter::plan() {
     } else {
         for (const auto& blocks : cut_into_sections(recipe_)) add(blocks);
     }
-    // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): they are only freed.
+    // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): they go into a table.
     for (const auto& [address, section] : unused) outdated_.push_back(section->get());
 }
 
