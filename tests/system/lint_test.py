@@ -109,6 +109,11 @@ class Lint(unittest.TestCase):
         for _ in range(2):
             self.assertEqual(self.findings(), (1, ["coord/new.cpp:3 modernize-use-nullptr"]))
 
+    def test_a_folder_of_headers_is_checked(self) -> None:
+        self.write("coord/headers/new.hpp", "#pragma once\ninline int* third() { return 0; }\n")
+
+        self.assertEqual(self.findings(), (1, ["coord/headers/new.hpp:2 modernize-use-nullptr"]))
+
     def test_a_source_that_does_not_compile_is_never_clean(self) -> None:
         self.write("coord/old.cpp", OLD.replace("#include <cstddef>\n", "") + "int third() { return 0; }\n")
 
