@@ -38,7 +38,7 @@ coord::Parsed<SiteToken> parse_site_token(std::string_view text) {
     text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
     const auto site = text.substr(0, text.find('.'));
     auto invitation = authority::parse_token(text.substr(std::min(site.size() + 1, text.size())));
-    if (!invitation || !find_name_fault(site).empty())
+    if (!invitation || check_site_name(site).failed())
         return {std::nullopt,
                 "the token is incomplete: copy everything that 'roster sites invite' has printed"};
     return {SiteToken{std::string(site), std::move(*invitation)}, {}};
