@@ -152,7 +152,7 @@ class Document(unittest.TestCase):
 
     def test_it_has_every_field_that_a_handler_takes(self):
         for source, path in (("shares", "shares/{name}"), ("files", "files/{set}")):
-            taken = set(re.findall(r'members\.(?:take|find)\("(\w+)"', (ROOT / f"http/roster/{source}.cpp").read_text()))
+            taken = set(re.findall(r'members\.(?:take|find)\("(\w+)"', (ROOT / f"modules/fleet/routes/{source}.cpp").read_text()))
             self.assertTrue(taken)
             self.assertLessEqual(taken, set(re.findall(r'"(\w+)": {', json.dumps(body_schema(OPERATIONS["PUT", OWN + path])))))
 
