@@ -251,7 +251,6 @@ class Forwarder(unittest.TestCase):
 
 class HangingServer(unittest.TestCase):
     dig = Forwarder.dig
-    metric = Forwarder.metric
 
     def setUp(self):
         self.knot = Knot()
@@ -297,7 +296,6 @@ class Stale(unittest.TestCase):
         self.agent = start_agent(self, [self.knot.address])
 
     dig = Forwarder.dig
-    metric = Forwarder.metric
 
     def test_stale_answers_are_used_while_the_server_is_down(self):
         self.assertIn("192.0.2.1", self.dig("short.example"))
@@ -318,7 +316,6 @@ class Stale(unittest.TestCase):
 
 
 class Loop(unittest.TestCase):
-    metric = Forwarder.metric
 
     def test_two_agents_that_forward_to_each_other_detect_the_loop(self):
         ports = [free_port(), free_port()]
