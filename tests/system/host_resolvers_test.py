@@ -371,6 +371,26 @@ class NamesOfTheSite(unittest.TestCase):
             self.assertEqual(RESOLV_CONF.read_text(), edited.replace("corp.example", "corp.example other.example")
                              + "options timeout:1" + " rotate" * ("rotate" in before) + "\n")
 
+    def test_setup_and_remove_find_the_agent_in_a_file_without_their_comments(self):
+        self.start_agent()
+        self.command("resolver", "setup")
+        for verb in "setup", "remove":
+            write_file(RESOLV_CONF, re.sub(r"(?m)^#.*\n", "", RESOLV_CONF.read_text()))
+            self.command("resolver", verb)
+            self.expect_all_names()
+        self.assertEqual(RESOLV_CONF.read_text(), self.BEFORE)
+
+    def test_a_server_that_programs_ask_over_tcp_must_answer_over_udp_too(self):
+        self.start_agent()
+        write_file(RESOLV_CONF, f"nameserver {self.NEW_SERVER}\noptions use-vc\n")
+        with socket.create_server((self.NEW_SERVER, 53)):
+            self.assertIn("use-vc", self.command("resolver", "setup", code=1))
+        self.assertFalse(COPY.exists() or SETTINGS.exists())
+
+        write_file(RESOLV_CONF, self.BEFORE + "options use-vc\n")
+        self.command("resolver", "setup")
+        self.expect_all_names()
+
     def test_the_advice_for_resolvconf_keeps_all_names(self):
         write_file("/run/resolvconf/resolv.conf", self.BEFORE)
         RESOLV_CONF.unlink()

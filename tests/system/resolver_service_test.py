@@ -72,7 +72,7 @@ class ContainersOfTheHost(unittest.TestCase):
 
     def connect(self, engine):
         self.start_host(engine)
-        self.host.run(ROSTER, "resolver", "setup")
+        return self.host.run(ROSTER, "resolver", "setup").stdout
 
     def in_container(self, *command):
         return self.host.engine.run("run", "--rm", "app", "busybox", *command).stdout
@@ -84,12 +84,18 @@ class ContainersOfTheHost(unittest.TestCase):
         self.assertIn("10.9.9.5", self.in_container("nslookup", "-type=a", "db.corp.example", server))
 
     def test_docker_keeps_the_server_of_the_site_and_gets_the_agent_without_being_restarted(self):
-        self.connect(engines.Docker())
+        self.assertIn("user-defined networks", self.connect(engines.Docker()))
         docker = self.host.run("systemctl", "show", "-P", "MainPID", "docker").stdout
         self.expect_containers_to_ask(ADDRESS)
         # In a network of the user's, Docker's own server passes queries on to those of the host.
         self.host.engine.run("network", "create", "own")
         self.assertIn("10.9.9.5", self.host.engine.run("run", "--rm", "--network=own", "app", "busybox", "nslookup", "-type=a", "db.corp.example").stdout)
+        # No container of a macvlan network reaches the host.
+        resolver = ("env", f"PATH={self.host.engine.path}", ROSTER, "resolver")  # It runs `docker`.
+        macvlan = ("network", "create", "--driver=macvlan", "--subnet=10.78.0.0/24", "--opt=parent=lan", "direct")
+        self.host.engine.run(*macvlan)
+        self.assertIn("(direct)", self.host.run(*resolver, "setup", "--for", "docker", check=False).stderr)
+        self.host.engine.run("network", "rm", "direct")
 
         self.host.run(ROSTER, "resolver", "setup", "--for", "docker")
 
@@ -97,7 +103,11 @@ class ContainersOfTheHost(unittest.TestCase):
         self.assertIn('"dns": ["172.17.0.1"]', self.host.run("cat", "/etc/docker/daemon.json").stdout)
         for name, address in (("db.corp.example", "10.9.9.5"), ("host1.node.roster.internal", ADDRESS)):
             self.assertIn(address, self.in_container("nslookup", "-type=a", name, "172.17.0.1"))
-        self.host.run(ROSTER, "resolver", "status")
+        self.host.engine.run(*macvlan)
+        for options, code in (([f"--dns={ADDRESS}"], 0), ([], 1)):
+            self.host.engine.run("run", "--detach", "--network=direct", *options, "app", "sleep", "999")
+            self.assertEqual(self.host.run(*resolver, "status", check=False).returncode, code)
+        self.host.remove_all()
 
         self.host.run(ROSTER, "resolver", "remove")
 

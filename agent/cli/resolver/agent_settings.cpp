@@ -2,7 +2,6 @@
 
 #include "agent/base/config/table_reader.hpp"
 #include "agent/cli/api_client.hpp"
-#include "agent/cli/table.hpp"
 
 #include <boost/asio/ip/udp.hpp>
 
@@ -28,18 +27,18 @@ std::size_t offset_of(std::string_view text, toml::source_position position) {
     return line_at + position.column - 1;
 }
 
-// The items of `present` come first. A setting without items is a switch.
-std::string format_value(const toml::array* present, const std::vector<std::string>& wanted) {
+// The items of `present` come first.
+std::vector<std::string> merge_items(const toml::array* present,
+                                     const std::vector<std::string>& wanted) {
     std::vector<std::string> items;
     const auto add = [&](const std::string& item) {
-        auto quoted = "\"" + item + "\"";
-        if (std::ranges::count(items, quoted) == 0) items.push_back(std::move(quoted));
+        if (std::ranges::count(items, item) == 0) items.push_back(item);
     };
     if (present != nullptr) {
         for (const auto& item : *present) add(item.value_or(std::string()));
     }
     std::ranges::for_each(wanted, add);
-    return items.empty() ? "true" : "[" + join(items) + "]";
+    return items;
 }
 
 HostFile plan_settings(const ResolverOptions& options, const AgentSettings& settings) {
@@ -83,19 +82,21 @@ coord::Fallible check_listener(const config::Config& config, const std::string& 
 // Users edit this file, too, so only the values of `settings` change.
 std::string format_settings(const AgentSettings& settings, std::string_view present) {
     const auto head = std::string(file_mark) + "# These keys replace those of roster.toml.\n";
-    auto text = present.starts_with(file_mark) ? std::string(present) : head;
-    const auto keys_at = text.starts_with(head) ? head.size() : std::string_view(file_mark).size();
+    auto text = present.find(file_mark) != std::string_view::npos ? std::string(present) : head;
+    const auto keys_at =
+        text.starts_with(head) ? head.size() : text.find(file_mark) + file_mark.size();
     // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile std::views::reverse
     for (auto setting = settings.rbegin(); setting != settings.rend(); ++setting) {
         const auto& [key, list] = *setting;
         const auto table = parse_settings(text);
         if (const auto* value = table.at_path(key).node()) {
             const auto begin = offset_of(text, value->source().begin);
-            text.replace(begin,
-                         offset_of(text, value->source().end) - begin,
-                         format_value(key == servers_key ? nullptr : value->as_array(), list));
+            const auto items = merge_items(key == servers_key ? nullptr : value->as_array(), list);
+            text.replace(
+                begin, offset_of(text, value->source().end) - begin, format_setting(key, items));
         } else {
-            text.insert(keys_at, key + " = " + format_value(nullptr, list) + "\n");
+            text.insert(keys_at,
+                        key + " = " + format_setting(key, merge_items(nullptr, list)) + "\n");
         }
     }
     if (const auto servers = settings.find(servers_key); servers != settings.end()) {
@@ -134,6 +135,7 @@ coord::Fallible configure_agent(ResolverSetup& setup, const FindLacking& find_la
     const auto config = read_config(setup.console, options);
     if (!config) return coord::failure("the configuration is not valid");
     auto lacking = find_lacking(*config);
+    lacking.erase(timeout_key);  // A later file may choose the default.
     const bool still_filters = lacking.erase(rebind_key) > 0;  // A later file may turn it on again.
     if (setup.config.dns.forward.enabled && settings.contains(rebind_key) && !still_filters)
         setup.console.out << "note: the agent no longer removes private addresses from forwarded "

@@ -4,6 +4,7 @@
 #include "agent/cli/resolver/json_text.hpp"
 #include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
+#include "agent/cli/table.hpp"
 #include "coord/base/fallible.hpp"
 
 #include <algorithm>
@@ -36,6 +37,21 @@ coord::Fallible check_podman() {
     return coord::failure(
         "before Podman 4.4, containers in your own networks would no longer find each other by "
         "name. They find services there if this host does: run 'roster resolver setup'");
+}
+
+// An engine has one setting for all its networks. A user who has set it knows about that.
+coord::Fallible
+check_networks(const ResolverSetup& setup, ContainerEngine engine, const std::string& server) {
+    if (look_at(engine, setup.options.root).servers == std::vector{server}) return {};
+    const auto networks = find_isolated_networks(engine);
+    if (networks.empty()) return {};
+    return coord::failure(
+        "containers in macvlan and ipvlan networks (" + join(networks) +
+        ") cannot reach this host, so they would lose all names. To go on, start "
+        "them with --dns and the site's name server, put " +
+        server + " as the only name server into " +
+        (engine == ContainerEngine::docker ? docker_file.string() : "containers.conf") +
+        " yourself, and run this again");
 }
 
 // A private server in the engine's configuration may know names that the agent's servers do not.
@@ -71,6 +87,7 @@ ContainerServer plan_server(ContainerEngine engine,
     const bool begins = !agent.forward.enabled && agent.forward.servers.empty();
     if ((begins && !others.empty()) || has_old_servers(agent, host))
         server.settings[servers_key] = others;
+    plan_timeout(agent, host, server.settings);
     auto allowed = config.dns.forward.rebind_allow;
     if (std::ranges::count(allowed, config::all_domains) > 0) return server;
     allowed.emplace_back(config::all_domains);
@@ -145,8 +162,8 @@ check_engine(const ResolverSetup& setup, ContainerEngine engine, const Container
         return coord::failure(
             "this host has no name server that the agent could ask for the containers: set " +
             std::string(servers_key));
-    if (engine == ContainerEngine::docker) return check_docker(server.address);
-    return check_podman();
+    checked = engine == ContainerEngine::docker ? check_docker(server.address) : check_podman();
+    return checked.failed() ? checked : check_networks(setup, engine, server.address);
 }
 
 // Makes the agent answer containers. `link` is null if the address exists.

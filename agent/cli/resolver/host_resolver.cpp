@@ -156,7 +156,8 @@ HostFacts look_at_host(const fs::path& root) {
     host.resolv_conf = read_file(resolv_conf);
     if (fs::is_symlink(resolv_conf, error))
         host.resolv_conf_link = fs::read_symlink(resolv_conf, error).string();
-    host.resolv_conf_before = read_file(root / resolv_conf_copy.relative_path());
+    if (const auto copy = root / resolv_conf_copy.relative_path(); fs::exists(copy, error))
+        host.resolv_conf_before = read_file(copy);
     host.has_nss_resolve = asks_systemd_resolved(read_file(root / "etc/nsswitch.conf"));
     const auto running = processes(root, parse_resolv_conf(host.resolv_conf).nameservers);
     for (const auto& [process, unit] : programs) {
@@ -180,9 +181,19 @@ std::vector<std::string> arguments_of(const std::string& process) {
     return {};
 }
 
+// A single line without the copy is the administrator's own.
+bool is_replaced(const HostFacts& host) {
+    if (host.resolv_conf.find(file_mark) != std::string::npos) return true;
+    const auto servers = parse_resolv_conf(host.resolv_conf).nameservers;
+    return std::ranges::any_of(host.agent_addresses, [&](const std::string& address) {
+        return std::ranges::count(servers, address) >= (host.resolv_conf_before ? 1 : 2);
+    });
+}
+
 std::string earlier_text(const HostFacts& host) {
-    if (!host.resolv_conf.starts_with(file_mark)) return host.resolv_conf;
-    return with_later_edits(host.resolv_conf_before, host.resolv_conf);
+    if (!is_replaced(host)) return host.resolv_conf;
+    return with_later_edits(
+        host.resolv_conf_before.value_or(""), host.resolv_conf, host.agent_addresses);
 }
 
 std::vector<std::string> earlier_servers(const HostFacts& host) {
@@ -190,7 +201,7 @@ std::vector<std::string> earlier_servers(const HostFacts& host) {
 }
 
 HostResolver detect(const HostFacts& host) {
-    if (host.resolv_conf.starts_with(file_mark)) return HostResolver::resolv_conf;
+    if (is_replaced(host)) return HostResolver::resolv_conf;
     const auto servers = parse_resolv_conf(host.resolv_conf).nameservers;
     const auto runs = [&](const char* program) { return host.programs.count(program) > 0; };
     // The two addresses that only systemd-resolved uses.

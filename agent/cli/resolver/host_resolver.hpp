@@ -21,6 +21,9 @@ namespace agent::cli {
 inline constexpr std::string_view file_mark =
     "# Written by 'roster resolver setup'; 'roster resolver remove' takes it away.\n";
 
+// The agent's address in resolv.conf, unless it listens on port 53 already.
+inline constexpr const char* default_nameserver = "127.0.0.2";
+
 // The copy of /etc/resolv.conf from before `roster resolver setup`.
 inline const std::filesystem::path resolv_conf_copy = config::earlier_resolv_conf;
 
@@ -33,11 +36,12 @@ std::vector<std::string> host_resolver_names();
 
 struct HostFacts {
     std::string resolv_conf;
-    std::string resolv_conf_link;    // the target of /etc/resolv.conf, if it is a link
-    std::string resolv_conf_before;  // the copy that setup has kept
-    std::string agent_settings;      // the file that setup has written for the agent
-    bool has_nss_resolve = false;    // nsswitch.conf uses systemd-resolved directly
+    std::string resolv_conf_link;  // the target of /etc/resolv.conf, if it is a link
+    std::optional<std::string> resolv_conf_before;  // the copy that setup has kept
+    std::string agent_settings;                     // the file that setup has written for the agent
+    bool has_nss_resolve = false;                   // nsswitch.conf uses systemd-resolved directly
     std::set<std::string> programs;  // known ones that run: "systemd-resolved", "dnsmasq", …
+    std::vector<std::string> agent_addresses = {default_nameserver};  // that setup may have chosen
 };
 
 // Returns the whole file; empty if it cannot be read.
@@ -48,6 +52,9 @@ HostFacts look_at_host(const std::filesystem::path& root);
 
 // The arguments of a running program; none if it does not run.
 std::vector<std::string> arguments_of(const std::string& process);
+
+// Whether resolv.conf names the agent because of a setup, also after edits by others.
+bool is_replaced(const HostFacts& host);
 
 // The text that resolv.conf would have without any setup, and its name servers.
 std::string earlier_text(const HostFacts& host);

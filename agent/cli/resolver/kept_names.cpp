@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <iterator>
 #include <optional>
 #include <sstream>
 #include <unistd.h>
@@ -17,7 +18,8 @@
 namespace agent::cli {
 namespace {
 
-constexpr std::size_t tried_domains_max = 6;  // as many as older resolvers search
+constexpr std::size_t tried_domains_max = 6;        // as many as older resolvers search
+constexpr std::chrono::seconds server_patience{5};  // as glibc's
 constexpr const char* set_up_again = "run 'roster resolver setup' again";
 
 std::vector<std::string> first_asked(std::vector<std::string> servers) {
@@ -30,8 +32,8 @@ std::vector<std::string> first_asked(std::vector<std::string> servers) {
 // The first server that says yes or no decides. Those that are silent leave `servers`.
 bool has_records(const KnownName& question, std::vector<std::string>& servers) {
     for (auto server = servers.begin(); server != servers.end();) {
-        const auto answer = lookup(
-            {*server, 53}, question.name, parse_type(question.type), std::chrono::seconds(3));
+        const auto answer =
+            lookup({*server, 53}, question.name, parse_type(question.type), server_patience);
         if (!answer.value) {
             server = servers.erase(server);
         } else if (answer.value->rcode == 0 || answer.value->rcode == 3) {
@@ -41,6 +43,19 @@ bool has_records(const KnownName& question, std::vector<std::string>& servers) {
         }
     }
     return false;
+}
+
+// With use-vc, programs ask over TCP. The agent asks over UDP first.
+coord::Fallible check_udp(const HostFacts& host) {
+    const auto conf = parse_resolv_conf(earlier_text(host));
+    if (std::ranges::count(conf.options, "use-vc") == 0) return {};
+    for (const auto& server : first_asked(conf.nameservers)) {
+        if (!lookup({server, 53}, "example.com", parse_type("A"), server_patience).value)
+            return coord::failure("resolv.conf has the option use-vc, and " + server +
+                                  " does not answer over UDP, which the agent needs: allow UDP to "
+                                  "that server, or let a resolver such as Unbound ask it");
+    }
+    return {};
 }
 
 std::vector<KnownName> suggest_names(const ResolverSetup& setup) {
@@ -65,15 +80,6 @@ std::vector<KnownName> suggest_names(const ResolverSetup& setup) {
 
 bool has_server_for_containers(const std::vector<std::string>& servers) {
     return !std::ranges::all_of(servers, is_loopback_server);
-}
-
-bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options) {
-    const auto dns = look_at(engine, options.root);
-    if (!dns.is_there || !dns.servers.empty()) return false;
-    if (engine != ContainerEngine::docker || !is_live(options)) return true;
-    return std::ranges::none_of(arguments_of("dockerd"), [](const std::string& argument) {
-        return argument == "--dns" || argument.starts_with("--dns=");
-    });
 }
 
 // Docker reads its servers only when it starts.
@@ -148,11 +154,39 @@ coord::Fallible check_filter(const ResolverSetup& setup, const std::string& advi
         "the agent removes private addresses from the answers of the name servers: " + advice);
 }
 
+// The words that an engine's command prints. It starts no Docker, and no Podman of a user.
+std::vector<std::string> ask_engine(ContainerEngine engine, Command command) {
+    if (engine == ContainerEngine::docker ? arguments_of("dockerd").empty() : ::geteuid() != 0)
+        return {};
+    command.insert(command.begin(), std::string(name_of(engine)));
+    std::istringstream words(run_to_end(command).output);
+    return {std::istream_iterator<std::string>(words), {}};
+}
+
+// Containers with a name server of their own have lost nothing.
+coord::Fallible check_isolated_containers(ContainerEngine engine, const std::string& server) {
+    for (const auto& network : find_isolated_networks(engine)) {
+        for (const auto& id :
+             ask_engine(engine, {"ps", "--quiet", "--filter=network=" + network})) {
+            const auto own =
+                join(ask_engine(engine, {"inspect", "--format={{.HostConfig.Dns}}", id}));
+            if (own == "[]" || own == "[" + server + "]")
+                return coord::failure("containers in the network " + network +
+                                      " cannot reach the agent: start them with --dns and the "
+                                      "site's name server");
+        }
+    }
+    return {};
+}
+
 coord::Fallible check_names_of_containers(const ResolverSetup& setup, ContainerEngine engine) {
     const std::string name(name_of(engine));
     if (is_connected(engine, setup.options)) {
         const auto advice = "run 'roster resolver setup --for " + name + "' again";
-        if (!find_container_server(engine, setup.config, host_addresses()).settings.empty())
+        const auto server = find_container_server(engine, setup.config, host_addresses());
+        if (auto kept = check_isolated_containers(engine, server.address); kept.failed())
+            return kept;
+        if (!server.settings.empty())
             return coord::failure("the agent does not serve all networks of " + name + ": " +
                                   advice);
         return check_filter(setup, advice);
@@ -222,6 +256,7 @@ coord::Fallible prove_known_names(const std::vector<KnownName>& known,
 }
 
 coord::Fallible prove_server(const ResolverSetup& setup, const std::string& address) {
+    if (auto checked = check_udp(setup.host); checked.failed()) return checked;
     if (auto proved = prove_agent(proof_of(setup, {address, 53})); proved.failed()) return proved;
     return prove_known_names(find_known_names(setup), {address});
 }
@@ -231,12 +266,31 @@ bool is_connected(ContainerEngine engine, const ResolverOptions& options) {
                                              : is_ours(below(options, podman_file));
 }
 
+bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options) {
+    const auto dns = look_at(engine, options.root);
+    const bool may_run = engine == ContainerEngine::docker && is_live(options);
+    const auto arguments = may_run ? arguments_of("dockerd") : std::vector<std::string>();
+    if ((!dns.is_there && arguments.empty()) || !dns.servers.empty()) return false;
+    return std::ranges::none_of(arguments, [](const std::string& argument) {
+        return argument == "--dns" || argument.starts_with("--dns=");
+    });
+}
+
+std::vector<std::string> find_isolated_networks(ContainerEngine engine) {
+    std::vector<std::string> networks;
+    for (const auto& word :
+         ask_engine(engine, {"network", "ls", "--format={{.Driver}}:{{.Name}}"})) {
+        if (word.starts_with("macvlan:") || word.starts_with("ipvlan:"))
+            networks.push_back(word.substr(word.find(':') + 1));
+    }
+    return networks;
+}
+
 // Podman knows where NetworkManager keeps the site's servers. Docker does not.
 coord::Fallible check_containers(const ResolverSetup& setup, HostResolver resolver) {
     const bool is_managed = resolver == HostResolver::network_manager;
     if (!is_managed && resolver != HostResolver::resolv_conf) return {};
-    if (setup.host.resolv_conf.starts_with(file_mark) ||
-        !has_server_for_containers(earlier_servers(setup.host)))
+    if (is_replaced(setup.host) || !has_server_for_containers(earlier_servers(setup.host)))
         return {};
     if (auto pods = is_live(setup.options) ? check_pods() : coord::Fallible(); pods.failed())
         return pods;
@@ -250,8 +304,8 @@ coord::Fallible check_containers(const ResolverSetup& setup, HostResolver resolv
 }
 
 coord::Fallible check_kept_names(const ResolverSetup& setup, const AgentDns& agent) {
-    const bool is_replaced = setup.host.resolv_conf.starts_with(file_mark);
-    if (is_replaced || is_connected(ContainerEngine::docker, setup.options) ||
+    const bool asks_agent = is_replaced(setup.host);
+    if (asks_agent || is_connected(ContainerEngine::docker, setup.options) ||
         is_connected(ContainerEngine::podman, setup.options)) {
         if (is_live(setup.options) && agent_ends_with_boot())
             return coord::failure(
@@ -261,16 +315,17 @@ coord::Fallible check_kept_names(const ResolverSetup& setup, const AgentDns& age
             return coord::failure(
                 "the agent still asks " + join(agent.forward.servers) +
                 ", and the host has other name servers now: repeat 'roster resolver setup'" +
-                (is_replaced ? "" : " with --for and the engine"));
+                (asks_agent ? "" : " with --for and the engine"));
     }
     for (const auto engine : {ContainerEngine::docker, ContainerEngine::podman}) {
         if (auto kept = check_names_of_containers(setup, engine); kept.failed()) return kept;
     }
     const auto earlier = earlier_servers(setup.host);
-    if (!is_replaced || earlier.empty()) return {};
+    if (!asks_agent || earlier.empty()) return {};
     if (auto pods = has_server_for_containers(earlier) ? check_pods() : coord::Fallible();
         pods.failed())
         return pods;
+    if (auto checked = check_udp(setup.host); checked.failed()) return checked;
     // A host that asked only the agent before has had its filter before.
     const auto plan = make_plan(HostResolver::resolv_conf, agent, setup.host).value;
     const bool is_filter_new = agent.forwards && plan && plan->settings.contains(rebind_key);

@@ -171,12 +171,17 @@ std::string format_with_server(const ResolvConf& conf,
     return text + "options " + joined(options) + "\n";
 }
 
-std::string with_later_edits(std::string_view before, std::string_view ours) {
+std::string with_later_edits(std::string_view before,
+                             std::string_view ours,
+                             const std::vector<std::string>& agent_addresses) {
     const auto then = parse_resolv_conf(before);
     const auto now = parse_resolv_conf(ours);
     std::string text(before);
     // A single server is the agent.
-    const auto listed = now.nameservers.size() > 1 ? servers_elsewhere(now) : Words();
+    auto listed = now.nameservers.size() > 1 ? servers_elsewhere(now) : Words();
+    for (const auto& address : agent_addresses) {
+        if (std::ranges::count(then.nameservers, address) == 0) std::erase(listed, address);
+    }
     if (!listed.empty() && listed != servers_elsewhere(then)) {
         Words lines;
         for (const auto& server : then.nameservers) {

@@ -45,6 +45,8 @@ std::string format_with_server(const ResolvConf& conf,
                                const std::vector<std::string>& earlier = {});
 
 // The file `before` the setup, with the changes that the user has made in `ours` since.
-std::string with_later_edits(std::string_view before, std::string_view ours);
+std::string with_later_edits(std::string_view before,
+                             std::string_view ours,
+                             const std::vector<std::string>& agent_addresses = {});
 
 }  // namespace agent::cli

@@ -26,13 +26,11 @@ int tell_status(const Console& console, const ResolverOptions& options) {
     if (!config) return exit_failed;
     const auto agent = agent_dns(*config);
     if (!agent.value) return fail_resolver(console, "status", agent.error);
-    auto host = look_at_host(options.root);
-    host.agent_settings = read_file(below(options, dns_settings_file(options)));
+    const auto host = look_at_host(options);
     const auto node = node_name(*config);
     StatusQuestion question{*agent.value, node, detect(host), {}, ::if_nametoindex(link_name) != 0};
     for (const auto& path : our_files(options)) question.files.push_back(path.string());
-    if (host.resolv_conf.starts_with(file_mark))
-        question.files.push_back(resolv_conf_file.string());
+    if (is_replaced(host)) question.files.push_back(resolv_conf_file.string());
     question.asks_dns =
         asks_dns(parse_name_switch(read_file(options.root / "etc/nsswitch.conf")), config->domain);
     question.before = look_before_resolver(options.root, config->domain);

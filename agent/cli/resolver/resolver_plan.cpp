@@ -1,5 +1,6 @@
 #include "agent/cli/resolver/resolver_plan.hpp"
 
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/table.hpp"
 
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 
@@ -212,10 +214,8 @@ std::string find_writer(const ResolverPlan& plan, const HostFacts& host) {
         const auto advice = name + " belongs to resolvconf: ";
         // The user writes them, because `remove` must not take them from the host's only server.
         std::string lines;
-        for (auto [key, list] : plan.settings) {
-            for (auto& item : list) item.insert(0, 1, '"').push_back('"');
-            lines += "\n" + key + " = " + (list.empty() ? "true" : "[" + join(list) + "]");
-        }
+        for (const auto& [key, list] : plan.settings)
+            lines += "\n" + key + " = " + format_setting(key, list);
         if (!lines.empty())
             return advice +
                    "put these lines into a new file in roster.d, restart the agent, and run this "
@@ -241,7 +241,9 @@ Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& ho
     // Another address than loopback may be that of a bridge, which comes and goes.
     const bool is_chosen = agent.server.port == 53 && (agent.forwards || is_loopback(agent.server));
     const bool listens = is_chosen || is_loopback_server(agent.on_port_53);
-    const auto server = is_chosen ? agent.server.host : listens ? agent.on_port_53 : "127.0.0.2";
+    const auto server = is_chosen ? agent.server.host
+                        : listens ? agent.on_port_53
+                                  : default_nameserver;
     ResolverPlan plan;
     plan.nameserver = server;
     if (!listens) {
@@ -254,6 +256,7 @@ Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& ho
     auto others = other_servers(agent, host);
     std::erase(others, server);
     if (!others.empty()) plan_forwarding(agent, conf, others, plan.settings);
+    plan_timeout(agent, host, plan.settings);
     if (has_old_servers(agent, host)) plan.settings[servers_key] = others;
     if (auto writer = find_writer(plan, host); !writer.empty())
         return {std::nullopt, std::move(writer)};
@@ -345,6 +348,28 @@ Parsed<AgentDns> agent_dns(const config::Config& config) {
         for (auto& zone : reverse_zones(prefix)) agent.zones.push_back(std::move(zone));
     }
     return {std::move(agent), {}};
+}
+
+std::string format_setting(const std::string& key, std::vector<std::string> items) {
+    if (items.empty()) return "true";
+    for (auto& item : items) item.insert(0, 1, '"').push_back('"');
+    return key == timeout_key ? items.back() : "[" + join(items) + "]";
+}
+
+// All tries together last as long as a program waits. But the agent accepts a reply only for five
+// of its timeouts, so more tries must not make those shorter.
+void plan_timeout(const AgentDns& agent, const HostFacts& host, AgentSettings& settings) {
+    using std::chrono::milliseconds;
+    using std::chrono::seconds;
+    const config::DnsForwardConfig usual;
+    const auto& forward = agent.forward;
+    const auto others = other_servers(agent, host);
+    if (others.empty() || forward.timeout != usual.timeout || forward.tries != usual.tries) return;
+    const auto servers = (forward.servers.empty() ? others : forward.servers).size();
+    const auto parts = static_cast<int>(std::min<std::size_t>(usual.tries * servers, 5));
+    const seconds wait(option_of(parse_resolv_conf(earlier_text(host)), "timeout", 5));
+    const auto timeout = std::min<milliseconds>(milliseconds(wait) / parts, seconds(10));
+    if (timeout > usual.timeout) settings[timeout_key] = {net::format_duration(timeout)};
 }
 
 std::string mark_servers(const std::vector<std::string>& servers) {

@@ -48,6 +48,8 @@ struct AgentDns {
 using AgentSettings = std::map<std::string, std::vector<std::string>>;
 inline constexpr const char* rebind_key = "dns.forward.rebind_allow";
 inline constexpr const char* servers_key = "dns.forward.servers";
+inline constexpr const char* timeout_key = "dns.forward.timeout";  // Its list has one item.
+std::string format_setting(const std::string& key, std::vector<std::string> items);  // in TOML
 
 // A line of the agent's settings. It tells the servers that setup has chosen from the user's.
 inline constexpr std::string_view servers_mark = "# The host's name servers at the last setup: ";
@@ -57,6 +59,10 @@ std::string mark_servers(const std::vector<std::string>& servers);
 std::vector<std::string> other_servers(const AgentDns& agent, const HostFacts& host);
 // Whether the agent still has the servers that setup has given it, though the host has others now.
 bool has_old_servers(const AgentDns& agent, const HostFacts& host);
+
+// Makes the agent wait for its servers as long as the host's programs have, unless the user has
+// chosen a time.
+void plan_timeout(const AgentDns& agent, const HostFacts& host, AgentSettings& settings);
 
 struct HostFile {
     std::filesystem::path path;  // absolute, on the host

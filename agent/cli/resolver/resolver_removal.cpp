@@ -23,7 +23,7 @@ struct Restored {
 
 Restored find_restored(const ResolverOptions& options) {
     Restored found;
-    found.resolv_conf = is_ours(below(options, resolv_conf_file));
+    found.resolv_conf = is_replaced(look_at_host(options));
     found.docker = fs::exists(below(options, docker_copy));
     found.old_copy = !found.resolv_conf && fs::exists(below(options, resolv_conf_copy));
     found.domain = fs::is_symlink(below(options, domain_link));
@@ -35,11 +35,14 @@ void restore_resolv_conf(const Console& console,
                          HostChange& change) {
     const auto before = below(options, resolv_conf_copy);
     const auto now = below(options, resolv_conf_file);
-    if (!fs::exists(before)) {
-        throw std::runtime_error(now.string() + " was written by roster, and its earlier copy " +
-                                 before.string() + " is missing: write a new file");
+    const auto host = look_at_host(options);
+    if (!host.resolv_conf_before && earlier_servers(host).empty()) {
+        throw std::runtime_error(now.string() + " names only the agent, and its earlier copy " +
+                                 before.string() +
+                                 " is missing: write the host's name servers "
+                                 "into a new file, and run this again. Nothing was changed");
     }
-    change.write(now, earlier_text(look_at_host(options.root)));
+    change.write(now, earlier_text(host));
     change.remove(before);
     console.out << "put back " << now.string() << "\n";
 }
@@ -60,19 +63,15 @@ void restore_docker(const Console& console, const ResolverOptions& options, Host
     console.out << "put back " << now.string() << "\n";
 }
 
+// A failure undoes nothing: each file that is back frees its users from the agent.
 void restore(const Console& console, const ResolverOptions& options, const Restored& restored) {
     HostChange change;
-    try {
-        if (restored.resolv_conf) restore_resolv_conf(console, options, change);
-        if (restored.docker) restore_docker(console, options, change);
-        if (restored.old_copy) change.remove(below(options, resolv_conf_copy));
-        if (restored.domain) {
-            change.remove(below(options, domain_link));
-            console.out << "removed " << below(options, domain_link).string() << "\n";
-        }
-    } catch (...) {
-        change.undo();
-        throw;
+    if (restored.resolv_conf) restore_resolv_conf(console, options, change);
+    if (restored.docker) restore_docker(console, options, change);
+    if (restored.old_copy) change.remove(below(options, resolv_conf_copy));
+    if (restored.domain) {
+        change.remove(below(options, domain_link));
+        console.out << "removed " << below(options, domain_link).string() << "\n";
     }
 }
 
@@ -160,6 +159,7 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
     }
     return with_files(console, "remove", [&] {
         const HeldSignals held;
+        restore(console, options, restored);
         const bool runs = is_live(options);
         bool all = !runs || run_all(console, "remove", plan.before);
         for (const auto& path : files) {
@@ -167,7 +167,6 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
             console.out << "removed " << below(options, path).string() << "\n";
         }
         remove_empty_drop_ins(options);
-        restore(console, options, restored);
         if (runs) all = run_all(console, "remove", plan.after) && all;
         tell_commands(console, plan.told);
         if (is_virtual || has_settings) all = release_agent(console, options, is_virtual) && all;

@@ -125,14 +125,19 @@ int set_up_lookups(const Console& console, const ResolverOptions& options) {
     if (!config) return exit_failed;
     const auto agent = agent_dns(*config);
     if (!agent.value) return fail_resolver(console, "setup", agent.error);
-    auto host = look_at_host(options.root);
-    host.agent_settings = read_file(below(options, dns_settings_file(options)));
+    const auto host = look_at_host(options);
     ResolverSetup setup{console, options, *config, host};
     if (const auto engine = parse_engine(options.resolver))
         return set_up_containers(setup, *engine);
     const auto resolver = parse_host_resolver(options.resolver).value_or(detect(host));
-    const auto plan = make_plan(resolver, *agent.value, host);
+    auto plan = make_plan(resolver, *agent.value, host);
     if (!plan.value) return fail_resolver(console, "setup", plan.error);
+    if (resolver == HostResolver::resolv_conf &&
+        copies_resolv_conf(ContainerEngine::docker, options))
+        plan.value->notes.emplace_back(
+            "Docker's containers in user-defined networks, such as those of Compose, and in the "
+            "host's "
+            "network ask the agent, too: while it is stopped, they do not find the site's names");
     if (!options.print_only) {
         return with_files(
             console, "setup", [&] { return apply(setup, resolver, *agent.value, *plan.value); });

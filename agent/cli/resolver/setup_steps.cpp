@@ -28,8 +28,16 @@ fs::path settings_folder(const ResolverOptions& options) {
 // Keeps the original resolv.conf beside the new one.
 void keep_resolv_conf(ResolverSetup& setup) {
     const auto copy = below(setup.options, resolv_conf_copy);
-    if (!is_ours(below(setup.options, resolv_conf_file)) || fs::exists(copy))
-        setup.change.write(copy, earlier_text(look_at_host(setup.options.root)));
+    const auto host = look_at_host(setup.options);
+    if (!is_replaced(host) || host.resolv_conf_before) setup.change.write(copy, earlier_text(host));
+}
+
+auto configure_with(const ResolverOptions& options) {
+    config::AgentArguments arguments;
+    arguments.config = options.config;
+    arguments.domain = options.domain;
+    if (options.dns_addr) arguments.dns_listen = {*options.dns_addr};
+    return config::configure(arguments);
 }
 
 }  // namespace
@@ -39,16 +47,23 @@ fs::path below(const ResolverOptions& options, const fs::path& path) {
 }
 
 std::optional<config::Config> read_config(const Console& console, const ResolverOptions& options) {
-    config::AgentArguments arguments;
-    arguments.config = options.config;
-    arguments.domain = options.domain;
-    if (options.dns_addr) arguments.dns_listen = {*options.dns_addr};
-    const auto configured = config::configure(arguments);
+    const auto configured = configure_with(options);
     if (const auto* config = std::get_if<config::Config>(&configured)) return *config;
     for (const auto& error : std::get<std::vector<config::ConfigError>>(configured)) {
         console.err << printable(config::format(error)) << "\n";
     }
     return std::nullopt;
+}
+
+HostFacts look_at_host(const ResolverOptions& options) {
+    auto host = look_at_host(options.root);
+    host.agent_settings = read_file(below(options, dns_settings_file(options)));
+    const auto configured = configure_with(options);
+    const auto* config = std::get_if<config::Config>(&configured);
+    if (const auto agent = config != nullptr ? agent_dns(*config).value : std::nullopt) {
+        if (!agent->on_port_53.empty()) host.agent_addresses.push_back(agent->on_port_53);
+    }
+    return host;
 }
 
 fs::path config_file(const ResolverOptions& options) {
@@ -97,7 +112,7 @@ bpf::Handle lock_host(const Console& console, const ResolverOptions& options) {
 // sd_booted(3)
 bool has_systemd() { return fs::is_directory("/run/systemd/system"); }
 
-bool is_ours(const fs::path& path) { return read_file(path).starts_with(file_mark); }
+bool is_ours(const fs::path& path) { return read_file(path).find(file_mark) != std::string::npos; }
 
 void print_plan(const Console& console, const ResolverPlan& plan) {
     for (const auto& [path, text] : plan.files) {

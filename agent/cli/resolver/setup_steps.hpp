@@ -44,6 +44,8 @@ bool has_systemd();                            // it runs this host
 
 // Reads the agent's configuration, or prints its errors.
 std::optional<config::Config> read_config(const Console& console, const ResolverOptions& options);
+// Looks at the host below --root, and at the agent's files. The configuration need not be valid.
+HostFacts look_at_host(const ResolverOptions& options);
 std::filesystem::path config_file(const ResolverOptions& options);
 // The file in roster.d that switches [connections] on.
 std::filesystem::path virtual_settings_file(const ResolverOptions& options);

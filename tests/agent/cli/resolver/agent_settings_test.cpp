@@ -10,11 +10,12 @@ TEST(AgentSettings, a_later_setup_keeps_what_an_earlier_one_has_written) {
     const auto first =
         agent::cli::format_settings({{"dns.listen", {"127.0.0.1:8600", "127.0.0.2:53"}},
                                      {"dns.forward.enabled", {}},
+                                     {"dns.forward.timeout", {"2s"}},
                                      {"dns.forward.servers", {"10.0.0.1"}}},
                                     "");
 
-    const auto second =
-        agent::cli::format_settings({{"dns.listen", {"127.0.0.1:8600", "172.17.0.1:53"}}}, first);
+    const auto second = agent::cli::format_settings(
+        {{"dns.listen", {"127.0.0.1:8600", "172.17.0.1:53"}}}, "# managed\n" + first);
 
     const auto read =
         agent::config::parse_config(std::vector<agent::config::ConfigText>{{"file", second}});
@@ -22,6 +23,7 @@ TEST(AgentSettings, a_later_setup_keeps_what_an_earlier_one_has_written) {
     EXPECT_EQ(dns.listen,
               (std::vector<std::string>{"127.0.0.1:8600", "127.0.0.2:53", "172.17.0.1:53"}));
     EXPECT_EQ(dns.forward.servers, std::vector<std::string>{"10.0.0.1"});
+    EXPECT_EQ(dns.forward.timeout, std::chrono::seconds(2));
     EXPECT_EQ(agent::cli::format_settings({}, second), second);
 }
 

@@ -161,7 +161,26 @@ TEST(ResolverPlan, the_agent_gets_what_it_needs_and_keeps_its_other_addresses) {
                   {"dns.forward.enabled", {}},
                   {"dns.forward.allow", {"127.0.0.0/8"}},
                   {"dns.forward.servers", {"10.0.0.1", "fe80::1%eth0"}},
+                  {"dns.forward.timeout", {"1.25s"}},
                   {"dns.forward.rebind_allow", {"all", "a.example"}}}));
+}
+
+TEST(ResolverPlan, the_agent_waits_for_the_servers_as_long_as_programs_did) {
+    agent::cli::AgentDns agent = local;
+    const auto timeout = [&](const std::string& more) {
+        agent::cli::HostFacts host;
+        host.resolv_conf = "nameserver 10.0.0.1\n" + more;
+        agent::cli::AgentSettings settings;
+        agent::cli::plan_timeout(agent, host, settings);
+        return settings[agent::cli::timeout_key];
+    };
+
+    EXPECT_EQ(timeout(""), Zones{"2.5s"});
+    EXPECT_EQ(timeout("nameserver 10.0.0.2\nnameserver 10.0.0.3\n"), Zones{"1s"});
+    EXPECT_EQ(timeout("options timeout:30\n"), Zones{"10s"});
+    EXPECT_EQ(timeout("options timeout:1\n"), Zones());
+    agent.forward.tries = 3;
+    EXPECT_EQ(timeout(""), Zones()) << "the user has chosen";
 }
 
 TEST(ResolverPlan, who_writes_resolv_conf_is_named_with_what_to_do_there) {

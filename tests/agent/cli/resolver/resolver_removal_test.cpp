@@ -13,7 +13,7 @@ namespace fs = std::filesystem;
 
 class ResolverRemoval : public ::testing::Test {
 protected:
-    ResolverRemoval() { fs::create_directories(root_ / "etc"); }
+    ResolverRemoval() { fs::create_directories(root_ / "etc/roster/roster.d"); }
 
     void write(const char* path, const std::string& text) { std::ofstream(root_ / path) << text; }
     tests::Ran remove(std::vector<std::string> more = {}) {
@@ -22,7 +22,9 @@ protected:
     }
 
     coord::TemporaryDirectory root_;
-    const std::string ours_ = std::string(agent::cli::file_mark) + "nameserver 127.0.0.2\n";
+    const char* settings_ = "etc/roster/roster.d/resolver_dns.toml";
+    const std::string agent_ = "nameserver 127.0.0.2\n";
+    const std::string ours_ = std::string(agent::cli::file_mark) + agent_;
 };
 
 TEST_F(ResolverRemoval, a_resolv_conf_that_somebody_else_has_written_since_stays) {
@@ -36,14 +38,61 @@ TEST_F(ResolverRemoval, a_resolv_conf_that_somebody_else_has_written_since_stays
     EXPECT_EQ(remove().out, "nothing to remove\n");
 }
 
-TEST_F(ResolverRemoval, a_missing_copy_is_told_and_nothing_changes) {
+TEST_F(ResolverRemoval, the_agent_is_found_by_its_address_in_an_edited_file) {
+    const std::string before = "nameserver 10.0.0.1\n";
+    const std::string added = "nameserver 10.0.0.9\n";
+    for (const auto& [edited, after] : {std::pair("# managed\n" + ours_ + before, before),
+                                        {agent_ + agent_ + agent_ + before, before},
+                                        {agent_, before},
+                                        {added + agent_ + before, added + before}}) {
+        write("etc/resolv.conf", edited);
+        write("etc/resolv.conf.before-roster", before);
+
+        EXPECT_EQ(remove().code, agent::cli::exit_ok);
+
+        EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), after) << edited;
+    }
+}
+
+TEST_F(ResolverRemoval, the_agent_is_found_at_the_address_of_its_configuration) {
+    write("roster.toml", "dns.listen = [\"10.0.0.5:53\"]\n");
+    write("etc/resolv.conf", "nameserver 10.0.0.5\nnameserver 10.0.0.9\n");
+    write("etc/resolv.conf.before-roster", "nameserver 10.0.0.1\n");
+
+    remove({"--config", (root_ / "roster.toml").string()});
+
+    EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), "nameserver 10.0.0.9\n");
+}
+
+TEST_F(ResolverRemoval, a_file_in_which_the_user_has_named_the_agent_stays) {
+    write("etc/resolv.conf", agent_);
+
+    EXPECT_EQ(remove().code, agent::cli::exit_ok);
+
+    EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), agent_);
+}
+
+TEST_F(ResolverRemoval, without_the_copy_the_listed_servers_come_back) {
+    const std::string before = "nameserver 10.0.0.1\nsearch a.example\n";
+    write("etc/resolv.conf", agent_ + agent_ + agent_ + before + "options edns0\n");
+    write(settings_, "# managed\n" + std::string(agent::cli::file_mark));
+
+    EXPECT_EQ(remove().code, agent::cli::exit_ok);
+
+    EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), before);
+    EXPECT_FALSE(fs::exists(root_ / settings_));
+}
+
+TEST_F(ResolverRemoval, without_the_copy_and_other_servers_nothing_changes) {
     write("etc/resolv.conf", ours_);
+    write(settings_, std::string(agent::cli::file_mark));
 
     const auto ran = remove();
 
     EXPECT_EQ(ran.code, agent::cli::exit_failed);
     EXPECT_NE(ran.err.find("before-roster"), std::string::npos);
     EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), ours_);
+    EXPECT_TRUE(fs::exists(root_ / settings_));
 }
 
 TEST_F(ResolverRemoval, the_domain_of_the_name_module_goes_too) {

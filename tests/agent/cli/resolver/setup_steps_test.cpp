@@ -59,16 +59,16 @@ TEST_F(SetupSteps, the_default_domain_needs_no_link) {
 }
 
 TEST_F(SetupSteps, a_file_that_cannot_be_written_comes_with_advice) {
-    const auto advice = [&](const char* why) {
+    const auto advice = [&](std::errc why) {
         err_.str("");
         agent::cli::with_files(console_, "setup", [&]() -> int {
-            throw std::runtime_error(std::string("x: ") + why);
+            throw std::system_error(std::make_error_code(why), "x");
         });
         return err_.str();
     };
 
-    EXPECT_NE(advice("Permission denied").find("run it as root"), std::string::npos);
-    EXPECT_NE(advice("Read-only file system").find("--print"), std::string::npos);
+    EXPECT_NE(advice(std::errc::permission_denied).find("run it as root"), std::string::npos);
+    EXPECT_NE(advice(std::errc::read_only_file_system).find("--print"), std::string::npos);
 }
 
 TEST_F(SetupSteps, the_hosts_search_domains_prove_an_agent_but_not_its_own) {
