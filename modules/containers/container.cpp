@@ -53,18 +53,6 @@ std::int64_t to_time(std::string_view text) {
     return std::max<std::int64_t>(net::parse_date(text).value_or(0), 0);
 }
 
-// SERVICE_NAME, SERVICE_80_TAGS, … Programs have other variables that begin like these.
-bool asks_for_registration(std::string_view key) {
-    if (!key.starts_with(registrator_prefix)) return false;
-    key.remove_prefix(registrator_prefix.size());
-    const auto digits = key.find_first_not_of("0123456789");
-    if (digits != 0 && digits != std::string_view::npos && key[digits] == '_')
-        key.remove_prefix(digits + 1);
-    const auto word = fold_case(key);
-    return word == "name" || word == "tags" || word == "id" || word == "ignore" ||
-           word.starts_with("check_");
-}
-
 void select_labels(const JsonReader& config, Container& out) {
     sources::Labels all;
     for (const auto& variable : config.get<std::vector<std::string>>("Env")) {
@@ -207,6 +195,17 @@ Container read_container(const JsonReader& in) {
 
 }  // namespace
 
+bool asks_for_registration(std::string_view key) {
+    if (!key.starts_with(registrator_prefix)) return false;
+    key.remove_prefix(registrator_prefix.size());
+    const auto digits = key.find_first_not_of("0123456789");
+    if (digits != 0 && digits != std::string_view::npos && key[digits] == '_')
+        key.remove_prefix(digits + 1);
+    const auto word = fold_case(key);
+    return word == "name" || word == "tags" || word == "id" || word == "ignore" ||
+           word.starts_with("check_");
+}
+
 bool is_container_id(std::string_view text) {
     return !text.empty() && text.size() <= 128 && text.front() != '.' &&
            std::ranges::all_of(text, coord::is_unreserved);
@@ -220,8 +219,9 @@ coord::Parsed<ContainerEvent> parse_event(std::string_view json) {
     return decode_json<ContainerEvent>(json, [](const JsonReader& in) {
         const auto actor = in.inner("Actor");
         const auto attributes = actor.inner("Attributes");
-        const auto id =
-            in.text("Type") == "network" ? attributes.text("container") : actor.text("ID");
+        auto id = in.text("Type") == "network" ? attributes.text("container") : actor.text("ID");
+        // For Podman, the actor of "connect" and "disconnect" is the container.
+        if (id.empty() && in.text("Action").ends_with("connect")) id = actor.text("ID");
         if (!id.empty() && !is_container_id(id)) in.wrong("Actor.ID", "an id");
         return ContainerEvent{.id = id,
                               .action = in.text("Action"),

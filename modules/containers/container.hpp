@@ -87,6 +87,9 @@ coord::Parsed<ContainerEvent> parse_event(std::string_view json);
 // Returns the state and health of each container by its id.
 coord::Parsed<std::map<std::string, std::string>> parse_container_list(std::string_view json);
 
+// SERVICE_NAME, SERVICE_80_TAGS, … Programs have other variables that begin like these.
+bool asks_for_registration(std::string_view key);
+
 // Whether the text can be a container's id. An id is safe in a URL.
 bool is_container_id(std::string_view text);
 

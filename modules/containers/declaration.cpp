@@ -1,5 +1,6 @@
 #include "modules/containers/declaration.hpp"
 
+#include "agent/base/config/spelling.hpp"
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/problem.hpp"
@@ -38,6 +39,7 @@ using sources::name_wrong_label;
 constexpr std::chrono::seconds label_check_interval{10};
 // By default, Traefik gives a service without its tags a route, which asks for no password.
 constexpr const char* without_traefik = "traefik.enable=false";
+constexpr std::array check_kinds{"http", "https", "cmd", "script", "ttl", "tcp", "grpc"};
 
 std::string name_port(const ContainerPort& port) {
     return std::to_string(port.number) + (port.is_udp ? "/udp" : "");
@@ -87,6 +89,23 @@ bool is_check_setting(std::string_view key) {
     return std::ranges::find(known, key) != known.end();
 }
 
+// "roster.checks" or "roster.healthcheck=/up", but not "roster.check-listener=false".
+bool is_misspelt_check(const std::string& key, std::string_view value) {
+    if (key == "roster.check" || key.starts_with("roster.meta.") ||
+        !sources::is_roster_label(key) || value.empty())
+        return false;
+    return config::edit_distance(key, "roster.check") <= 2 ||
+           (key.find("check") != std::string::npos && value.starts_with('/'));
+}
+
+// Counts the typing errors between a key and the nearest one that asks registrator for a check.
+std::size_t distance_to_check(std::string_view key) {
+    auto distance = std::string_view::npos;
+    for (const auto* kind : check_kinds)
+        distance = std::min(distance, config::edit_distance(key, std::string("check_") + kind));
+    return distance;
+}
+
 // registrator's keys for one port, in lower case and without their prefix.
 struct PortSettings {
     Labels values;
@@ -119,9 +138,9 @@ public:
                       sources::LeftOut& left_out)
         : container_(container), labels_(container.labels), rules_(rules), left_out_(left_out) {}
 
-    coord::Parsed<std::vector<ServiceDefinition>> read() {
+    coord::Parsed<Declaration> read() {
         const auto ignore = find_label(labels_, "roster.ignore");
-        if (sources::parse_switch(ignore) == true) return {std::move(services_), {}};
+        if (sources::parse_switch(ignore) == true) return {Declaration(), {}};
         if (!ignore.empty() && !sources::parse_switch(ignore).has_value())
             fail(name_wrong_label("roster.ignore", "true or false"));
         ServiceDefinition service;
@@ -149,7 +168,7 @@ public:
         fail(refusal_);
         if (!fault_.empty() && services_.empty()) return {{}, fault_};
         if (!fault_.empty()) left_out_.add(fault_);
-        return {std::move(services_), {}};
+        return {Declaration{std::move(services_), std::move(check_faults_)}, {}};
     }
 
 private:
@@ -305,18 +324,19 @@ private:
         return false;
     }
 
-    // Stands in for a check that cannot run, so that the container does not pass without it.
-    void add_failing_check(ServiceDefinition& service, const std::string& why) {
+    void fail_check(const ServiceDefinition& service, const std::string& why) {
         left_out_.add(why);
-        if (std::ranges::count(service.checks, why, &CheckDefinition::name) > 0 ||
-            service.checks.size() + 1 >= checks_per_service_max)
-            return;
-        auto& check = service.checks.emplace_back();
-        check.name = why;
-        check.ttl = std::chrono::hours(24);
+        check_faults_.emplace(service.id, why);
     }
 
     void add_checks(ServiceDefinition& service) {
+        for (const auto& [key, value] : labels_) {
+            if (is_misspelt_check(key, value))
+                fail_check(service,
+                           fmt::format("unknown label {:.80}{}",
+                                       key,
+                                       config::suggestion(key, {"roster.check"})));
+        }
         for (const auto& word : sources::split_list(find_label(labels_, "roster.check"), ',')) {
             CheckDefinition check;
             check.interval = label_check_interval;
@@ -327,7 +347,7 @@ private:
                 check.http = word.starts_with('/') ? "http://" + target_of(service) + word : word;
             const bool is_url = check.http.find("://") != std::string::npos;
             if ((word != "tcp" && !is_url) || !find_fault(check).empty())
-                add_failing_check(
+                fail_check(
                     service,
                     name_wrong_label("roster.check", "a path such as /health, tcp or a URL"));
             else if (service.checks.size() + 1 >=
@@ -397,6 +417,7 @@ private:
             // Traefik refuses a router that several services define.
             if (services_.empty()) add_traefik_tags(service);
             add_registrator_meta(service, settings);
+            note_other_ports(service, port);
             add(std::move(service));
         }
         for (const auto& key : container_.withheld)
@@ -421,11 +442,33 @@ private:
         constexpr std::string_view check = "check_";
         for (const auto& [key, value] : settings) {
             if (key == "name" || key == "id" || key == "tags" || key == "ignore") continue;
-            if (!key.starts_with(check))
+            const auto unknown = fmt::format("unknown label {:.80}", name_setting(key));
+            // Any other variable may be the program's own, such as SERVICE_CHECK_UPDATES.
+            if (!value.empty() && distance_to_check(key) == 1)
+                fail_check(service, unknown);
+            else if (!key.starts_with(check))
                 sources::add_meta(name_setting(key), {key, value}, service, left_out_);
             else if (!is_check_setting(key.substr(check.size())))
-                left_out_.add(fmt::format("unknown label {:.80}", name_setting(key)),
-                              Severity::notice);
+                left_out_.add(unknown, Severity::notice);
+        }
+    }
+
+    // Names registrator's labels for a port that the container does not have.
+    void note_other_ports(const ServiceDefinition& service, const ContainerPort& port) {
+        const auto& ports = container_.ports;
+        for (const auto& [label, value] : labels_) {
+            if (!asks_for_registration(label) || value.empty()) continue;
+            const auto key = label.substr(registrator_prefix.size());
+            const auto named = parse_port(key.substr(0, key.find('_')));
+            if (!named || std::ranges::count(ports, named->number, &ContainerPort::number) > 0)
+                continue;
+            const auto why = name_wrong_label(label, "for a port inside the container");
+            if (named->number == port.host_port &&
+                distance_to_check(key.substr(key.find('_') + 1)) <= 1)
+                fail_check(service, why);
+            else if (std::ranges::count(ports, named->number, &ContainerPort::host_port) == 0 ||
+                     named->number == port.host_port)
+                left_out_.add(why, Severity::notice);
         }
     }
 
@@ -453,10 +496,9 @@ private:
         const auto is_on = [&](const std::string& key) {
             return read_setting(settings, key, sources::parse_switch, "true or false") == true;
         };
-        constexpr std::array kinds{"http", "https", "cmd", "script", "ttl", "tcp", "grpc"};
         const auto* given =
-            std::ranges::find_if(kinds, [&](auto one) { return !get(one).empty(); });
-        if (given == kinds.end()) return;
+            std::ranges::find_if(check_kinds, [&](auto one) { return !get(one).empty(); });
+        if (given == check_kinds.end()) return;
         const std::string kind = *given;
         CheckDefinition check;
         if (kind.starts_with("http")) {
@@ -490,8 +532,7 @@ private:
         if (find_fault(check).empty())
             service.checks.push_back(std::move(check));
         else
-            add_failing_check(service,
-                              "label " + name_setting("check_" + kind) + " gives no valid check");
+            fail_check(service, "label " + name_setting("check_" + kind) + " gives no valid check");
     }
 
     // A service that is too large loses all its tags: a part of Traefik's could be a route without
@@ -528,15 +569,16 @@ private:
     sources::LeftOut& left_out_;
     std::vector<ServiceDefinition> services_;
     std::set<std::string> ids_;  // of these
+    std::map<std::string, std::string> check_faults_;
     std::string fault_;
     std::string refusal_;  // the fault of an earlier service
 };
 
 }  // namespace
 
-coord::Parsed<std::vector<ServiceDefinition>> read_declaration(const Container& container,
-                                                               const DeclarationRules& rules,
-                                                               sources::LeftOut& left_out) {
+coord::Parsed<Declaration> read_declaration(const Container& container,
+                                            const DeclarationRules& rules,
+                                            sources::LeftOut& left_out) {
     return DeclarationReader(container, rules, left_out).read();
 }
 

@@ -15,6 +15,7 @@
 #include "modules/containers/container.hpp"
 #include "modules/containers/settings.hpp"
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -26,8 +27,14 @@ struct DeclarationRules {
     std::string node_address;
 };
 
-coord::Parsed<std::vector<ServiceDefinition>> read_declaration(const Container& container,
-                                                               const DeclarationRules& rules,
-                                                               sources::LeftOut& left_out);
+struct Declaration {
+    std::vector<ServiceDefinition> services;
+    // By service id: why a check that the labels ask for cannot run. Such a service must not pass.
+    std::map<std::string, std::string> check_faults;
+};
+
+coord::Parsed<Declaration> read_declaration(const Container& container,
+                                            const DeclarationRules& rules,
+                                            sources::LeftOut& left_out);
 
 }  // namespace agent::containers

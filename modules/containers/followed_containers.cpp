@@ -126,7 +126,7 @@ std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
     };
     const bool loops = followed.short_runs >= 2;
     const auto crash = find_crash(container);
-    const auto restarts = out_because(loops ? "restarts in a loop" : "restarts", crash);
+    auto restarts = out_because(loops ? "restarts in a loop" : "restarts", crash);
     if (container.status == "restarting") return restarts;
     if (container.status == "stopping") return out_because(stopping_output);
     if (container.status == "paused") return out_because("paused");
@@ -139,6 +139,9 @@ std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
     }
     if (lasts(container.told_to_stop_ms, stops_within_ms)) return out_because(stopping_output);
     if (loops && lasts(container.started_ms, stable_after_ms)) return restarts;
+    // Podman still lists the published ports of a container that has left its last network.
+    if (container.network_mode == "bridge" && container.addresses.empty())
+        return out_because("it is connected to no network");
     if (container.health == "unhealthy") return out_because("unhealthy", container.health_output);
     // Podman also has "reset" after a pause.
     if (!container.health.empty() && container.health != "healthy")
@@ -153,7 +156,8 @@ void FollowedContainers::review(Followed& followed, std::int64_t now_ms) {
     auto declared = read_declaration(container, rules_, left_out);
     if (!status || !declared.value) declared.value.emplace();
     auto former = std::exchange(followed.ids, {});
-    for (auto& service : *declared.value) {
+    const auto& check_faults = declared.value->check_faults;
+    for (auto& service : declared.value->services) {
         if (!claim(container, service.id)) {
             declared.error = "another container has the id " + service.id;
             unsettled_.insert(container.id);
@@ -175,7 +179,9 @@ void FollowedContainers::review(Followed& followed, std::int64_t now_ms) {
             offer.is_registered && !is_changed && offer.started_ms == container.started_ms;
         offer.owner = container.id;
         offer.started_ms = container.started_ms;
-        offer.of_container = *status;
+        const auto fault = check_faults.find(offer.service.id);
+        const bool lacks_check = fault != check_faults.end() && status->health == Health::passing;
+        offer.of_container = lacks_check ? out_because(fault->second) : *status;
         aim(offer, container);
         refresh(offer);
     }

@@ -32,6 +32,23 @@ bool has_login(std::string_view value) {
     return at != std::string_view::npos && value.find_first_of(":/") < at;
 }
 
+// "shop:word", but no URL, address, port, version or time.
+bool has_pair(std::string_view word) {
+    const auto colon = word.find(':');
+    if (colon == std::string_view::npos || has_any_of(word, {"://", "::"})) return false;
+    const auto second = word.substr(colon + 1, word.find_first_of("/@", colon + 2) - colon - 1);
+    if (second.find_first_not_of("0123456789.:+-Z") != std::string_view::npos) return true;
+    return second.size() > 5 && !has_any_of(second, {".", ":"});
+}
+
+bool has_any_pair(std::string_view value) {
+    for (std::size_t at = 0, end = 0; at < value.size(); at = end + 1) {
+        end = std::min(value.find_first_of(" ,;", at), value.size());
+        if (has_pair(value.substr(at, end - at))) return true;
+    }
+    return false;
+}
+
 // "ping -pword" or "--word", but neither "shop - cart" nor "-1".
 bool has_option(std::string_view value) {
     for (std::size_t i = 0; i + 1 < value.size(); ++i) {
@@ -77,7 +94,7 @@ bool may_be_secret(std::string_view key, std::string_view value) {
     if (has_any_of(value, {"?", "{", "\n", "Bearer ", "Basic "}) || has_option(value)) return true;
     const auto assigns = std::min(value.rfind('='), value.rfind(": "));
     if (assigns != std::string_view::npos && names_secret(value.substr(0, assigns))) return true;
-    return has_login(value) || has_random_word(value);
+    return has_login(value) || has_any_pair(value) || has_random_word(value);
 }
 
 }  // namespace agent::containers

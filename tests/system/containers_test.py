@@ -386,6 +386,13 @@ class Docker(OnBothEngines, unittest.TestCase):
 class Podman(OnBothEngines, unittest.TestCase):
     kind = engines.Podman
 
+    def test_a_container_is_critical_while_it_has_no_network(self):
+        self.start_web()
+        self.engine.run("network", "disconnect", "podman", "web1")
+        self.await_critical("no network")
+        self.engine.run("network", "connect", "podman", "web1")
+        self.host.await_states("web", {"web1": "passing"})
+
     def test_an_idle_engine_is_asked_only_now_and_then(self):
         """Podman logs each request."""
         def has_rested():

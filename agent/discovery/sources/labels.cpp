@@ -51,9 +51,13 @@ bool is_roster_label(std::string_view key) {
 }
 
 std::vector<std::string> split_list(std::string_view text, char separator) {
+    const bool has_brackets =
+        text.starts_with('[') && text.find(']') == text.size() - 1 &&
+        (text.size() == 2 || text.find_first_of("\"',") != std::string_view::npos);
+    if (has_brackets) text = text.substr(1, text.size() - 2);
     std::vector<std::string> words(1);
     for (const char c : text) {
-        if (c != separator)
+        if (c != separator || (has_brackets && std::ranges::count(words.back(), '"') == 1))
             words.back() += c;
         else if (words.back().ends_with('\\'))
             words.back().back() = c;

@@ -42,7 +42,7 @@ std::string find_label(const Labels& labels, const std::string& key);
 bool is_roster_label(std::string_view key);
 
 // Returns the words between the separators, without spaces and quotes around them. A backslash
-// keeps the separator after it.
+// keeps the separator after it. The list may stand in brackets, as in JSON.
 std::vector<std::string> split_list(std::string_view text, char separator);
 
 // Knows true and false, 1 and 0, yes and no, on and off, in any case.

@@ -123,6 +123,19 @@ TEST(Container, the_list_tells_of_a_stop_that_newer_podmans_call_running) {
     EXPECT_EQ(listed.value.value().at("1"), "stopping");
 }
 
+TEST(Container, an_event_of_a_network_names_its_container) {
+    const auto id_of = [](const std::string& action, const std::string& actor) {
+        return agent::containers::parse_event(R"({"Type":"network","Action":")" + action +
+                                              R"(","Actor":)" + actor + "}")
+            .value.value()
+            .id;
+    };
+
+    EXPECT_EQ(id_of("disconnect", R"({"ID":"net","Attributes":{"container":"1"}})"), "1");
+    EXPECT_EQ(id_of("disconnect", R"({"ID":"1"})"), "1") << "Podman";
+    EXPECT_EQ(id_of("create", R"({"ID":"net"})"), "");
+}
+
 TEST(Container, a_reply_that_is_none_is_refused) {
     for (const auto* text : {"", "[]", "{}", R"({"Name":"/a","State":7})"})
         EXPECT_FALSE(parse_container(text).value) << text;

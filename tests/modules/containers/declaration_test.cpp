@@ -24,7 +24,9 @@ struct ContainerDeclaration : testing::Test {
         left_out = {};
         auto read = read_declaration(container, rules, left_out);
         fault = read.error;
-        return std::move(read.value).value_or(std::vector<agent::ServiceDefinition>());
+        auto declared = std::move(read.value).value_or(agent::containers::Declaration());
+        check_faults = std::move(declared.check_faults);
+        return std::move(declared.services);
     }
     // "id name address:port" of each
     std::vector<std::string> lines(Labels labels) {
@@ -45,6 +47,7 @@ struct ContainerDeclaration : testing::Test {
         .ports = {{80, false, true, "", 32000}, {443}}};
     agent::containers::DeclarationRules rules{{}, "host1", "10.0.0.1"};
     std::string fault;
+    Labels check_faults;
     agent::sources::LeftOut left_out;
 };
 
@@ -100,14 +103,32 @@ TEST_F(ContainerDeclaration, an_odd_label_is_left_out_and_named_without_its_valu
     }
 }
 
-TEST_F(ContainerDeclaration, a_check_that_is_wrong_becomes_one_that_does_not_pass) {
-    for (const auto& labels : {Labels{{"roster.name", "web"}, {"roster.check", "health"}},
-                               Labels{{"SERVICE_CHECK_HTTP", "health"}}}) {
-        const auto checks = services(labels).at(0).checks;
-        ASSERT_EQ(checks.size(), 1U);
-        EXPECT_EQ(checks[0].kind, agent::CheckKind::ttl);
-        EXPECT_FALSE(checks[0].initial_status);
+TEST_F(ContainerDeclaration, a_label_that_was_meant_as_a_check_keeps_its_service_from_passing) {
+    for (const auto& [key, value] : Labels{{"roster.check", "health"},
+                                           {"roster.checks", "tcp"},
+                                           {"roster.healthcheck", "/up"},
+                                           {"SERVICE_CHECK_HTTP", "health"},
+                                           {"SERVICE_CHECK_HTPP", "/up"},
+                                           {"SERVICE_CHEK_TCP", "true"},
+                                           {"SERVICE_32000_CHECK_HTTP", "/up"}}) {
+        const auto id = services({{"SERVICE_NAME", "web"}, {key, value}}).at(0).id;
+        EXPECT_THAT(check_faults[id], HasSubstr(key));
+        EXPECT_THAT(left_out.text(), HasSubstr(key));
     }
+}
+
+TEST_F(ContainerDeclaration, another_unknown_label_is_only_named) {
+    for (const auto* key : {"SERVICE_CHECK_UPDATES",
+                            "SERVICE_CHECK_TLS",
+                            "SERVICE_9000_CHECK_TCP",
+                            "SERVICE_32000_NAME",
+                            "roster.check-listener"}) {
+        EXPECT_EQ(services({{"SERVICE_NAME", "web"}, {key, "false"}}).size(), 1U);
+        EXPECT_EQ(check_faults, Labels()) << key;
+        EXPECT_THAT(left_out.text(), HasSubstr(key));
+    }
+    services({{"SERVICE_NAME", "web"}, {"SERVICE_443_CHECK_TCP", "1"}, {"SERVICE_32000_URL", "a"}});
+    EXPECT_TRUE(left_out.empty());
 }
 
 TEST_F(ContainerDeclaration, traefik_gets_no_route_to_another_port_than_was_meant) {

@@ -117,6 +117,22 @@ TEST_F(ContainersFollowed, one_whose_listener_has_died_is_out_until_its_port_rep
     }
 }
 
+TEST_F(ContainersFollowed, one_that_has_left_its_last_network_is_out) {
+    port = PortState::unclear;
+    web.network_mode = "bridge";
+    put();
+    EXPECT_NE(outputs.at("web1"), "");
+    web.addresses = {{"podman", "10.88.0.2"}};
+    put();
+    EXPECT_EQ(outputs, only(""));
+}
+
+TEST_F(ContainersFollowed, one_whose_check_cannot_run_is_out_and_names_the_label) {
+    web.labels["roster.check"] = "health";
+    put();
+    EXPECT_TRUE(outputs.at("web1").starts_with("label roster.check"));
+}
+
 TEST_F(ContainersFollowed, a_port_that_this_host_cannot_try_keeps_nobody_out) {
     port = PortState::unclear;
     put();

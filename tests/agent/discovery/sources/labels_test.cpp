@@ -36,6 +36,14 @@ TEST(Labels, set_the_fields_of_a_service_and_leave_those_of_others_alone) {
     EXPECT_EQ(service.expect, 3);
 }
 
+TEST(Labels, a_list_may_stand_in_brackets) {
+    using agent::sources::split_list;
+    EXPECT_THAT(split_list(R"(["a", "b,c"])", ','), testing::ElementsAre("a", "b,c"));
+    EXPECT_THAT(split_list("[a, b]", ','), testing::ElementsAre("a", "b"));
+    EXPECT_THAT(split_list("[a],[b]", ','), testing::ElementsAre("[a]", "[b]"));
+    EXPECT_THAT(split_list("[a]", ','), testing::ElementsAre("[a]"));
+}
+
 TEST(Labels, of_many_problems_the_gravest_are_named_and_the_others_counted) {
     agent::Problems many(20, {.about = "a"});
     for (auto& one : many) one.severity = agent::Severity::notice;
