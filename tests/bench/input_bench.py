@@ -29,7 +29,7 @@ KINDS = (
     ("nginx and nscd", "the page's drains looked foreign", ("system.page_tls_test", "system.nss_roster_test")),
     ("control characters", "checks and keys could not be removed", ("system.text_test",)),
     ("gaps in the journal", "locks and ended sessions left no entry", ("system.journal_test",)),
-    ("names that a host resolved before", "private answers outside the search domains, `.local`, single labels, a kubelet's pods",
+    ("names that a host resolved before", "private answers outside the search domains, `.local`, single labels, slow servers, macvlan, a kubelet's pods",
      ("system.host_resolvers_test", "system.resolver_service_test")),
     ("the order at boot; Cilium", "an agent that follows a part had no names either; a hook that is taken away", ("system.virtual_setup_test",)),
     ("secrets in messages and metadata", "keys in place of paths, URLs, flags, the arguments of failed commands",
