@@ -126,7 +126,9 @@ class ContainerHost(contextlib.ExitStack):
         return set(self.get("catalog/services") or []) - {"consul", "roster"}
 
     def index(self, service):
-        return int(self.fetch("--output", "/dev/null", "--write-out", "%header{x-consul-index}", f"127.0.0.1:8500/v1/health/service/{service}"))
+        """Returns when the only instance was last written. The index of the reply would also count the changes of its host."""
+        entry, = self.instances(service).values()
+        return entry["Service"]["ModifyIndex"]
 
     def status(self):
         return status_lines(json.loads(self.run(ROSTER, "status", "--json", check=False).stdout))
