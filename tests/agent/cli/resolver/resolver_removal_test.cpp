@@ -22,9 +22,9 @@ protected:
     }
 
     coord::TemporaryDirectory root_;
-    const char* settings_ = "etc/roster/roster.d/resolver_dns.toml";
-    const std::string agent_ = "nameserver 127.0.0.2\n";
-    const std::string ours_ = std::string(agent::cli::file_mark) + agent_;
+    const char* settings_file = "etc/roster/roster.d/resolver_dns.toml";
+    const std::string agent_line = "nameserver 127.0.0.2\n";
+    const std::string our_text = std::string(agent::cli::file_mark) + agent_line;
 };
 
 TEST_F(ResolverRemoval, a_resolv_conf_that_somebody_else_has_written_since_stays) {
@@ -41,10 +41,10 @@ TEST_F(ResolverRemoval, a_resolv_conf_that_somebody_else_has_written_since_stays
 TEST_F(ResolverRemoval, the_agent_is_found_by_its_address_in_an_edited_file) {
     const std::string before = "nameserver 10.0.0.1\n";
     const std::string added = "nameserver 10.0.0.9\n";
-    for (const auto& [edited, after] : {std::pair("# managed\n" + ours_ + before, before),
-                                        {agent_ + agent_ + agent_ + before, before},
-                                        {agent_, before},
-                                        {added + agent_ + before, added + before}}) {
+    for (const auto& [edited, after] : {std::pair("# managed\n" + our_text + before, before),
+                                        {agent_line + agent_line + agent_line + before, before},
+                                        {agent_line, before},
+                                        {added + agent_line + before, added + before}}) {
         write("etc/resolv.conf", edited);
         write("etc/resolv.conf.before-roster", before);
 
@@ -65,34 +65,34 @@ TEST_F(ResolverRemoval, the_agent_is_found_at_the_address_of_its_configuration) 
 }
 
 TEST_F(ResolverRemoval, a_file_in_which_the_user_has_named_the_agent_stays) {
-    write("etc/resolv.conf", agent_);
+    write("etc/resolv.conf", agent_line);
 
     EXPECT_EQ(remove().code, agent::cli::exit_ok);
 
-    EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), agent_);
+    EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), agent_line);
 }
 
 TEST_F(ResolverRemoval, without_the_copy_the_listed_servers_come_back) {
     const std::string before = "nameserver 10.0.0.1\nsearch a.example\n";
-    write("etc/resolv.conf", agent_ + agent_ + agent_ + before + "options edns0\n");
-    write(settings_, "# managed\n" + std::string(agent::cli::file_mark));
+    write("etc/resolv.conf", agent_line + agent_line + agent_line + before + "options edns0\n");
+    write(settings_file, "# managed\n" + std::string(agent::cli::file_mark));
 
     EXPECT_EQ(remove().code, agent::cli::exit_ok);
 
     EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), before);
-    EXPECT_FALSE(fs::exists(root_ / settings_));
+    EXPECT_FALSE(fs::exists(root_ / settings_file));
 }
 
 TEST_F(ResolverRemoval, without_the_copy_and_other_servers_nothing_changes) {
-    write("etc/resolv.conf", ours_);
-    write(settings_, std::string(agent::cli::file_mark));
+    write("etc/resolv.conf", our_text);
+    write(settings_file, std::string(agent::cli::file_mark));
 
     const auto ran = remove();
 
     EXPECT_EQ(ran.code, agent::cli::exit_failed);
     EXPECT_NE(ran.err.find("before-roster"), std::string::npos);
-    EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), ours_);
-    EXPECT_TRUE(fs::exists(root_ / settings_));
+    EXPECT_EQ(agent::cli::read_file(root_ / "etc/resolv.conf"), our_text);
+    EXPECT_TRUE(fs::exists(root_ / settings_file));
 }
 
 TEST_F(ResolverRemoval, the_domain_of_the_name_module_goes_too) {
