@@ -196,10 +196,10 @@ void show_job(std::string_view lines) {
             agent::config::AccessControl::off, std::vector<agent::config::Grant>(), 0U),
         [] { return std::int64_t{0}; });
     const auto who = gate.meet(-1);
-    boost::json::parse(serialize(http::encode_jobs(index, *who)));
-    boost::json::parse(serialize(http::encode_commands(index, *who)));
+    boost::json::parse(serialize(http::fleet::encode_jobs(index, *who)));
+    boost::json::parse(serialize(http::fleet::encode_commands(index, *who)));
     if (index.find(1) != nullptr)
-        boost::json::parse(serialize(http::encode_job(index, 1, *who, 0)));
+        boost::json::parse(serialize(http::fleet::encode_job(index, 1, *who, 0)));
 }
 
 void read_small_records(std::string_view text) {
