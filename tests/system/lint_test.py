@@ -62,7 +62,7 @@ class Lint(unittest.TestCase):
                     for path in self.folder.glob("coord/*.cpp")]
         self.write("build/release/compile_commands.json", json.dumps(commands))
         code, said = self.lint(*arguments)
-        return code, [" ".join(found) for found in re.findall(r"^([^:\n]+:\d+):.* \[(?:Error/)?([\w.-]+)\S*\]$", said, re.M)]
+        return code, sorted(" ".join(found) for found in re.findall(r"^([^:\n]+:\d+):.* \[(?:Error/)?([\w.-]+)\S*\]$", said, re.M))
 
     def test_lines_that_moved_are_not_new(self) -> None:
         (self.folder / "coord/old.cpp").unlink()
@@ -82,7 +82,7 @@ class Lint(unittest.TestCase):
         self.write("coord/newer.cpp", "int* fourth() { return 0; }\n")
         self.commit()
 
-        self.assertEqual(self.findings(), (1, [f"coord/{name}.cpp:1 modernize-use-nullptr" for name in ("newer", "new")]))
+        self.assertEqual(self.findings(), (1, [f"coord/{name}.cpp:1 modernize-use-nullptr" for name in ("new", "newer")]))
         self.assertEqual(self.findings("HEAD~1"), (1, ["coord/newer.cpp:1 modernize-use-nullptr"]))
         self.assertLessEqual({"coord/old.cpp:5 modernize-use-nullptr", "modules/page/files/old.js:1 no-var", "examples/old:4 no-untyped-def"},
                              set(self.findings("--all")[1]))
