@@ -56,8 +56,10 @@ std::vector<std::string> split_list(std::string_view text, char separator) {
         (text.size() == 2 || text.find_first_of("\"',") != std::string_view::npos);
     if (has_brackets) text = text.substr(1, text.size() - 2);
     std::vector<std::string> words(1);
+    bool is_quoted = false;
     for (const char c : text) {
-        if (c != separator || (has_brackets && std::ranges::count(words.back(), '"') == 1))
+        if (has_brackets && c == '"') is_quoted = !is_quoted;
+        if (c != separator || is_quoted)
             words.back() += c;
         else if (words.back().ends_with('\\'))
             words.back().back() = c;

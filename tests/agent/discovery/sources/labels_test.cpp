@@ -42,6 +42,9 @@ TEST(Labels, a_list_may_stand_in_brackets) {
     EXPECT_THAT(split_list("[a, b]", ','), testing::ElementsAre("a", "b"));
     EXPECT_THAT(split_list("[a],[b]", ','), testing::ElementsAre("[a]", "[b]"));
     EXPECT_THAT(split_list("[a]", ','), testing::ElementsAre("[a]"));
+    const std::string commas(std::size_t{4} << 20U, ',');  // as large as a container's description
+    EXPECT_EQ(split_list("[\"" + commas + "\", \"b\"]", ',').size(), 2U);
+    EXPECT_EQ(split_list("[\"" + commas + "]", ',').size(), 1U);
 }
 
 TEST(Labels, of_many_problems_the_gravest_are_named_and_the_others_counted) {
