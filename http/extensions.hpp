@@ -1,5 +1,5 @@
 #pragma once
-// What modules add to the HTTP face.
+// The routes and refusals that modules add to the HTTP API.
 //
 // Fed by:  each module's attach().
 // Thread:  http.

@@ -45,7 +45,7 @@ struct ModuleCommand {
 
 // Takes what the agent starts with, but what cannot work. Both ignore an empty `fault`.
 struct Validation {
-    // It is only a warning if this user may not read one of the files: the agent has another user.
+    // It is only a warning if this user cannot read one of the files: the agent has another user.
     std::function<void(const std::string& fault, const std::vector<std::filesystem::path>& files)>
         report;
     std::function<void(const std::string& fault)> warn;

@@ -77,7 +77,7 @@ struct Agent {
     gate::Gate& gate;
     journal::Notes& notes;
 
-    // What this host observes. An empty id stands for the host.
+    // This host's observations. An empty id stands for the host.
     const diagnosis::IllList& ill;
     std::function<coord::Task<diagnosis::Sighting>(const std::string& id)> examine;
     std::function<bool()> has_full_disk;

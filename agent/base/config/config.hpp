@@ -74,7 +74,7 @@ struct Config {
     std::vector<RepairRule> repairs;           // of `services` and `node_checks`
 
     ByType modules;  // their settings: see module_sections.hpp
-    // What the core must know of those settings.
+    // The core needs these facts from those settings.
     std::set<std::string> source_nodes;  // that this agent writes for other systems
     std::string need_for_all;            // why it must follow all services; empty: it need not
     std::vector<RepairCommand> repair_commands;

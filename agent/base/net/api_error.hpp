@@ -5,7 +5,7 @@
 // Read by: the command line, agents that ask a server, and the bridge.
 // Thread:  any; pure functions.
 // Holds:   the words are the code on the wire. Consul's clients and all releases compare them, so
-//          they never change. Whatever follows them is only shown.
+//          they never change. The rest of the body is only shown.
 
 #include <array>
 #include <cstddef>

@@ -33,7 +33,7 @@ coord::Fallible prove_server(const ResolverSetup& setup, const std::string& addr
 // Whether setup has made this engine's containers ask the agent.
 bool is_connected(ContainerEngine engine, const ResolverOptions& options);
 
-// Whether the engine is there, and has no name servers of its own.
+// Whether the engine is installed, and has no name servers of its own.
 bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options);
 // The engine's macvlan and ipvlan networks. Their containers cannot reach this host.
 std::vector<std::string> find_isolated_networks(ContainerEngine engine);

@@ -4,7 +4,7 @@
 // Fed by:  `roster members revoke`.
 // Read by: Admissions.
 // Thread:  agent, on a server of the core.
-// Holds:   at their limit, only revocations that keep nobody out are forgotten.
+// Holds:   at their limit, only revocations that keep no host out are forgotten.
 
 #include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/replacement.hpp"

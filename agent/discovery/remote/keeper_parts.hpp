@@ -1,5 +1,5 @@
 #pragma once
-// What the keepers of all sites and their links share.
+// The parts that the keepers of all sites and their links share.
 //
 // Fed by:  Exchange.
 // Thread:  agent.

@@ -104,7 +104,7 @@ struct Cause {
     bool operator==(const Cause&) const = default;
 };
 
-// What a failed check says.
+// The report of a failed check.
 struct Complaint {
     // The last two are what the instance's own agent has seen of its listeners.
     enum class Code : std::uint8_t { other, unreachable, no_listener };

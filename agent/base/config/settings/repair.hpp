@@ -14,7 +14,7 @@ struct RepairRule {
     bool operator==(const RepairRule&) const = default;
 };
 
-// What a rule must know of a [[command]].
+// A [[command]], as far as a rule of repair needs it.
 struct RepairCommand {
     std::string name;
     bool has_params = false;
