@@ -36,9 +36,7 @@ std::string describe_bad_end(const ChildEnd& end) {
 
 coord::Task<coord::Fallible> run_command(boost::asio::io_context& io, Command command) {
     if (command.args.empty()) co_return coord::Fallible();
-    const auto program =
-        name_command(command.args.back().find(' ') != std::string::npos ? command.args.back()
-                                                                        : command.args.front());
+    const auto program = name_arguments(command.args);
     ChildOptions options{.args = std::move(command.args),
                          .input = std::move(command.input),
                          .own_group = true,

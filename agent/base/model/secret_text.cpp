@@ -56,20 +56,30 @@ std::string name_missing_file(std::string_view path) {
 }
 
 std::string name_command(std::string_view line) {
-    constexpr int words_max = 3;
-    std::size_t end = 0;
-    for (int words = 0; words < words_max && end < line.size(); ++words) {
-        const auto begin = words == 0 ? 0 : end + 1;
-        const auto word = line.substr(begin, line.find(' ', begin) - begin);
-        const auto mark = word.find_first_of("=:'\"\n");
-        if (words == 0 && mark != std::string_view::npos)
-            return std::string(word.substr(0, mark + 1)) + "…";
-        if (words > 0 &&
-            (mark != std::string_view::npos || word.starts_with('-') || may_be_key(word)))
+    // Their first two arguments are a verb and a unit. Those of other programs may be passwords.
+    constexpr std::array managers{"systemctl", "service", "rc-service"};
+    constexpr std::string_view marks = " \t\r\n=:'\"`\\;&|<>(){}$";
+    auto end = std::min(line.find_first_of(marks), line.size());
+    if (end < line.size() && line[end] != ' ') return std::string(line.substr(0, end + 1)) + "…";
+    const auto program = line.substr(0, end);
+    const bool is_manager =
+        std::ranges::count(managers, program.substr(program.rfind('/') + 1)) > 0;
+    for (int left = is_manager ? 2 : 0; left > 0 && end < line.size(); --left) {
+        const auto word = line.substr(end + 1, line.find(' ', end + 1) - end - 1);
+        if (word.find_first_of(marks) != std::string_view::npos || word.starts_with('-') ||
+            may_be_key(word))
             break;
-        end = begin + word.size();
+        end += 1 + word.size();
     }
     return std::string(line.substr(0, end)) + (end < line.size() ? " …" : "");
+}
+
+std::string name_arguments(const std::vector<std::string>& args) {
+    constexpr std::array shells{"sh", "ash", "bash", "dash", "ksh", "zsh"};
+    const std::string_view program = args.front();
+    const bool is_line = args.size() == 3 && args[1].starts_with('-') && args[1].ends_with('c') &&
+                         std::ranges::count(shells, program.substr(program.rfind('/') + 1)) > 0;
+    return name_command(is_line ? args.back() : args.front());
 }
 
 std::string quote_unless_secret(std::string_view text) {

@@ -8,6 +8,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace agent {
 
@@ -24,8 +25,10 @@ std::string quote_unless_secret(std::string_view text);
 
 // Returns the path of a file that could not be opened, unless it may be that file's content.
 std::string name_missing_file(std::string_view path);
-// Returns the first words of a command line, up to what may be an option, a variable or an address:
-// "systemctl reload nginx", "curl …".
+// Returns the program of a command line: "redis-cli …". Only a service manager keeps its verb and
+// its unit: "systemctl reload nginx".
 std::string name_command(std::string_view line);
+// The same for a program with its arguments, or for the line of `sh -c`. `args` is not empty.
+std::string name_arguments(const std::vector<std::string>& args);
 
 }  // namespace agent

@@ -32,7 +32,7 @@ TEST(RunCommand, success_is_silent) {
 
 TEST(RunCommand, a_failure_tells_the_output_in_one_line) {
     const auto failed = run_to_end({"/bin/sh", "-c", "echo one; echo two >&2; exit 3"}).why();
-    EXPECT_THAT(failed, HasSubstr("`echo one; echo …`"));
+    EXPECT_THAT(failed, HasSubstr("`echo …`"));
     EXPECT_TRUE(failed.ends_with("3: one two")) << failed;
     EXPECT_TRUE(run_to_end({"false"}).why().ends_with("1"));
     EXPECT_THAT(run_to_end({"/no/program"}).why(), HasSubstr("/no/program"));

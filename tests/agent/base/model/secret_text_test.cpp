@@ -33,12 +33,25 @@ TEST(SecretText, some_keys_may_have_a_secret_in_any_value) {
         EXPECT_FALSE(may_hold_secret(key)) << key;
 }
 
-TEST(SecretText, a_command_is_named_by_its_first_plain_words) {
+TEST(SecretText, a_command_is_named_by_its_program) {
     EXPECT_EQ(name_command("systemctl reload nginx"), "systemctl reload nginx");
-    EXPECT_EQ(name_command("mysqladmin ping -pword"), "mysqladmin ping …");
+    EXPECT_EQ(name_command("mysqladmin ping -pword"), "mysqladmin …");
+    EXPECT_EQ(name_command("redis-cli auth word"), "redis-cli …");
+    EXPECT_EQ(name_command("/bin/unlock word"), "/bin/unlock …");
+    EXPECT_EQ(name_command("unlock<<<word"), "unlock<…");
+    EXPECT_EQ(name_command("unlock\tword"), "unlock\t…");
+    EXPECT_EQ(name_command("/bin/systemctl daemon-reload; unlock word"), "/bin/systemctl …");
+    EXPECT_EQ(name_command("service nginx reload word"), "service nginx reload …");
     EXPECT_EQ(name_command("curl http://host/hook/word"), "curl …");
     EXPECT_EQ(name_command("PGPASSWORD=word psql"), "PGPASSWORD=…");
     EXPECT_EQ(name_command(""), "");
+}
+
+TEST(SecretText, only_the_line_of_a_shell_is_named_instead_of_the_program) {
+    EXPECT_EQ(name_arguments({"/bin/sh", "-c", "unlock word"}), "unlock …");
+    EXPECT_EQ(name_arguments({"unlock", "two words"}), "unlock");
+    EXPECT_EQ(name_arguments({"unlock", "-c", "two words"}), "unlock");
+    EXPECT_EQ(name_arguments({"sh", "-c", "unlock \"$0\"", "two words"}), "sh");
 }
 
 }  // namespace
