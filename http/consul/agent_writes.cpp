@@ -232,6 +232,10 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
         if (!flag) co_return plain(400, "Invalid value for ?ephemeral");
         service.ephemeral = *flag;
     }
+    const auto& caller = *request.principal;
+    const auto access = caller.rules->find(agent::rights::Resource::service, service.name);
+    if (api.gate.is_enforcing() && access < agent::rights::Access::write)
+        service.registered_by = caller.owner().user;
     Response done;
     warn_of_name(api, service.name, done);
     for (const auto& check : service.checks) warn_of_times(check, done);

@@ -201,6 +201,28 @@ class Strangers(unittest.TestCase):
             self.assertEqual(expect(NOBODY, ("mine", 0), ("mine", None)), [200, 200])
             self.assertEqual(expect(0, ("roots", 0), ("declared", 0)), [200, 200])
 
+    def test_a_user_cannot_lower_the_number_of_another_with_a_definition(self):
+        agent = self.agent('access_control = "on"')
+
+        def register(name, number):
+            body = json.dumps({"Name": name, "Expect": number})
+            self.assertEqual(self.send(agent, [("PUT", "/v1/agent/service/register", {}, body)], user=NOBODY)[0][0], 200)
+
+        def has(name, number):
+            reply = agent.get(f"/v1/roster/expected/{name}")
+            return reply.status == 200 and reply.json()["Expected"] == number
+
+        agent.put("/v1/agent/service/register", {"Name": "roots", "Expect": 2})
+        wait_until("root's number counts", lambda: has("roots", 2))
+        agent.put("/v1/agent/service/deregister/roots")
+
+        register("roots", 0)
+        for number in (3, 2):
+            register("mine", number)
+            wait_until("the user's own number counts", lambda number=number: has("mine", number))
+
+        self.assertTrue(has("roots", 2))
+
     def test_root_with_a_token_file_has_only_the_rights_of_the_token(self):
         agent = self.agent('access_control = "on"')
         agent.put("/v1/acl/policy", {"Name": "app", "Rules": 'key_prefix "app/" { policy = "write" }'})

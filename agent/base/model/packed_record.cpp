@@ -358,6 +358,10 @@ std::optional<std::uint16_t> PackedRecord::expect() const {
 
 bool PackedRecord::ephemeral() const { return get<&ServiceDefinition::ephemeral, bool>(); }
 
+std::string_view PackedRecord::registered_by() const {
+    return get<&ServiceDefinition::registered_by, std::string_view>();
+}
+
 std::vector<std::string_view> PackedRecord::tags() const {
     return get<&ServiceDefinition::tags, std::vector<std::string_view>>();
 }

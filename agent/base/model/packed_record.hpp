@@ -54,6 +54,7 @@ public:
     [[nodiscard]] std::int64_t registered_ms() const;
     [[nodiscard]] std::optional<std::uint16_t> expect() const;
     [[nodiscard]] bool ephemeral() const;
+    [[nodiscard]] std::string_view registered_by() const;
 
     [[nodiscard]] std::vector<std::string_view> tags() const;
     [[nodiscard]] std::map<std::string, std::string> meta() const;

@@ -82,6 +82,8 @@ struct ServiceDefinition {
     std::string region;                   // locality; kept for clients
     std::optional<std::uint16_t> expect;  // instances that should serve, on all hosts together
     bool ephemeral = false;               // it is deregistered when nothing listens on its port
+    // A user who lacks the right `register NAME`, and so cannot lower the `expect` of others: "1000".
+    std::string registered_by = {};
     std::vector<CheckDefinition> checks;
 
     bool operator==(const ServiceDefinition&) const = default;
@@ -185,6 +187,7 @@ constexpr auto fields_of(const ServiceDefinition*) {
         Field{&S::region, {"region", "", "region"}},
         Field{&S::expect, {"expect", "Expect", "expect"}, {.max = 65535, .optional = true}},
         Field{&S::ephemeral, {"ephemeral", "Ephemeral", "ephemeral"}, {.optional = true}},
+        Field{&S::registered_by, {.znode = "registeredBy"}, {.optional = true}},
     };
 }
 

@@ -236,7 +236,8 @@ std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceVi
 
 // Release 0.3.0 would refuse the whole file for these fields, and no answer needs them.
 PackedRecord for_earlier_release(const PackedRecord& packed) {
-    const bool has_author = !packed.drain().value_or(Drain()).by.empty();
+    const bool has_author =
+        !packed.drain().value_or(Drain()).by.empty() || !packed.registered_by().empty();
     Packer mark;
     mark.put_number(whole_check_mark);
     const bool may_have_new_check = packed.octets().find(mark.octets()) != std::string_view::npos;
@@ -250,6 +251,7 @@ PackedRecord for_earlier_release(const PackedRecord& packed) {
     }
     record.service.expect.reset();
     record.service.ephemeral = false;
+    record.service.registered_by.clear();
     if (record.drain) record.drain->by.clear();
     return {record, packed.znode()};
 }

@@ -39,9 +39,12 @@ struct Expectation {
     std::string lost_on = {};   // the host of that one
     // Who has set `commanded`: "1000@host1". Empty: somebody who may change all instances of the name.
     std::string commanded_by = {};
+    // Who may lower `declared`: "1000", on any host. Empty: the same as above.
+    std::string declared_by = {};
 
     // Whether the number overrules that of the definitions, and those under other spellings.
     [[nodiscard]] bool is_final() const { return commanded && commanded_by.empty(); }
+    [[nodiscard]] bool has_zero_of_user() const { return declared == 0 && !declared_by.empty(); }
     // The number in force: so many instances should serve. 0: the service may be gone.
     [[nodiscard]] std::optional<std::uint16_t> number() const {
         if (!commanded) return declared;
@@ -77,6 +80,7 @@ constexpr auto fields_of(const Expectation*) {
         Field{&Expectation::lost_ms, {.znode = "lost"}},
         Field{&Expectation::lost_on, {.znode = "lostOn"}},
         Field{&Expectation::commanded_by, {.znode = "commandedBy"}},
+        Field{&Expectation::declared_by, {.znode = "declaredBy"}, {.optional = true}},
     };
 }
 

@@ -13,18 +13,52 @@ Instances::Range registered_of(const Instances& all) { return {all.begin(), all.
 
 bool has_host(const Instances& all, std::string_view host) { return !all.on_node(host).empty(); }
 
-// The number stays if the only host that declared it is gone: that is when it is needed.
-void note_definitions(Expectation& record, const Instances& all) {
-    std::optional<std::uint16_t> largest;
-    for (const auto& instance : registered_of(all)) {
-        const auto number = instance.record.expect();
-        if (number <= largest) continue;
-        record.declared = largest = number;
-        record.declared_on = instance.record.node();
-    }
-    if (largest || (record.declared && !has_host(all, record.declared_on))) return;
+// Returns an empty text if the instance comes from somebody who may change all of its name.
+// Everybody may create a znode without a host in its name, and write anything into it.
+std::string_view user_of(const catalog::InstanceView& instance) {
+    const bool has_owner = instance.record.znode().find('@') != std::string_view::npos;
+    return has_owner ? instance.record.registered_by() : "a program";
+}
+
+void forget_definitions(Expectation& record) {
     record.declared.reset();
     record.declared_on.clear();
+    record.declared_by.clear();
+}
+
+// The number stays if the only host that declared it is gone: that is when it is needed. Any
+// definition raises it, but only one with the rights of its author lowers it.
+void note_definitions(Expectation& record, const Instances& all) {
+    const auto rights_of = [&](const catalog::InstanceView& instance) {
+        const auto user = user_of(instance);
+        return user.empty() ? 2 : static_cast<int>(user == record.declared_by);
+    };
+    std::optional<std::uint16_t> largest;
+    const catalog::InstanceView* author = nullptr;
+    for (const auto& instance : registered_of(all)) {
+        const auto number = instance.record.expect();
+        if (!number) continue;
+        largest = std::max(largest, number);
+        if (author == nullptr || std::pair(rights_of(instance), number) >
+                                     std::pair(rights_of(*author), author->record.expect()))
+            author = &instance;
+    }
+    const auto on_host = all.on_node(record.declared_on);
+    const bool may_lower =
+        std::any_of(on_host.begin(), on_host.end(), [&](auto& one) { return rights_of(one) > 0; });
+    if (author == nullptr) {
+        if (may_lower || !record.declared) forget_definitions(record);
+    } else if (may_lower || rights_of(*author) > 0 || record.declared.value_or(0) == 0) {
+        record.declared = largest;
+        record.declared_on = author->record.node();
+        record.declared_by = user_of(*author);
+    } else {
+        record.declared = std::max(record.declared, largest);
+    }
+    // A user's 0 counts only for a service that is wholly their own.
+    const auto is_own = [&](const auto& one) { return user_of(one) == record.declared_by; };
+    if (record.has_zero_of_user() && !std::all_of(all.begin(), all.end(), is_own))
+        forget_definitions(record);
 }
 
 // A service lives from its first registration for as long as an instance is not critical.
@@ -84,7 +118,7 @@ bool needs_review(const catalog::Change<catalog::ServiceView>& service) {
     return std::ranges::any_of(catalog::changed_instances(service), [](const auto& change) {
         const auto& [was, is] = change;
         return was == nullptr || is == nullptr || was->record.expect() != is->record.expect() ||
-               was->record.ephemeral() != is->record.ephemeral();
+               was->record.ephemeral() != is->record.ephemeral() || user_of(*was) != user_of(*is);
     });
 }
 
@@ -105,6 +139,7 @@ std::optional<Expectation> review(Expectation known, const SeenService& seen, st
     }
     if (known.ended_ms == 0) known.ended_ms = now_ms;
     known.sink = seen.sink;
+    if (!known.sink.empty() && known.has_zero_of_user()) forget_definitions(known);
     const std::chrono::milliseconds away(now_ms - known.ended_ms);
     if (away > missed_services_kept) {
         // While a sink has its name, a new record would miss it anew.

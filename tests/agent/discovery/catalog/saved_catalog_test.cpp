@@ -67,6 +67,8 @@ TEST(SavedCatalog, has_no_field_that_the_last_release_cannot_read) {
                            [](auto& record) { record.service.expect = 3; });
     support::change_record(support::edit(web)->back(),
                            [](auto& record) { record.service.ephemeral = true; });
+    support::change_record(support::edit(web)->back(),
+                           [](auto& record) { record.service.registered_by = "1000"; });
     catalog.services.back() = std::make_shared<const ServiceView>(web);
 
     EXPECT_EQ(encode(catalog), encode(small_catalog()));

@@ -14,6 +14,7 @@ protected:
         std::optional<std::uint16_t> expect = {};
         Health health = Health::passing;
         bool ephemeral = false;
+        std::string user = {};
     };
 
     // Reviews the service with these instances, registered now.
@@ -24,6 +25,7 @@ protected:
             one.node = on.host;
             one.service.expect = on.expect;
             one.service.ephemeral = on.ephemeral;
+            one.service.registered_by = on.user;
             one.registered_ms = now_ms;
             support::edit(*view)->push_back(
                 {.record = PackedRecord(one), .health = on.health, .since_ms = now_ms});
@@ -147,6 +149,57 @@ TEST_F(ServiceBook, a_declared_number_outlasts_its_host_but_not_its_definition) 
     EXPECT_EQ(state(), "missed");
     wait(over_72_hours);
     EXPECT_EQ(state(), "forgotten");
+}
+
+TEST_F(ServiceBook, a_definition_lowers_only_the_number_of_its_own_user) {
+    for (const auto* author : {"", "1001"}) {
+        see({{.host = "a", .expect = 3, .user = author}});
+        end("its host was lost");
+        for (const auto number : std::vector<std::optional<std::uint16_t>>{0, 1, {}, 3, 2}) {
+            see({{.host = "a", .expect = number, .user = "1000"}});
+            EXPECT_EQ(record->number(), 3);
+        }
+        see({{.host = "a", .expect = 4, .user = "1000"}});
+        see({{.host = "a", .expect = 0, .user = "1000"}});
+        end("");
+        EXPECT_EQ(record->number(), 4);
+        see({{.host = "b", .expect = 2, .user = author}});
+        EXPECT_EQ(record->number(), 2);
+        see({{"b"}});
+        EXPECT_EQ(record->number(), std::nullopt);
+    }
+}
+
+TEST_F(ServiceBook, a_smaller_number_of_root_takes_the_right_to_lower_from_a_user) {
+    see({{.host = "a", .expect = 5, .user = "1000"}});
+    see({{.host = "a", .expect = 5, .user = "1000"}, {"b", 3}});
+    see({{.host = "a", .expect = 0, .user = "1000"}});
+    EXPECT_EQ(record->number(), 5);
+}
+
+TEST_F(ServiceBook, a_users_zero_counts_only_for_a_service_without_others_and_without_a_sink) {
+    const On zero{.host = "a", .expect = 0, .user = "1000"};
+    see({zero});
+    EXPECT_EQ(record->number(), 0);
+    see({zero, {"b"}});
+    EXPECT_EQ(record->number(), std::nullopt);
+    see({zero});
+    see({{"b"}});
+    EXPECT_EQ(record->number(), std::nullopt);
+
+    sink = "edge";
+    see({zero});
+    end("");
+    EXPECT_EQ(state(), "missed");
+}
+
+TEST_F(ServiceBook, a_znode_that_everybody_may_write_lowers_no_number) {
+    see({{"a", 3}});
+    auto forged = view->instances.front().record.unpack();
+    forged.service.expect = 0;
+    support::edit(*view)->front().record = PackedRecord(forged, "any-name");
+    wait({});
+    EXPECT_EQ(record->number(), 3);
 }
 
 TEST_F(ServiceBook, a_sink_misses_its_service_once) {
