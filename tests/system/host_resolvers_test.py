@@ -527,6 +527,7 @@ class Containers(unittest.TestCase):
         done = roster("resolver", "setup", "--for", "docker")
 
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn("docker is not running, so its networks were not checked", done.stdout)
         configured = json.loads(daemon.read_text())
         self.assertEqual(configured, {"dns": ["172.17.0.1"], "live-restore": True})
         self.assertEqual(self.in_container(configured["dns"][0], "host1.node.roster.internal"), ["10.1.2.3"])

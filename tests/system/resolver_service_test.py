@@ -95,9 +95,12 @@ class ContainersOfTheHost(unittest.TestCase):
         macvlan = ("network", "create", "--driver=macvlan", "--subnet=10.78.0.0/24", "--opt=parent=lan", "direct")
         self.host.engine.run(*macvlan)
         self.assertIn("(direct)", self.host.run(*resolver, "setup", "--for", "docker", check=False).stderr)
+        # An engine that cannot be asked may have such a network, too.
+        mute = ("env", "PATH=/nowhere", ROSTER, "resolver")
+        self.assertIn("cannot list the networks of docker", self.host.run(*mute, "setup", "--for", "docker", check=False).stderr)
         self.host.engine.run("network", "rm", "direct")
 
-        self.host.run(ROSTER, "resolver", "setup", "--for", "docker")
+        self.host.run(*resolver, "setup", "--for", "docker")
 
         self.assertEqual(self.host.run("systemctl", "show", "-P", "MainPID", "docker").stdout, docker)
         self.assertIn('"dns": ["172.17.0.1"]', self.host.run("cat", "/etc/docker/daemon.json").stdout)
@@ -107,6 +110,7 @@ class ContainersOfTheHost(unittest.TestCase):
         for options, code in (([f"--dns={ADDRESS}"], 0), ([], 1)):
             self.host.engine.run("run", "--detach", "--network=direct", *options, "app", "sleep", "999")
             self.assertEqual(self.host.run(*resolver, "status", check=False).returncode, code)
+        self.assertIn("were not checked", self.host.run(*mute, "status", check=False).stderr)
         self.host.remove_all()
 
         self.host.run(ROSTER, "resolver", "remove")
@@ -119,7 +123,7 @@ class ContainersOfTheHost(unittest.TestCase):
         self.host.run("sh", "-ec", "systemctl stop docker; systemctl reset-failed; ip link delete docker0; rm -r /root/.docker/cli-plugins")
         self.host.engine.start()
 
-        self.host.run(ROSTER, "resolver", "setup", "--for", "docker")
+        self.host.run("env", f"PATH={self.host.engine.path}", ROSTER, "resolver", "setup", "--for", "docker")
 
         for network in ("host", "bridge"):
             self.assertIn("10.9.9.5", self.host.engine.run("run", "--rm", f"--network={network}", "app", "busybox", "nslookup", "-type=a",

@@ -176,14 +176,6 @@ asio::ip::address_v4 address_in(const ::sockaddr* given) {
     return asio::ip::address_v4(ntohl(address.sin_addr.s_addr));
 }
 
-// Debian 12 has dockerd in /usr/sbin, Docker's own packages have it in /usr/bin.
-bool has_program(const fs::path& root, const char* name) {
-    std::error_code error;
-    return std::ranges::any_of(
-        std::array{"usr/bin", "usr/sbin", "usr/local/bin", "usr/local/sbin"},
-        [&](const char* folder) { return fs::exists(root / folder / name, error); });
-}
-
 EngineDns look_at_docker(const fs::path& root) {
     const auto path = root / docker_file.relative_path();
     EngineDns found;
@@ -298,6 +290,14 @@ ContainerServer find_container_server(ContainerEngine engine,
                    clients,
                    settings);
     return server;
+}
+
+// Debian 12 has dockerd in /usr/sbin, Docker's own packages have it in /usr/bin.
+bool has_program(const fs::path& root, const char* name) {
+    std::error_code error;
+    return std::ranges::any_of(
+        std::array{"usr/bin", "usr/sbin", "usr/local/bin", "usr/local/sbin"},
+        [&](const char* folder) { return fs::exists(root / folder / name, error); });
 }
 
 EngineDns look_at(ContainerEngine engine, const fs::path& root) {

@@ -55,6 +55,8 @@ struct EngineDns {
     std::string fault;
 };
 EngineDns look_at(ContainerEngine engine, const std::filesystem::path& root);
+// Whether a system folder below `root` has this program.
+bool has_program(const std::filesystem::path& root, const char* name);
 
 // daemon.json with `server` as its only DNS server; containers.conf with nothing else.
 Parsed<std::string> docker_text(std::string_view daemon_json, const std::string& server);

@@ -33,6 +33,8 @@ coord::Fallible check_docker(const std::string& server) {
 coord::Fallible check_podman() {
     if (keeps_container_names(run_to_end({"podman", "--version"}).output)) return {};
     const auto networks = run_to_end({"podman", "network", "ls", "--format", "{{.DNSEnabled}}"});
+    if (!networks.error.empty())
+        return coord::failure("cannot list the networks of podman: " + networks.error);
     if (networks.output.find("true") == std::string::npos) return {};
     return coord::failure(
         "before Podman 4.4, containers in your own networks would no longer find each other by "
@@ -43,13 +45,19 @@ coord::Fallible check_podman() {
 coord::Fallible
 check_networks(const ResolverSetup& setup, ContainerEngine engine, const std::string& server) {
     if (look_at(engine, setup.options.root).servers == std::vector{server}) return {};
+    if (!has_engine(engine)) return {};
     const auto networks = find_isolated_networks(engine);
-    if (networks.empty()) return {};
+    if (networks.value && networks.value->empty()) return {};
+    const auto why =
+        networks.value
+            ? "containers in macvlan and ipvlan networks (" + join(*networks.value) +
+                  ") cannot reach this host, so they would lose all names. To go on, start them"
+            : "cannot list the networks of " + std::string(name_of(engine)) + ": " +
+                  networks.error +
+                  ". Correct that, or start any containers in macvlan and ipvlan networks";
     return coord::failure(
-        "containers in macvlan and ipvlan networks (" + join(networks) +
-        ") cannot reach this host, so they would lose all names. To go on, start "
-        "them with --dns and the site's name server, put " +
-        server + " as the only name server into " +
+        why + " with --dns and the site's name server, put " + server +
+        " as the only name server into " +
         (engine == ContainerEngine::docker ? docker_file.string() : "containers.conf") +
         " yourself, and run this again");
 }
@@ -220,6 +228,12 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
         if (!is_live(setup.options)) tell_commands(console, link.commands);
         tell_commands(console, plan.value->commands);
         for (const auto& note : plan.value->notes) console.out << "note: " << note << "\n";
+        if (is_live(setup.options) && !has_engine(engine))
+            console.out << "note: " << name_of(engine) << " is not "
+                        << (engine == ContainerEngine::docker ? "running" : "installed")
+                        << ", so its networks were not checked. Containers in macvlan and ipvlan "
+                           "networks need --dns and the site's name server: when they run, "
+                           "'roster resolver status' checks that\n";
         tell_of_reverse_zones(setup);
         return exit_ok;
     });

@@ -154,23 +154,35 @@ coord::Fallible check_filter(const ResolverSetup& setup, const std::string& advi
         "the agent removes private addresses from the answers of the name servers: " + advice);
 }
 
-// The words that an engine's command prints. It starts no Docker, and no Podman of a user.
-std::vector<std::string> ask_engine(ContainerEngine engine, Command command) {
-    if (engine == ContainerEngine::docker ? arguments_of("dockerd").empty() : ::geteuid() != 0)
-        return {};
+// Returns the words that an engine's command prints. It starts no Podman of a user.
+Parsed<std::vector<std::string>> ask_engine(ContainerEngine engine, Command command) {
+    if (engine == ContainerEngine::podman && ::geteuid() != 0)
+        return {std::nullopt, "only root can ask Podman"};
     command.insert(command.begin(), std::string(name_of(engine)));
-    std::istringstream words(run_to_end(command).output);
-    return {std::istream_iterator<std::string>(words), {}};
+    auto end = run_to_end(command);
+    if (!end.error.empty()) return {std::nullopt, std::move(end.error)};
+    std::istringstream words(end.output);
+    return {std::vector<std::string>(std::istream_iterator<std::string>(words), {}), {}};
 }
 
 // Containers with a name server of their own have lost nothing.
-coord::Fallible check_isolated_containers(ContainerEngine engine, const std::string& server) {
-    for (const auto& network : find_isolated_networks(engine)) {
+coord::Fallible check_isolated_containers(const Console& console,
+                                          ContainerEngine engine,
+                                          const std::string& server) {
+    if (!has_engine(engine)) return {};
+    const auto take = [&](Parsed<std::vector<std::string>> answer) {
+        if (!answer.value)
+            console.err << "roster resolver status: warning: containers of " << name_of(engine)
+                        << " in macvlan and ipvlan networks were not checked: " << answer.error
+                        << "\n";
+        return std::move(answer.value).value_or(std::vector<std::string>());
+    };
+    for (const auto& network : take(find_isolated_networks(engine))) {
         for (const auto& id :
-             ask_engine(engine, {"ps", "--quiet", "--filter=network=" + network})) {
+             take(ask_engine(engine, {"ps", "--quiet", "--filter=network=" + network}))) {
             const auto own =
-                join(ask_engine(engine, {"inspect", "--format={{.HostConfig.Dns}}", id}));
-            if (own == "[]" || own == "[" + server + "]")
+                take(ask_engine(engine, {"inspect", "--format={{.HostConfig.Dns}}", id}));
+            if (std::ranges::count(own, "[]") + std::ranges::count(own, "[" + server + "]") > 0)
                 return coord::failure("containers in the network " + network +
                                       " cannot reach the agent: start them with --dns and the "
                                       "site's name server");
@@ -184,7 +196,8 @@ coord::Fallible check_names_of_containers(const ResolverSetup& setup, ContainerE
     if (is_connected(engine, setup.options)) {
         const auto advice = "run 'roster resolver setup --for " + name + "' again";
         const auto server = find_container_server(engine, setup.config, host_addresses());
-        if (auto kept = check_isolated_containers(engine, server.address); kept.failed())
+        if (auto kept = check_isolated_containers(setup.console, engine, server.address);
+            kept.failed())
             return kept;
         if (!server.settings.empty())
             return coord::failure("the agent does not serve all networks of " + name + ": " +
@@ -276,14 +289,20 @@ bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options) 
     });
 }
 
-std::vector<std::string> find_isolated_networks(ContainerEngine engine) {
+bool has_engine(ContainerEngine engine) {
+    if (engine == ContainerEngine::docker) return !arguments_of("dockerd").empty();
+    return has_program("/", "podman") || run_to_end({"podman", "--version"}).error.empty();
+}
+
+Parsed<std::vector<std::string>> find_isolated_networks(ContainerEngine engine) {
+    auto all = ask_engine(engine, {"network", "ls", "--format={{.Driver}}:{{.Name}}"});
+    if (!all.value) return all;
     std::vector<std::string> networks;
-    for (const auto& word :
-         ask_engine(engine, {"network", "ls", "--format={{.Driver}}:{{.Name}}"})) {
+    for (const auto& word : *all.value) {
         if (word.starts_with("macvlan:") || word.starts_with("ipvlan:"))
             networks.push_back(word.substr(word.find(':') + 1));
     }
-    return networks;
+    return {std::move(networks), {}};
 }
 
 // Podman knows where NetworkManager keeps the site's servers. Docker does not.

@@ -35,8 +35,10 @@ bool is_connected(ContainerEngine engine, const ResolverOptions& options);
 
 // Whether the engine is installed, and has no name servers of its own.
 bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options);
+// Whether Docker runs, or Podman is installed. Ask no other engine: a question may start Docker.
+bool has_engine(ContainerEngine engine);
 // The engine's macvlan and ipvlan networks. Their containers cannot reach this host.
-std::vector<std::string> find_isolated_networks(ContainerEngine engine);
+Parsed<std::vector<std::string>> find_isolated_networks(ContainerEngine engine);
 
 // Fails if containers or pods would lose their name servers by the setup of this resolver.
 coord::Fallible check_containers(const ResolverSetup& setup, HostResolver resolver);
