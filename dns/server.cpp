@@ -1,6 +1,8 @@
 #include "dns/server.hpp"
 
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
+#include "coord/base/reporter.hpp"
 #include "coord/base/tls_context.hpp"
 #include "dns/answering/counters.hpp"
 #include "dns/answering/responder.hpp"
@@ -26,7 +28,6 @@
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/udp.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <atomic>
@@ -103,8 +104,7 @@ struct Server::Parts {
         }
         assert(options.agent_io != nullptr || (!options.updates && options.following == nullptr));
         if (options.updates) emplace_updater();
-        if (options.agent_io != nullptr) next_slice.emplace(*options.agent_io);
-        if (options.agent_io != nullptr) next_draft.emplace(*options.agent_io);
+        if (options.agent_io != nullptr) emplace_loops(*options.agent_io);
         if (!config.tls_listen.empty()) tls = tls_context(io, config);
         metrics.add({coord::MetricKind::gauge, "roster_dns_names", "Names in the answer table."},
                     [this] { return table.names(); });
@@ -120,6 +120,7 @@ struct Server::Parts {
     void bind_tls(const boost::asio::ip::tcp::endpoint& endpoint);
     template <class Publication>
     void apply(const Publication& publication);
+    void emplace_loops(boost::asio::io_context& agent_io);
     void draft_zones();
     void work_off_backlog();
     [[nodiscard]] decltype(ServerOptions::exact_at) exact_at() const {
@@ -146,13 +147,10 @@ struct Server::Parts {
     ZoneDraft draft;
     TsigKeyring keys;
     CompileBacklog backlog;
-    std::optional<boost::asio::steady_timer> next_slice;  // empty: there are no pauses
-    bool is_pausing = false;                              // between two slices
-    std::optional<boost::asio::steady_timer> next_draft;  // empty: there are no pauses
+    std::optional<coord::Loop> next_slice;  // empty: there are no pauses
+    std::optional<coord::Loop> next_draft;  // empty: there are no pauses
     std::chrono::steady_clock::time_point next_draft_at;
-    bool awaits_draft = false;
     bool is_draft_taken = false;  // the last one was exact, and has become a version of the zones
-    bool is_stopped = false;
     std::function<void()> compiled;  // see when_compiled()
     AnswerCompiler compiler;
     std::optional<Gaps> gaps;
@@ -389,7 +387,7 @@ Server::~Server() { stop(); }
 
 void Server::receive() {
     for (auto& worker : parts_->workers) {
-        parts_->threads.emplace_back([&worker = *worker] { worker.run(); });
+        parts_->threads.emplace_back(coord::with_reporter([&worker = *worker] { worker.run(); }));
     }
 }
 
@@ -407,16 +405,16 @@ void Server::start() {
     if (parts_->gap_filler) parts_->gap_filler->start();
     for (auto& listener : parts_->listeners) listener->start();
     for (auto& listener : parts_->tls_listeners) listener->start();
-    parts_->threads.emplace_back([&io = parts_->io] { io.run(); });
+    parts_->threads.emplace_back(coord::with_reporter([&io = parts_->io] { io.run(); }));
     if (auto& forwarder = parts_->forwarder) {
-        parts_->forward_thread = std::thread([&forwarder = *forwarder] { forwarder.run(); });
+        parts_->forward_thread =
+            std::thread(coord::with_reporter([&forwarder = *forwarder] { forwarder.run(); }));
     }
 }
 
 void Server::stop() {
-    parts_->is_stopped = true;
-    if (parts_->next_slice) parts_->next_slice->cancel();
-    if (parts_->next_draft) parts_->next_draft->cancel();
+    if (parts_->next_slice) parts_->next_slice->stop();
+    if (parts_->next_draft) parts_->next_draft->stop();
     if (parts_->updater) parts_->updater->stop();
     if (parts_->gap_filler) parts_->gap_filler->stop();
     if (parts_->threads.empty()) return;
@@ -450,23 +448,27 @@ void Server::Parts::apply(const Publication& publication) {
     compile_time.add(std::chrono::steady_clock::now() - begin);
 }
 
+void Server::Parts::emplace_loops(boost::asio::io_context& agent_io) {
+    const auto take_slice = [this] {
+        if (!backlog.is_empty()) apply(*backlog.next());
+        work_off_backlog();
+    };
+    const auto take_draft = [this] {
+        const auto woken = std::chrono::steady_clock::now();
+        draft_zones();
+        compile_time.add(std::chrono::steady_clock::now() - woken);
+    };
+    next_slice.emplace(agent_io, "dns slice", coord::LoopTimes(), take_slice).start_asleep();
+    next_draft.emplace(agent_io, "dns draft", coord::LoopTimes(), take_draft).start_asleep();
+}
+
 // Secondaries get all names of a changed service. A pause after each draft lets the changes of a
 // large service share that work. If a draft was not exact, the next exact state does not wait.
 void Server::Parts::draft_zones() {
     const auto begin = std::chrono::steady_clock::now();
     const bool is_due = !is_draft_taken && compiler.exact_at();
-    if (next_draft && backlog.is_empty() && !is_due && begin < next_draft_at) {
-        if (std::exchange(awaits_draft, true)) return;
-        next_draft->expires_at(next_draft_at);
-        return next_draft->async_wait(
-            [this, weak = std::weak_ptr(alive)](const auto& /*cancelled*/) {
-                if (weak.expired() || is_stopped) return;
-                awaits_draft = false;
-                const auto woken = std::chrono::steady_clock::now();
-                draft_zones();
-                compile_time.add(std::chrono::steady_clock::now() - woken);
-            });
-    }
+    if (next_draft && backlog.is_empty() && !is_due && begin < next_draft_at)
+        return next_draft->wake_at(next_draft_at);
     compiler.draft();
     const auto end = std::chrono::steady_clock::now();
     const auto pause =
@@ -487,14 +489,7 @@ void Server::Parts::work_off_backlog() {
         if (const auto told = std::exchange(compiled, {})) told();
         return;
     }
-    if (std::exchange(is_pausing, true)) return;
-    next_slice->expires_after(between_slices);
-    next_slice->async_wait([this, weak = std::weak_ptr(alive)](const auto& /*cancelled*/) {
-        if (weak.expired() || is_stopped) return;
-        is_pausing = false;
-        if (!backlog.is_empty()) apply(*backlog.next());
-        work_off_backlog();
-    });
+    next_slice->wake_after(between_slices);
 }
 
 void Server::publish(const std::shared_ptr<const agent::catalog::Publication>& publication) {

@@ -5,6 +5,7 @@
 #include "agent/status/overview/picture.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/reporter.hpp"
 #include "http/consul/event.hpp"
 #include "http/roster/ready.hpp"
 #include "http/routes.hpp"
@@ -448,7 +449,7 @@ void Server::start() {
     }
     coord::spawn(*parts.io, "http sweep", [&] { return parts.sweep(); });
     parts.workers.start(count_spare_processors());
-    parts.thread = std::thread([&io = *parts.io] { io.run(); });
+    parts.thread = std::thread(coord::with_reporter([&io = *parts.io] { io.run(); }));
 }
 
 void Server::stop() {

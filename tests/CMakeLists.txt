@@ -39,8 +39,9 @@ function(room_test name)
   gtest_discover_tests(${name} TEST_FILTER ${with_peers} DISCOVERY_TIMEOUT 60 PROPERTIES LABELS all TIMEOUT ${hanging})
 endfunction()
 
-room_test(agent_test agent EXCEPT agent/cli UNITS 3 USES agent)
+room_test(agent_test agent EXCEPT agent/cli agent/main UNITS 3 USES agent)
 target_compile_definitions(agent_test PRIVATE TEMPLATES="${PROJECT_SOURCE_DIR}/packaging/templates/")
+room_test(agent_main_test agent/main UNITS 1 USES agent_main module_list)
 room_test(coord_test coord EXCEPT coord/simulation UNITS 2 USES coord engine_scenarios)
 room_test(dns_test dns UNITS 1 USES dns PkgConfig::ldns)
 if(NOT ROSTER_WITHOUT)  # These test the routes and commands of all modules.

@@ -7,9 +7,9 @@
 
 #include "agent/base/config/config_fwd.hpp"
 #include "agent/base/host/root_helper.hpp"
+#include "coord/base/executor.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <cstdint>
 #include <filesystem>
@@ -54,7 +54,7 @@ struct Validation {
 // The root helper, before it starts.
 struct RootHelperSetup {
     boost::asio::io_context& io;
-    boost::asio::thread_pool& pool;  // for duties that wait for systemd or a disk
+    coord::Executor& pool;  // for duties that wait for systemd or a disk
     std::filesystem::path config;
     std::string user;                                            // the agent's
     std::function<std::int64_t()> clock_ms;                      // since 1970

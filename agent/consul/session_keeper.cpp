@@ -3,10 +3,9 @@
 #include "agent/consul/session_checks.hpp"
 #include "coord/base/deadlines.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/tree_cache.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <cassert>
@@ -24,7 +23,7 @@ namespace {
 
 using TimePoint = SessionKeeper::TimePoint;
 
-constexpr std::chrono::milliseconds look_every{1000};  // also after a failure
+constexpr std::chrono::milliseconds look_every{1000};
 constexpr std::chrono::seconds catalog_patience{5};
 constexpr std::chrono::seconds tidy_every{60};  // locks whose session another client removed
 
@@ -46,12 +45,7 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
           keys::KvStore& keys,
           ConsulStore& sessions,
           std::function<TimePoint()> clock)
-        : client(of_agent),
-          catalog(services),
-          kv(keys),
-          store(sessions),
-          now(std::move(clock)),
-          timer(client.io()) {}
+        : client(of_agent), catalog(services), kv(keys), store(sessions), now(std::move(clock)) {}
 
     void watch(const catalog::Publication& publication);
     void watch(const ConsulPublication& publication);
@@ -62,8 +56,8 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
     void check_all();
     void check_those_of(std::string_view node, const std::string& check_id);
     void delay(const std::string& key);
-    void arm(std::chrono::milliseconds least = std::chrono::milliseconds(0));
-    coord::Task<void> work();
+    void arm();
+    coord::Task<void> work(coord::Loop::Run run);
     coord::Task<bool> end_failed();
     coord::Task<bool> end_expired();
     coord::Task<bool>
@@ -86,15 +80,15 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
     std::set<std::string> suspects;        // sessions that seem to have a failed check
     std::set<Dependency> dependencies;
     TimePoint tidy_at;
-    bool is_working = false;
     bool has_checked_all = false;
-    boost::asio::steady_timer timer;
     coord::MetricSet metrics;
     coord::Gauge is_master{metrics, "roster_master", "Whether this agent is the master."};
     coord::Counter ended{metrics,
                          "roster_sessions_ended_total",
                          "Sessions that this agent ended as the master: not renewed, or a check "
                          "failed."};
+    coord::Loop loop{
+        client.io(), "session keeper", {}, [this](const auto& run) { return work(run); }};
 };
 
 // ---- what is known
@@ -180,27 +174,21 @@ void SessionKeeper::State::watch(const ConsulPublication& publication) {
 
 // ---- work
 
-void SessionKeeper::State::arm(std::chrono::milliseconds least) {
-    if (!renewals || !renewals->synced() || is_working) return;
+void SessionKeeper::State::arm() {
+    if (!renewals || !renewals->synced()) return;
     auto next = std::min(tidy_at, expiries.next().value_or(tidy_at));
     next = std::min(next, delays.next().value_or(next));
     if (!suspects.empty() || store.records().events().size() > events_max) next = now();
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(next - now());
-    timer.expires_after(std::clamp(left, least, look_every));
-    timer.async_wait([state = shared_from_this()](const auto& cancelled) {
-        if (cancelled || state->is_working || !state->renewals) return;
-        state->is_working = true;
-        coord::spawn(state->client.io(), "session keeper", [state]() -> coord::Task<void> {
-            co_await state->work();
-        });
-    });
+    loop.wake_after(std::clamp(left, std::chrono::milliseconds(0), look_every));
 }
 
-coord::Task<void> SessionKeeper::State::work() {
+coord::Task<void> SessionKeeper::State::work(coord::Loop::Run run) {
+    const auto self = shared_from_this();
     const bool is_done = co_await end_failed() && co_await end_expired() && co_await end_delays() &&
                          co_await release_orphans() && co_await trim_events();
-    is_working = false;
-    arm(is_done ? std::chrono::milliseconds(0) : look_every);
+    if (!is_done && !run.has_ended()) loop.retry();
+    arm();
 }
 
 // Each of these returns whether the core accepted the writes.
@@ -323,6 +311,7 @@ void SessionKeeper::begin() {
     assert(!state.renewals);
     state.is_master.set(1);
     state.tidy_at = state.now();
+    state.loop.start_asleep();
     state.renewals.emplace(
         state.client,
         std::string(renewals_root),
@@ -339,7 +328,7 @@ void SessionKeeper::begin() {
 void SessionKeeper::end() {
     auto& state = *state_;
     state.is_master.set(0);
-    state.timer.cancel();
+    state.loop.stop();
     state.renewals.reset();
     state.versions.clear();
     state.expiries.clear();

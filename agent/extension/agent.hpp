@@ -1,11 +1,12 @@
 #pragma once
 // An agent as a module sees it while the module builds its parts.
 //
-// Fed by:  main::Agent, when the parts of the core are built, and none has started.
+// Fed by:  main/part_list.cpp, when the parts of the core are built, and none has started.
 // Thread:  agent.
 // Holds:   all that it refers to outlives the parts of modules. The struct itself does not.
 
 #include "agent/base/config/config.hpp"
+#include "agent/base/host/environment.hpp"
 #include "agent/base/model/by_type.hpp"
 #include "agent/cluster/bulletins/bulletin_store.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
@@ -20,10 +21,9 @@
 #include "agent/status/diagnosis/findings.hpp"
 #include "agent/status/diagnosis/ill_list.hpp"
 #include "agent/status/journal/notes.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/ensemble_clock.hpp"
-
-#include <boost/asio/thread_pool.hpp>
 
 #include <cstdint>
 #include <filesystem>
@@ -64,7 +64,8 @@ struct Agent {
     std::function<std::string()> find_api;        // its first HTTP listener; empty: it has none
     std::function<std::int64_t()> wall_clock_ms;  // this host's, since 1970
 
-    boost::asio::thread_pool& disk;
+    const host::Environment& environment;  // Give a part only the interfaces that it uses.
+    coord::Executor& disk;
     coord::Client& client;
     const coord::EnsembleClock& clock;
     catalog::Catalog& catalog;

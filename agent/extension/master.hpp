@@ -26,24 +26,13 @@ class Master {
 public:
     static constexpr bool has_no_problems = true;
 
-    // Each duty has void begin(coord::Zxid fence) or void begin(), and void end(), which may be
-    // called twice. It must outlive this object.
-    template <class... Duties>
-    Master(coord::Client& client, std::string node, Duties&... duties)
-        : client_(client), node_(std::move(node)) {
-        (add(duties), ...);
-    }
+    Master(coord::Client& client, std::string node) : client_(client), node_(std::move(node)) {}
 
-    // Call it before start().
-    template <class Part>
-    void add(Part& part) {
-        const auto begin = [&part](coord::Zxid fence) {
-            if constexpr (requires { part.begin(fence); })
-                part.begin(fence);
-            else
-                part.begin();
-        };
-        duties_.push_back({begin, [&part] { part.end(); }});
+    // Each duty has void begin(coord::Zxid fence) or void begin(), and void end(), which may be
+    // called twice. They start and stop its coord::Loop, if it has one. Call this before start().
+    template <class... Parts>
+    void add(Parts&... parts) {
+        (duties_.push_back(duty_of(parts)), ...);
     }
 
     void start() {
@@ -69,6 +58,16 @@ private:
         std::function<void()> end;
     };
 
+    template <class Part>
+    static Duty duty_of(Part& part) {
+        const auto begin = [&part](coord::Zxid fence) {
+            if constexpr (requires { part.begin(fence); })
+                part.begin(fence);
+            else
+                part.begin();
+        };
+        return {begin, [&part] { part.end(); }};
+    }
     void begin(coord::Zxid fence) {
         is_elected_ = true;
         for (const auto& duty : duties_) duty.begin(fence);

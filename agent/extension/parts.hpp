@@ -1,7 +1,7 @@
 #pragma once
 // The parts of an agent, in the order in which they start. They stop in reverse.
 //
-// Fed by:  Agent and the modules, which add each part in one line.
+// Fed by:  main/part_list.cpp and the modules, which add each part in one line.
 // Read by: Agent; the http thread, for the metrics.
 // Thread:  agent. metrics() may be called from any thread once all parts are added.
 // Holds:   a part needs no base class. Each of these is called if the part has it:
@@ -33,6 +33,7 @@
 #include "agent/status/journal/journal.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
+#include "coord/base/reporter.hpp"
 #include "coord/client/client.hpp"
 
 #include <functional>
@@ -75,10 +76,12 @@ public:
             sessions_.emplace_back([&part](auto state) { part.on_session_state(state); });
         listen(part, catalog);
     }
-    // Builds a part that no other part refers to.
+    // Builds a part, and adds it.
     template <class Part, class... Arguments>
-    void make(Arguments&&... arguments) {
-        add(own<Part>(std::forward<Arguments>(arguments)...));
+    Part& make(Arguments&&... arguments) {
+        auto& part = own<Part>(std::forward<Arguments>(arguments)...);
+        add(part);
+        return part;
     }
     // Only builds it. It is destroyed with this object, before those that were built earlier.
     template <class Part, class... Arguments>
@@ -138,7 +141,7 @@ public:
     [[nodiscard]] Problems problems(bool is_master) const {
         Problems all;
         for (const auto& problems : problems_) add_problems(all, problems());
-        for (const auto& [name, severity, text, scope] : coord::list_faults())
+        for (const auto& [name, severity, text, scope] : reporter_->list_faults())
             if (is_master || scope == coord::FaultScope::host)
                 all.push_back({.name = name, .text = text, .severity = severity});
         return all;
@@ -182,6 +185,7 @@ private:
         co_return;
     }
 
+    std::shared_ptr<coord::Reporter> reporter_ = coord::current_reporter();
     std::vector<std::function<void()>> starts_;
     std::vector<std::function<coord::Task<void>(host::Ending)>> stops_;
     std::vector<std::function<void(coord::SessionState)>> sessions_;

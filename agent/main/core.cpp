@@ -27,8 +27,9 @@ coord::Task<coord::MembershipAnswer> order_and_count(coord::Server& server,
     co_return answer;
 }
 
+// `serve` is read on the thread of `io` only.
 Core::Serve serve_on(asio::io_context& io, const Core::Serve& serve) {
-    return [&io, serve](const auto& client) { asio::post(io, [serve, client] { serve(client); }); };
+    return [&](const auto& client) { asio::post(io, [&serve, client] { serve(client); }); };
 }
 
 }  // namespace
@@ -36,8 +37,7 @@ Core::Serve serve_on(asio::io_context& io, const Core::Serve& serve) {
 Core::Core(asio::io_context& io,
            const config::Config& config,
            authority::HostMembership& membership,
-           const Serve& serve_http,
-           const Serve& serve_site)
+           const Embed& embed)
     : io_(io),
       config_(config),
       membership_(membership),
@@ -46,28 +46,31 @@ Core::Core(asio::io_context& io,
     if (membership.is_waiting()) {
         ensemble_ = "none";
     } else if (connect.empty()) {
-        embed(membership, serve_http, serve_site);
+        embedded_ = embed(server_options(membership), backup_options(config_));
     } else {
         ensemble_ = is_of_cluster_ ? membership.cluster() : connect;
         foreign_.emplace(io_, connect);
     }
 }
 
-void Core::embed(authority::HostMembership& membership,
-                 const Serve& serve_http,
-                 const Serve& serve_site) {
+void Core::serve(Serve http, Serve site) {
+    serve_http_ = std::move(http);
+    serve_site_ = std::move(site);
+}
+
+coord::ServerOptions Core::server_options(authority::HostMembership& membership) {
     auto options = core_options(config_);
     membership.complete(options);
     if (options.hosts) {
-        options.hosts->serve_http = serve_on(io_, serve_http);
-        options.hosts->serve_site = serve_on(io_, serve_site);
+        options.hosts->serve_http = serve_on(io_, serve_http_);
+        options.hosts->serve_site = serve_on(io_, serve_site_);
     }
     gate_.emplace(permissions(config_));
     options.find_rights = [this](int socket, const coord::TlsPeer* certificate) {
         return gate_->meet(socket, certificate);
     };
     options.find_account = [](int socket) { return host::account_of(host::find_caller(socket)); };
-    thread_.emplace(std::move(options), backup_options(config_));
+    return options;
 }
 
 coord::ClientOptions Core::client_options() {
@@ -75,54 +78,58 @@ coord::ClientOptions Core::client_options() {
     if (foreign_) return options;
     options.connect = "127.0.0.1:2181";  // not used, because of `dial`
     // No limit counts this connection: other clients cannot lock this agent out of its own core.
-    options.dial = [this] { return thread_ ? thread_->server().dial() : -1; };
+    options.dial = [this] { return embedded_ ? embedded_->server().dial() : -1; };
     return options;
 }
 
 void Core::wait() {
-    if (thread_) thread_->wait();
+    if (embedded_) embedded_->wait();
 }
 
 std::string Core::address() const {
-    if (!thread_) return config_.coord.connect;
+    if (!embedded_) return config_.coord.connect;
     const auto& listen = config_.coord.listen.front();
     auto host = listen.substr(0, listen.rfind(':'));
     if (host.empty() || host == "0.0.0.0" || host == "*") host = "127.0.0.1";
     if (host == "[::]") host = "[::1]";
-    return host + ":" + std::to_string(thread_->port());
+    return host + ":" + std::to_string(embedded_->port());
 }
 
-std::uint64_t Core::member() const { return coord::number(thread_->server().status().self); }
+std::uint64_t Core::member() const { return coord::number(embedded_->server().status().self); }
 
 bool Core::has_leader() const {
-    return thread_ ? !thread_->server().status().leader.empty() : !membership_.is_waiting();
+    return embedded_ ? !embedded_->server().status().leader.empty() : !membership_.is_waiting();
 }
 
 // Commands run on the core's thread; their results return to the agent's. The lambdas are not
 // coroutines: one of those would read its captures after the door is gone.
 http::CoreDoor Core::door() {
-    if (!thread_) return {};
+    if (!embedded_) return {};
     return {.order =
                 [this](coord::MembershipOrder order) {
-                    return asio::co_spawn(thread_->io(),
-                                          order_and_count(thread_->server(), std::move(order)),
+                    return asio::co_spawn(embedded_->io(),
+                                          order_and_count(embedded_->server(), std::move(order)),
                                           asio::use_awaitable);
                 },
             .save_snapshot =
                 [this] {
                     return asio::co_spawn(
-                        thread_->io(), thread_->server().save_snapshot(), asio::use_awaitable);
+                        embedded_->io(), embedded_->server().save_snapshot(), asio::use_awaitable);
                 },
             .ask_for_lack =
                 [this] {
                     return asio::co_spawn(
-                        thread_->io(), thread_->server().ask_for_lack(), asio::use_awaitable);
+                        embedded_->io(), embedded_->server().ask_for_lack(), asio::use_awaitable);
                 }};
 }
 
-coord::Task<coord::MembershipAnswer> Core::list_servers() {
-    return asio::co_spawn(
-        thread_->io(), thread_->server().order(coord::MembershipOrder()), asio::use_awaitable);
+std::function<coord::Task<coord::MembershipAnswer>()> Core::server_list() {
+    if (!embedded_) return {};
+    return [this] {
+        return asio::co_spawn(embedded_->io(),
+                              embedded_->server().order(coord::MembershipOrder()),
+                              asio::use_awaitable);
+    };
 }
 
 http::CoordStatus Core::status(bool is_connected) const {
@@ -131,8 +138,8 @@ http::CoordStatus Core::status(bool is_connected) const {
         const auto leader = foreign_->leader();
         return {is_connected, leader.empty() ? config_.coord.connect : leader, foreign_->servers()};
     }
-    if (!thread_) return {};
-    const auto status = thread_->server().status();
+    if (!embedded_) return {};
+    const auto status = embedded_->server().status();
     return {.known_leader = status.serving,
             .leader = status.leader,
             .peers = status.peers,
@@ -142,21 +149,22 @@ http::CoordStatus Core::status(bool is_connected) const {
 }
 
 std::string Core::waits_for() const {
-    return thread_ ? thread_->server().waits_for() : membership_.waits_for();
+    return embedded_ ? embedded_->server().waits_for() : membership_.waits_for();
 }
 
 void Core::turn(std::function<void()> then) {
-    if (!thread_) return then();
-    asio::post(thread_->io(), [this, then = std::move(then)] { asio::post(io_, then); });
+    if (!embedded_) return then();
+    asio::post(embedded_->io(), [this, then = std::move(then)] { asio::post(io_, then); });
 }
 
 void Core::reload(const std::shared_ptr<const rights::Permissions>& permissions) {
-    if (thread_) asio::post(thread_->io(), [this, permissions] { gate_->replace(permissions); });
+    if (embedded_)
+        asio::post(embedded_->io(), [this, permissions] { gate_->replace(permissions); });
 }
 
 // A host that is off keeps its name until it is revoked.
 void Core::publish(const catalog::Publication& publication) {
-    if (!thread_) return;
+    if (!embedded_) return;
     std::vector<std::string> come;
     std::vector<std::string> gone;
     for (const auto& node : publication.nodes) {
@@ -168,14 +176,15 @@ void Core::publish(const catalog::Publication& publication) {
             come.push_back(record.name);
     }
     if (come.empty() && gone.empty()) return;
-    asio::post(thread_->io(), [this, come = std::move(come), gone = std::move(gone)] {
+    asio::post(embedded_->io(), [this, come = std::move(come), gone = std::move(gone)] {
         for (const auto& name : come) gate_->add_host(name);
         for (const auto& name : gone) gate_->remove_host(name);
     });
 }
 
 void Core::reload_tls() {
-    if (thread_) thread_->reload_tls();
+    if (!embedded_) return;
+    asio::post(embedded_->io(), [&server = embedded_->server()] { server.reload_tls(); });
 }
 
 void Core::on_session_state(coord::SessionState state) {
@@ -188,8 +197,8 @@ void Core::stop() {
 }
 
 std::vector<coord::Metric> Core::metrics() const {
-    if (!thread_) return {};
-    auto metrics = thread_->metrics();
+    if (!embedded_) return {};
+    auto metrics = embedded_->metrics();
     append(metrics, gate_->metrics());
     return metrics;
 }

@@ -2,18 +2,20 @@
 // The coordination core that this agent uses: embedded in it, an existing ensemble, or none while
 // the host waits for its cluster.
 //
-// Fed by:  Agent, with the configuration; the http thread, with operators' commands.
-// Read by: Agent, whose client connects to it; http, for its status.
+// Fed by:  the configuration; the http thread, with operators' commands.
+// Read by: the agent's client, which connects to it; http, for its status.
 // Thread:  agent; door() and status() are for any thread.
 // Fails:   wait() throws what the embedded core threw at its start.
 
 #include "agent/base/config/config.hpp"
+#include "agent/base/host/interface.hpp"
 #include "agent/base/net/ensemble.hpp"
 #include "agent/cluster/authority/host_membership.hpp"
 #include "agent/cluster/rights/core_gate.hpp"
 #include "agent/discovery/catalog/views.hpp"
-#include "agent/main/core_thread.hpp"
 #include "coord/client/client.hpp"
+#include "coord/server/backups.hpp"
+#include "coord/server/server.hpp"
 #include "http/consul/parts.hpp"
 #include "http/server/options.hpp"
 
@@ -28,19 +30,35 @@
 
 namespace agent::main {
 
+// A server of the core that runs in this process. Any thread may call it.
+class EmbeddedCore : public host::Interface {
+public:
+    // Waits until the data is read and the sockets are bound. Call it before the functions below.
+    virtual void wait() = 0;
+
+    [[nodiscard]] virtual std::uint16_t port() const = 0;  // of the first listener
+    [[nodiscard]] virtual coord::Server& server() = 0;
+    [[nodiscard]] virtual boost::asio::io_context& io() = 0;  // of the server
+    [[nodiscard]] virtual std::vector<coord::Metric> metrics() const = 0;
+};
+
 class Core {
 public:
     static constexpr bool raises_faults = true;
 
-    using Serve = std::function<void(std::shared_ptr<coord::EstablishedTls>)>;
+    using Embed = std::function<std::unique_ptr<EmbeddedCore>(coord::ServerOptions,
+                                                              std::optional<coord::BackupOptions>)>;
+    using Serve = std::function<void(const std::shared_ptr<coord::EstablishedTls>&)>;
 
-    // Starts the embedded core. `serve_http` gets connections of the cluster's hosts to the HTTP
-    // API, and `serve_site` those of other sites.
+    // Starts the embedded core, if this host has one.
     Core(boost::asio::io_context& io,
          const config::Config& config,
          authority::HostMembership& membership,
-         const Serve& serve_http,
-         const Serve& serve_site);
+         const Embed& embed);
+
+    // `http` gets connections of the cluster's hosts to the HTTP API, and `site` those of other
+    // sites. Call it before `io` runs.
+    void serve(Serve http, Serve site);
 
     // Waits until the embedded core has read its data and bound its sockets.
     void wait();
@@ -49,15 +67,17 @@ public:
     [[nodiscard]] std::uint64_t member() const;
     [[nodiscard]] bool has_leader() const;
     [[nodiscard]] http::CoreDoor door();
-    // Cheaper than the door's list, because it does not count the agents.
-    coord::Task<coord::MembershipAnswer> list_servers();
+    // Cheaper than the door's list, because it does not count the agents. Empty unless embedded.
+    [[nodiscard]] std::function<coord::Task<coord::MembershipAnswer>()> server_list();
     [[nodiscard]] http::CoordStatus status(bool is_connected) const;
     // Returns why there is no session yet; empty: unknown.
     [[nodiscard]] std::string waits_for() const;
     // Calls `then` on the agent's thread, after the core's thread has run its pending work.
     void turn(std::function<void()> then);
 
-    [[nodiscard]] bool is_embedded() const { return thread_.has_value(); }
+    [[nodiscard]] bool is_embedded() const { return embedded_ != nullptr; }
+    // No other agent can join this one's core.
+    [[nodiscard]] bool is_alone() const { return embedded_ && config_.coord.peer_listen.empty(); }
     // The ensemble whose catalog is in the data directory.
     [[nodiscard]] const std::string& ensemble() const { return ensemble_; }
     [[nodiscard]] coord::ClientOptions client_options();
@@ -68,20 +88,21 @@ public:
     void publish(const catalog::Publication& publication);
     void on_session_state(coord::SessionState state);
     void stop();  // ends the queries to an existing ensemble
-    void end() { thread_.reset(); }
+    void end() { embedded_.reset(); }
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
 private:
-    void
-    embed(authority::HostMembership& membership, const Serve& serve_http, const Serve& serve_site);
+    coord::ServerOptions server_options(authority::HostMembership& membership);
 
     boost::asio::io_context& io_;
     const config::Config& config_;
     const authority::HostMembership& membership_;
     std::string ensemble_ = "embedded";
-    bool is_of_cluster_;                    // its servers are in a cluster with an authority
+    bool is_of_cluster_;  // its servers are in a cluster with an authority
+    Serve serve_http_;
+    Serve serve_site_;
     std::optional<rights::CoreGate> gate_;  // on the core's thread
-    std::optional<CoreThread> thread_;
+    std::unique_ptr<EmbeddedCore> embedded_;
     std::optional<net::Ensemble> foreign_;  // without an embedded core
 };
 

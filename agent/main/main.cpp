@@ -6,7 +6,7 @@
 #include "agent/base/host/first_process.hpp"
 #include "agent/base/host/signals.hpp"
 #include "agent/cli/command_line.hpp"
-#include "agent/main/agent.hpp"
+#include "agent/main/daemon.hpp"
 #include "agent/main/literal_names.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/fault.hpp"
@@ -113,10 +113,10 @@ int run_agent(const agent::config::AgentArguments& arguments, char** argv) {
     raise_descriptor_limit();
     std::signal(SIGPIPE, SIG_IGN);
     const auto end =
-        agent::main::Agent(
+        agent::main::Daemon(
             agent::modules::program(), std::move(files), std::move(config), std::move(refused))
             .run();
-    if (end == agent::main::Agent::End::start_again) start_again(argv);
+    if (end == agent::main::Daemon::End::start_again) start_again(argv);
     return 0;
 }
 

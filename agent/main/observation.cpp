@@ -9,14 +9,27 @@
 
 namespace agent::main {
 
-Observation::Observation(Surroundings surroundings)
-    : around_(std::move(surroundings)),
-      host_(around_.client.io(), host_options()),
-      witness_(around_.client, ill_, witness_options()),
-      alerts_(around_.client.io(), around_.config.alerts),
-      alerter_(around_.client.io(), around_.bulletins, alerts_, alerter_options()),
-      investigation_(around_.client, ill_, around_.bulletins, investigation_options()),
-      questions_(around_.client, questions_options()) {}
+Observation::Observation(const Identity& self,
+                         const Knowledge& known,
+                         const OwnServices& own,
+                         extension::Master& master)
+    : self_(self),
+      known_(known),
+      own_(own),
+      host_(self.environment.io,
+            self.environment.threads,
+            self.environment.disks,
+            host_options(master)),
+      witness_(
+          known.client, self.environment.network, self.environment.prober, ill_, witness_options()),
+      alerts_(self.environment.io, self.environment.programs, self.config.alerts),
+      alerter_(self.environment.io, known.bulletins, alerts_, alerter_options()),
+      investigation_(known.client, ill_, known.bulletins, investigation_options(master)),
+      questions_(known.client, questions_options()) {
+    if (self.stands_for_master())
+        picture_.emplace(catalog::dns_question(self.config.dns, self.config.zone),
+                         known.clock_ms());
+}
 
 void Observation::start() {
     host_.start();
@@ -63,13 +76,8 @@ void Observation::publish(const gate::PlannedWork& planned) {
     if (picture_) picture_->apply(planned);
 }
 
-void Observation::stand_for_master() {
-    picture_.emplace(catalog::dns_question(around_.config.dns, around_.config.zone),
-                     [this] { return around_.clock.now_ms(); });
-}
-
 void Observation::begin(coord::Zxid fence) {
-    investigation_.begin(fence);
+    investigation_.begin();
     alerter_.begin(fence);
 }
 
@@ -81,7 +89,7 @@ void Observation::end() {
 alerts::AlerterOptions Observation::alerter_options() {
     constexpr auto all = std::numeric_limits<std::size_t>::max();
     return {.look = [this] { return picture_.value().look({}, all); },
-            .clock_ms = [this] { return around_.clock.now_ms(); }};
+            .clock_ms = known_.clock_ms()};
 }
 
 std::vector<coord::Metric> Observation::metrics() const {
@@ -91,37 +99,38 @@ std::vector<coord::Metric> Observation::metrics() const {
     return all;
 }
 
-overview::HostWatchOptions Observation::host_options() {
+overview::HostWatchOptions Observation::host_options(const extension::Master& master) {
     overview::HostWatchOptions options{
-        .node = around_.node.name,
-        .version = around_.node.version,
-        .data_dir = around_.config.data_dir,
-        .clock_ms = wall_clock_ms,
-        .clock_ahead_ms = [this] { return around_.clock.ahead().count(); },
+        .node = self_.node.name,
+        .version = self_.node.version,
+        .data_dir = self_.config.data_dir,
+        .find_clients = overview::find_clients,
+        .clock_ms = wall_clock(self_.environment.clocks),
+        .clock_ahead_ms = [this] { return known_.clock.ahead().count(); },
         .metrics =
             [this] {
-                auto metrics = around_.core.metrics();
-                append(metrics, around_.client.metrics());
-                append(metrics, around_.face_metrics());
+                auto metrics = self_.core.metrics();
+                append(metrics, known_.client.metrics());
+                append(metrics, self_.process.faces.metrics());
                 return metrics;
             },
-        .problems = around_.problems,
+        .problems = [this, &master] { return self_.parts.problems(master.is_elected()); },
         .publish =
-            [this](const auto& now) { around_.registrar.set_problems(now, overview::sum_up(now)); },
+            [this](const auto& now) { own_.registrar.set_problems(now, overview::sum_up(now)); },
         .show =
             [this](overview::OwnState own) {
                 if (picture_) picture_->apply(own);
-                around_.show(std::move(own));
+                self_.process.faces.show(
+                    std::make_shared<const overview::OwnState>(std::move(own)));
             },
-        .doubts_writes = [this] { return is_core_at_risk_ && around_.core.is_embedded(); }};
-    const bool is_alone = around_.core.is_embedded() && around_.config.coord.peer_listen.empty();
-    if (!is_alone) options.try_write = [this] { return try_write(); };
+        .doubts_writes = [this] { return is_core_at_risk_ && self_.core.is_embedded(); }};
+    if (!self_.core.is_alone()) options.try_write = [this] { return try_write(); };
     return options;
 }
 
 // It changes a key, because a disk that fills refuses these writes first. No key has this version.
 coord::Task<coord::Error> Observation::try_write() const {
-    auto& client = around_.client;
+    auto& client = known_.client;
     if (client.state() != coord::SessionState::connected) co_return coord::Errc::connection_loss;
     std::vector<coord::Op> nothing;
     nothing.emplace_back(coord::SetDataOp{
@@ -131,29 +140,30 @@ coord::Task<coord::Error> Observation::try_write() const {
 }
 
 diagnosis::WitnessOptions Observation::witness_options() {
-    return {.node = around_.node.name,
-            .address = around_.node.address,
-            .look_at_process = [this](const auto& id, auto& saw) { look_at_process(id, saw); },
-            .find_full_disk = [this] { return host_.find_full_disk(); },
-            .find_tried =
-                [this](const std::string& id) { return around_.hooks.find_failed_repair(id); }};
+    return {
+        .node = self_.node.name,
+        .address = self_.node.address,
+        .look_at_process = [this](const auto& id, auto& saw) { look_at_process(id, saw); },
+        .find_full_disk = [this] { return host_.find_full_disk(); },
+        .find_tried = [this](const std::string& id) { return self_.hooks.find_failed_repair(id); }};
 }
 
-diagnosis::InvestigationOptions Observation::investigation_options() const {
-    return {.node = around_.node.name,
-            .clock_ms = [this] { return around_.clock.now_ms(); },
+diagnosis::InvestigationOptions
+Observation::investigation_options(extension::Master& master) const {
+    return {.node = self_.node.name,
+            .clock_ms = known_.clock_ms(),
             .has_full_disk = [this] { return host_.has_full_disk(); },
-            .step_down = around_.step_down};
+            .step_down = [&master] { master.step_down(); }};
 }
 
 // Only a cluster with an authority of its own gives every host a certificate.
 overview::QuestionsOptions Observation::questions_options() {
     overview::QuestionsOptions options{
-        .node = around_.node.name, .clock_ms = wall_clock_ms, .ask_here = [this](auto of) {
-            return host_.ask(std::move(of));
-        }};
-    const auto& coord = around_.config.coord;
-    if (around_.cluster.empty()) return options;
+        .node = self_.node.name,
+        .clock_ms = wall_clock(self_.environment.clocks),
+        .ask_here = [this](auto of) { return host_.ask(std::move(of)); }};
+    const auto& coord = self_.config.coord;
+    if (self_.membership.cluster().empty()) return options;
     if (coord.connect_tls.enabled) {
         options.certificate = coord.connect_tls.files;
         options.servers = split_servers(coord.connect);
@@ -165,36 +175,36 @@ overview::QuestionsOptions Observation::questions_options() {
 }
 
 void Observation::look_at_process(const std::string& service_id, diagnosis::Sighting& saw) const {
-    const auto& services = around_.registrar.services();
+    const auto& services = own_.registrar.services();
     const auto service = services.find(service_id);
     if (service == services.end()) return;
     const auto& definition = service->second.definition;
     std::vector<std::string> checked_units;
-    for (const auto& id : around_.registrar.checks_of(service_id)) {
-        const auto check = around_.registrar.checks().at(id);
+    for (const auto& id : own_.registrar.checks_of(service_id)) {
+        const auto check = own_.registrar.checks().at(id);
         if (!check.definition.systemd.empty()) checked_units.push_back(check.definition.systemd);
         if (check.status.health != Health::critical) continue;
-        saw.is_late = saw.is_late || around_.runner.timed_out(id);
+        saw.is_late = saw.is_late || own_.runner.timed_out(id);
         diagnosis::look_at(check.definition, definition.port, saw);
     }
     // A service may check the units of others, too. Their end is not its own.
     const bool is_implied = definition.unit.empty() && checked_units.size() == 1;
     const auto& unit = is_implied ? checked_units.front() : definition.unit;
-    if (const auto* found = around_.declared.find_unit(unit)) diagnosis::look_at(*found, saw);
+    if (const auto* found = own_.declared.find_unit(unit)) diagnosis::look_at(*found, saw);
 }
 
 coord::Task<diagnosis::Sighting> Observation::examine(const std::string& service_id) {
-    const auto& services = around_.registrar.services();
+    const auto& services = own_.registrar.services();
     const auto found = services.find(service_id);
     if (found == services.end()) return witness_.examine(service_id, {});
     const auto& service = found->second.definition;
-    const auto& address = service.address.empty() ? around_.node.address : service.address;
+    const auto& address = service.address.empty() ? self_.node.address : service.address;
     return witness_.examine(service_id, {address, service.port});
 }
 
 Problems Observation::problems() const {
     auto all = alerts_.problems();
-    if (auto failure = around_.hooks.find_failed_repair(""); !failure.empty())
+    if (auto failure = self_.hooks.find_failed_repair(""); !failure.empty())
         all.push_back({.name = repair_has_failed, .text = std::move(failure)});
     return all;
 }

@@ -1,19 +1,13 @@
 #pragma once
 // Connects what observes this host and the ill ones with the parts of the agent that know of them.
 //
-// Fed by:  Agent, with publications and the states of the session; Master, whose duties the
+// Fed by:  Parts, with publications and the states of the session; Master, whose duties the
 //          investigation and the alerts are.
 // Read by: http, which asks hosts for their facts.
 // Thread:  agent. metrics() may be called from any thread.
 // Holds:   it decides nothing: see agent/status/overview.
 
-#include "agent/base/config/config.hpp"
-#include "agent/cluster/bulletins/bulletin_store.hpp"
-#include "agent/discovery/checks/check_runner.hpp"
-#include "agent/discovery/registry/registrar.hpp"
-#include "agent/discovery/sources/declared_services.hpp"
-#include "agent/extension/agent.hpp"
-#include "agent/main/core.hpp"
+#include "agent/main/groups.hpp"
 #include "agent/status/alerts/alerter.hpp"
 #include "agent/status/alerts/alerts.hpp"
 #include "agent/status/diagnosis/ill_list.hpp"
@@ -22,38 +16,19 @@
 #include "agent/status/overview/host_watch.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/questions.hpp"
-#include "coord/client/client.hpp"
-#include "coord/recipe/ensemble_clock.hpp"
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace agent::main {
 
-// These are built before or after the observation, and used only once the agent runs.
-struct Surroundings {
-    coord::Client& client;
-    const config::Config& config;
-    const NodeRecord& node;
-    const std::string cluster;  // empty: none, so the host has no certificate
-    const Core& core;
-    const coord::EnsembleClock& clock;
-    bulletins::BulletinStore& bulletins;
-    registry::Registrar& registrar;
-    const checks::CheckRunner& runner;
-    sources::DeclaredServices& declared;
-    const extension::Hooks& hooks;
-    std::function<void()> step_down;                           // as the master
-    std::function<void(overview::OwnState)> show;              // in the overview
-    std::function<Problems()> problems;                        // of all parts
-    std::function<std::vector<coord::Metric>()> face_metrics;  // of HTTP and DNS
-};
-
 class Observation {
 public:
-    explicit Observation(Surroundings surroundings);
+    Observation(const Identity& self,
+                const Knowledge& known,
+                const OwnServices& own,
+                extension::Master& master);
 
     // Whether it can ask other hosts for their facts.
     [[nodiscard]] bool asks_hosts() { return questions_options().certificate.has_value(); }
@@ -68,8 +43,6 @@ public:
     void publish(const expectations::Expectations& expectations);
     void publish(const gate::PlannedWork& planned);
 
-    // Call it before the first publication, on an agent that may become the master.
-    void stand_for_master();
     void restore(const catalog::Publication& saved) { ill_.publish(saved); }
     void begin(coord::Zxid fence);
     void end();
@@ -87,20 +60,24 @@ public:
     [[nodiscard]] const diagnosis::IllList& ill() const { return ill_; }
 
 private:
-    [[nodiscard]] overview::HostWatchOptions host_options();
+    [[nodiscard]] overview::HostWatchOptions host_options(const extension::Master& master);
     [[nodiscard]] alerts::AlerterOptions alerter_options();
     [[nodiscard]] diagnosis::WitnessOptions witness_options();
-    [[nodiscard]] diagnosis::InvestigationOptions investigation_options() const;
+    [[nodiscard]] diagnosis::InvestigationOptions
+    investigation_options(extension::Master& master) const;
     [[nodiscard]] overview::QuestionsOptions questions_options();
     [[nodiscard]] coord::Task<coord::Error> try_write() const;
     void look_at_process(const std::string& service_id, diagnosis::Sighting& saw) const;
 
-    const Surroundings around_;
+    const Identity& self_;
+    const Knowledge& known_;
+    const OwnServices& own_;
     bool is_core_at_risk_ = false;  // one more failure ends its writes
+    // For the alerts, if this agent may become the master. That of HTTP has another thread.
+    std::optional<overview::Picture> picture_;
     diagnosis::IllList ill_;
     overview::HostWatch host_;
     diagnosis::Witness witness_;
-    std::optional<overview::Picture> picture_;  // for the alerts; that of HTTP has another thread
     alerts::Alerts alerts_;
     alerts::Alerter alerter_;
     diagnosis::Investigation investigation_;

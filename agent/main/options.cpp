@@ -11,7 +11,6 @@
 #include <boost/asio/ip/host_name.hpp>
 
 #include <algorithm>
-#include <ctime>
 #include <random>
 #include <sstream>
 
@@ -54,10 +53,8 @@ std::string find_other_api_address(const config::Config& config) {
 
 }  // namespace
 
-std::int64_t wall_clock_ms() {
-    ::timespec now{};
-    ::clock_gettime(CLOCK_REALTIME, &now);
-    return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
+std::function<std::int64_t()> wall_clock(const host::Clocks& clocks) {
+    return [&clocks] { return clocks.wall_ms(); };
 }
 
 void warn_of_clock(std::chrono::milliseconds ahead) {
@@ -67,12 +64,12 @@ void warn_of_clock(std::chrono::milliseconds ahead) {
         "this host's clock differs from the cluster's: set the wrong one ahead_s={}", seconds);
 }
 
-authority::HostMembership::Options membership_options(bool is_lasting) {
+authority::HostMembership::Options membership_options(const host::Clocks& clocks, bool is_lasting) {
     const auto member_id = [](const std::filesystem::path& core) {
         std::filesystem::create_directories(core / "raft");
         return coord::number(coord::MetadataStore(core / "raft" / "meta").id());
     };
-    return {wall_clock_ms, member_id, is_lasting};
+    return {wall_clock(clocks), member_id, is_lasting};
 }
 
 NodeRecord node_record(const config::Config& config, const std::string& id) {
@@ -148,14 +145,17 @@ coord::ClientOptions client_options(const config::Config& config) {
     return options;
 }
 
-registry::RegistrarOptions
-registrar_options(const config::Config& config, const NodeRecord& node, std::string moved_from) {
+registry::RegistrarOptions registrar_options(const config::Config& config,
+                                             const host::Clocks& clocks,
+                                             const NodeRecord& node,
+                                             std::string moved_from) {
     registry::RegistrarOptions options;
     options.node = node;
     options.moved_from = std::move(moved_from);
     options.data_dir = config.data_dir;
     options.patience = config.coord.write_patience;
-    options.clock_ms = wall_clock_ms;
+    options.clock_ms = wall_clock(clocks);
+    options.since_boot = [&clocks] { return clocks.since_boot(); };
     if (config.checks.share_outputs) options.outputs = registry::Outputs::whole;
     return options;
 }
@@ -168,7 +168,7 @@ checks::CheckRunnerOptions check_runner_options(const config::Config& config) {
     return options;
 }
 
-dns::ServerOptions dns_options(const config::Config& config) {
+dns::ServerOptions dns_options(const config::Config& config, const host::Clocks& clocks) {
     dns::ServerOptions options;
     options.config = config.dns;
     options.domain = config.domain;
@@ -177,7 +177,9 @@ dns::ServerOptions dns_options(const config::Config& config) {
     options.node = config.node;
     options.address = config.address;
     options.version = roster_version;
-    options.unix_seconds = [] { return static_cast<std::uint32_t>(wall_clock_ms() / 1000); };
+    options.unix_seconds = [&clocks] {
+        return static_cast<std::uint32_t>(clocks.wall_ms() / 1000);
+    };
     return options;
 }
 
@@ -221,7 +223,6 @@ http::ServerOptions http_options(const config::Config& config, const NodeRecord&
         options.longest_ttl = [dns = config.dns](const auto& service) {
             return catalog::longest_ttl(dns, service);
         };
-    options.clock_ms = wall_clock_ms;
     return options;
 }
 

@@ -4,6 +4,8 @@
 // Thread:  post() may be called from any thread. The jobs run on this one, in order.
 // Holds:   all jobs posted before stop() are finished when stop() returns.
 
+#include "coord/base/reporter.hpp"
+
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -15,7 +17,7 @@ namespace coord {
 
 class Worker {
 public:
-    Worker() : io_(1), work_(io_.get_executor()), thread_([this] { io_.run(); }) {}
+    Worker() : io_(1), work_(io_.get_executor()), thread_(with_reporter([this] { io_.run(); })) {}
     ~Worker() { stop(); }
     Worker(const Worker&) = delete;
     Worker& operator=(const Worker&) = delete;

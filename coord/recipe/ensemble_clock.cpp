@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <limits>
-#include <time.h>
 #include <utility>
 
 namespace coord {
@@ -16,26 +15,22 @@ constexpr std::chrono::minutes look_every{10};
 constexpr milliseconds wrong_min{2000};
 constexpr auto not_known = std::numeric_limits<std::int64_t>::min();
 
-// Goes on while the machine sleeps, and nobody can set it.
-std::int64_t since_boot_ms() {
-    ::timespec now{};
-    ::clock_gettime(CLOCK_BOOTTIME, &now);
-    return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
-}
-
 }  // namespace
 
 struct EnsembleClock::State : std::enable_shared_from_this<State> {
     State(Client& with,
           std::string znode,
           std::function<std::int64_t()> clock,
+          std::function<std::chrono::nanoseconds()> boot_clock,
           std::function<void(milliseconds)> listener)
         : client(with),
           path(std::move(znode)),
           own_ms(std::move(clock)),
+          since_boot(std::move(boot_clock)),
           timer(client.io()),
           told(std::move(listener)) {}
 
+    [[nodiscard]] std::int64_t since_boot_ms() const { return since_boot() / milliseconds(1); }
     [[nodiscard]] std::int64_t now_ms() const {
         const auto boot = booted_ms.load();
         return boot == not_known ? own_ms() : boot + since_boot_ms();
@@ -52,6 +47,7 @@ struct EnsembleClock::State : std::enable_shared_from_this<State> {
     Client& client;
     std::string path;
     std::function<std::int64_t()> own_ms;
+    std::function<std::chrono::nanoseconds()> since_boot;
     boost::asio::steady_timer timer;
     std::atomic<std::int64_t> booted_ms{not_known};  // when this machine did, by the core's clock
     std::function<void(milliseconds)> told;
@@ -104,9 +100,10 @@ void EnsembleClock::State::tell() {
 EnsembleClock::EnsembleClock(Client& client,
                              std::string path,
                              std::function<std::int64_t()> own_ms,
+                             std::function<std::chrono::nanoseconds()> since_boot,
                              std::function<void(milliseconds ahead)> told)
-    : state_(std::make_shared<State>(client, std::move(path), std::move(own_ms), std::move(told))) {
-}
+    : state_(std::make_shared<State>(
+          client, std::move(path), std::move(own_ms), std::move(since_boot), std::move(told))) {}
 
 EnsembleClock::~EnsembleClock() { stop(); }
 

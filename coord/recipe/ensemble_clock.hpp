@@ -24,10 +24,12 @@ public:
     static constexpr bool has_no_problems = true;
 
     // `own_ms`: this host's clock, in milliseconds since 1970 like all times here.
+    // `since_boot`: a clock that goes on while the host sleeps, and that nobody can set.
     // `told`: by how much this host's clock is ahead, whenever that changes by two seconds or more.
     EnsembleClock(Client& client,
                   std::string path,
                   std::function<std::int64_t()> own_ms,
+                  std::function<std::chrono::nanoseconds()> since_boot,
                   std::function<void(std::chrono::milliseconds ahead)> told = {});
     ~EnsembleClock();
     EnsembleClock(const EnsembleClock&) = delete;

@@ -2,6 +2,7 @@
 
 #include "coord/base/awaited.hpp"
 #include "coord/base/complaints.hpp"
+#include "coord/base/condition.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/container.hpp"
@@ -112,6 +113,7 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     std::uint64_t session_number = 0;  // results from earlier ones do not count
 
     Entries entries;
+    Condition all_settled;
     std::deque<std::string> queue;
     std::vector<std::string> refused;          // for the next retry
     std::set<std::string> crowded_out;         // wanted, but not in the ensemble for lack of room
@@ -270,6 +272,7 @@ void Reconciler::State::settle(Entries::iterator entry, std::uint64_t generation
     });
     if (at.generation != generation) return enqueue(*entry);
     counts.unsettled.add(-1);
+    if (counts.unsettled.value() == 0) all_settled.notify();
     if (at.presence == Presence::ours) return;
     const auto removed = path;
     if (at.has_room) {
@@ -593,6 +596,14 @@ Task<bool> Reconciler::withdraw(std::string farewell) {
 }
 
 bool Reconciler::settled() const { return state_->counts.unsettled.value() == 0; }
+
+Task<bool> Reconciler::await_settled(std::chrono::milliseconds patience) {
+    const auto state = state_;
+    const auto deadline = Clock::now() + patience;
+    while (state->counts.unsettled.value() != 0 && Clock::now() < deadline)
+        co_await state->all_settled.wait(deadline);
+    co_return state->counts.unsettled.value() == 0;
+}
 
 std::string Reconciler::find_refusal() const {
     if (!state_->crowded_out.empty()) return std::string(session_is_full);

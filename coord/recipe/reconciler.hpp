@@ -90,6 +90,8 @@ public:
     Task<bool> withdraw(std::string farewell);
 
     [[nodiscard]] bool settled() const;
+    // Returns false if that has not happened within `patience`.
+    Task<bool> await_settled(std::chrono::milliseconds patience);
     // The paths that are not written for lack of room.
     [[nodiscard]] const std::set<std::string>& crowded_out() const;
     // Says why a znode is not written, until it is; empty if none was refused.

@@ -1,5 +1,6 @@
 #include "coord/server/backups.hpp"
 
+#include "coord/base/executor.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
@@ -8,7 +9,6 @@
 #include "coord/server/stored_state.hpp"
 
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -151,7 +151,7 @@ struct Backups::State {
     BackupMetrics metrics;
     Fault fault{"coord.backup", "backup_failing", Severity::soon};
     std::atomic<bool> stopping = false;
-    asio::thread_pool disk{1};
+    ThreadPool disk{1};
 };
 
 Backups::Backups(asio::io_context& io, BackupOptions options, Surroundings surroundings)

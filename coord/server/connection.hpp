@@ -83,7 +83,6 @@ public:
     void take_turn();
     void take_long_turn();  // the same, with one long request
 
-    [[nodiscard]] bool is_asking_word() const { return asking_word_; }
     // Closes the connection if its host is no longer admitted.
     void check_admission();
     [[nodiscard]] std::shared_ptr<Outlet> lend_outlet() override;

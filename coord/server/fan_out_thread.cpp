@@ -1,5 +1,7 @@
 #include "coord/server/fan_out_thread.hpp"
 
+#include "coord/base/reporter.hpp"
+
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 
@@ -69,10 +71,10 @@ FanOutThread::FanOutThread(FanOut::Limits limits, Written written)
                     await_writable(follower, dynamic_cast<SocketOutlet&>(outlet).socket());
                 },
                 std::move(written)}),
-      thread_([this] {
+      thread_(with_reporter([this] {
           ::pthread_setname_np(::pthread_self(), "fan-out");
           io_.run();
-      }) {}
+      })) {}
 
 void FanOutThread::pass(fan_out::Orders orders) {
     const bool is_behind = queued_bytes_ > queued_changes_bytes_max;

@@ -106,7 +106,6 @@ Server::Parts::Parts(asio::io_context& context, ServerOptions given)
       member_upkeep(upkeep_surroundings()),
       member_lag(lag_surroundings()),
       tick_timer(context),
-      reap_timer(context),
       hand_over_timer(context) {
     if (!options.tls_listen.empty()) {
         tls.emplace(io, "client port", TlsRole::server, options.tls);
@@ -403,7 +402,7 @@ void Server::Parts::start() {
         accept(listener);
     }
     tick();
-    reap();
+    reaping.start();
 }
 
 void Server::Parts::start_node() {
@@ -438,7 +437,7 @@ void Server::Parts::hand_over(std::function<void()> done) {
 void Server::Parts::stop() {
     if (!std::exchange(running, false)) return;
     tick_timer.cancel();
-    reap_timer.cancel();
+    reaping.stop();
     readers_timer.cancel();
     for (auto& listener : listeners) {
         Error ignored;
@@ -502,15 +501,6 @@ void Server::Parts::keep_format() {
     }
     format_file.keep(now);
     if (links) links->trust_sources(now.version < source_address_format);
-}
-
-void Server::Parts::reap() {
-    processor.reap();
-    reap_timer.expires_after(options.reap_interval);
-    reap_timer.async_wait([weak = weak_from_this()](const Error& cancelled) {
-        const auto self = weak.lock();
-        if (!cancelled && self && self->running) self->reap();
-    });
 }
 
 }  // namespace coord

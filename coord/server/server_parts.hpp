@@ -5,6 +5,7 @@
 // Thread:  coord. Only `status` is read by others.
 
 #include "coord/base/fault.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/raft/node.hpp"
 #include "coord/server/admitted_hosts.hpp"
 #include "coord/server/connection.hpp"
@@ -67,7 +68,6 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     void tick();
     [[nodiscard]] KeptFormat format_now();
     void keep_format();
-    void reap();
 
     boost::asio::io_context& io;
     const ServerOptions options;
@@ -89,7 +89,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     FormatFile format_file{options.data_dir / "raft" / "format"};
     bool knows_format = false;  // all entries that were in the log at the start have been applied
     boost::asio::steady_timer tick_timer;
-    boost::asio::steady_timer reap_timer;
+    Loop reaping{io, "reap", {.every = options.reap_interval}, [this] { processor.reap(); }};
     boost::asio::steady_timer hand_over_timer;
     boost::asio::steady_timer readers_timer{io};
     std::function<void()> handed_over;  // set during a handover

@@ -1,11 +1,11 @@
 #include "dns/transfer/notifier.hpp"
 
 #include "coord/base/backoff.hpp"
+#include "coord/base/loop.hpp"
 #include "dns/transfer/transfer_message.hpp"
 #include "dns/wire/message.hpp"
 
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <array>
@@ -53,8 +53,8 @@ struct Secondary {
 }  // namespace
 
 struct Notifier::State {
-    State(asio::io_context& with, NotifierOptions how)
-        : io(with), options(std::move(how)), timer(io) {
+    State(asio::io_context& with, NotifierOptions how) : io(with), options(std::move(how)) {
+        resending.start_asleep();
         for (const auto& target : options.targets) {
             secondaries.push_back(std::make_unique<Secondary>(io, target));
         }
@@ -63,14 +63,13 @@ struct Notifier::State {
     [[nodiscard]] std::uint32_t now() const {
         return options.unix_seconds ? options.unix_seconds() : 0;
     }
-    void send_due(const std::shared_ptr<State>& self);
+    void send_due();
     void send(Secondary& secondary, const Labels& apex, Notification& notification);
     void take(Secondary& secondary, Octets reply);
     coord::Task<void> receive(Secondary& secondary, std::shared_ptr<State> alive);
 
     asio::io_context& io;
     NotifierOptions options;
-    asio::steady_timer timer;
     std::vector<std::unique_ptr<Secondary>> secondaries;
     std::random_device random;  // for IDs: an attacker who guesses one can fake an acknowledgement
     bool receiving = false;
@@ -89,25 +88,19 @@ struct Notifier::State {
     coord::Gauge waiting{metrics,
                          "roster_dns_notifies_waiting",
                          "Zones for which a secondary has not answered yet."};
+    coord::Loop resending{io, "dns.notify", {}, [this] { send_due(); }};
 };
 
-// Sends all notifications that are due and sets the timer for the next one.
-void Notifier::State::send_due(const std::shared_ptr<State>& self) {
-    if (stopped) return;
+// Sends all notifications that are due and plans the next one.
+void Notifier::State::send_due() {
     const auto current = Clock::now();
-    std::optional<Clock::time_point> next;
     for (auto& secondary : secondaries) {
         for (auto& [apex, notification] : secondary->notifications) {
             if (!notification.pending) continue;
             if (notification.next <= current) send(*secondary, apex, notification);
-            next = next ? std::min(*next, notification.next) : notification.next;
+            resending.wake_at(notification.next);
         }
     }
-    if (!next) return;
-    timer.expires_at(*next);
-    timer.async_wait([self](const boost::system::error_code& cancelled) {
-        if (!cancelled) self->send_due(self);
-    });
 }
 
 // RFC 1996 §3.7: a notification has AA, the question, and the new SOA in the answer section.
@@ -156,7 +149,7 @@ coord::Task<void> Notifier::State::receive(Secondary& secondary,
     while (!stopped) {
         const auto into = asio::buffer(room);
         const auto [error, size] = co_await secondary.socket.async_receive(into, coord::use_tuple);
-        // An error means that the secondary's port is closed. The timer retransmits, as it does if
+        // An error means that the secondary's port is closed. send_due() retransmits, as it does if
         // there is no reply.
         if (stopped || error == asio::error::operation_aborted) co_return;
         if (!error) take(secondary, Octets(room).first(size));
@@ -186,12 +179,12 @@ void Notifier::notify(const std::vector<Notice>& notices) {
             notification.next = notification.last + state.options.interval;
         }
     }
-    state.send_due(state_);
+    state.send_due();
 }
 
 void Notifier::stop() {
     state_->stopped = true;
-    state_->timer.cancel();
+    state_->resending.stop();
     boost::system::error_code ignored;
     for (auto& secondary : state_->secondaries) secondary->socket.close(ignored);
 }

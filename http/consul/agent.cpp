@@ -105,13 +105,10 @@ LocalPart copy_local_services(const Api& api, const std::string& after) {
 
 // Waits until the core has all services of this host; on the agent thread.
 coord::Task<agent::registry::Verdict> await_registrations(const Stores& stores) {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(3);
-    boost::asio::steady_timer pause(stores.io);
-    do {
-        pause.expires_after(std::chrono::milliseconds(5));
-        co_await pause.async_wait(coord::use_tuple);
-        if (stores.registrar.settled()) co_return std::nullopt;
-    } while (std::chrono::steady_clock::now() < end);
+    // The sources of services take a reload in later turns of the event loop.
+    boost::asio::steady_timer moment(stores.io, std::chrono::milliseconds(5));
+    co_await moment.async_wait(coord::use_tuple);
+    if (co_await stores.registrar.await_settled(std::chrono::seconds(3))) co_return std::nullopt;
     co_return agent::registry::Rejection{
         agent::registry::Rejection::Kind::unavailable,
         "the coordination core has not committed all services yet; the agent keeps trying"};

@@ -14,7 +14,6 @@
 #include "http/server/learn.hpp"
 #include "http/server/read.hpp"
 
-#include <boost/asio/steady_timer.hpp>
 #include <boost/json.hpp>
 
 #include <chrono>
@@ -139,11 +138,9 @@ refuse_change(Api& api, const Request& request, agent::rights::Access others) {
 
 // Right after the start, this host may not be registered yet.
 coord::Task<void> await_own_node(const Stores& stores) {
-    boost::asio::steady_timer pause(stores.io);
-    for (int i = 0; i < 50 && !stores.catalog.find_node(stores.registrar.node().name); ++i) {
-        pause.expires_after(std::chrono::milliseconds(100));
-        co_await pause.async_wait(coord::use_tuple);
-    }
+    if (stores.catalog.find_node(stores.registrar.node().name)) co_return;
+    if (co_await stores.registrar.await_settled(std::chrono::seconds(5)))
+        co_await stores.catalog.reached(stores.last_zxid(), view_patience);
 }
 
 Response refuse_by_core(const coord::Error& error) {

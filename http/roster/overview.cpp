@@ -12,7 +12,6 @@
 #include "http/server/json.hpp"
 #include "http/server/read.hpp"
 
-#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/json.hpp>
 
@@ -143,15 +142,6 @@ overview::Overview look(Api& api, const Who& who) {
     return known;
 }
 
-// A restart of this agent or of its server is not a problem of the cluster.
-coord::Task<void> await_connection(const Api& api) {
-    boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor);
-    while (api.catalog.is_connecting(std::chrono::steady_clock::now())) {
-        pause.expires_after(std::chrono::milliseconds(20));
-        co_await pause.async_wait(coord::use_tuple);
-    }
-}
-
 // The result reaches the picture before this returns, unless the agent is busy.
 coord::Task<void> look_at_this_host(StatusApi& api) {
     constexpr std::chrono::milliseconds patience{3'000};  // a write may get no answer
@@ -180,7 +170,8 @@ coord::Task<Response> get_overview(StatusApi& api, const Request& request) {
     auto options = parse_read_options(request, api.options.datacenter);
     if (auto* refusal = std::get_if<Response>(&options)) co_return std::move(*refusal);
     if (request.query("index").empty()) {
-        co_await await_connection(api);
+        // A restart of this agent or of its server is not a problem of the cluster.
+        co_await api.catalog.await_connection();
         co_await look_at_this_host(api);
     }
     const auto evaluate = [&api, &request]() -> Answer {

@@ -195,6 +195,7 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     synced_ = publication.synced;
     if (connected_ || publication.connected || is_first) connected_at_ = now - publication.age;
     connected_ = publication.connected;
+    if (is_news) connection_changed_.notify();
     directory_ = publication.directory;
     for (const auto& change : publication.nodes) apply(change, touched);
     if (!touched.keys.empty()) touched.keys.emplace_back(nodes_key);
@@ -252,8 +253,12 @@ std::chrono::milliseconds CatalogView::last_contact(TimePoint now) const {
 }
 
 bool CatalogView::is_connecting(TimePoint now) const {
-    constexpr std::chrono::seconds connects_within{2};
     return !(connected_ && synced_) && now - lost_at_ < connects_within;
+}
+
+coord::Task<void> CatalogView::await_connection() {
+    while (is_connecting(std::chrono::steady_clock::now()))
+        co_await connection_changed_.wait(lost_at_ + connects_within);
 }
 
 std::shared_ptr<const agent::catalog::ServiceView>

@@ -10,6 +10,7 @@
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "coord/base/condition.hpp"
 
 #include <array>
 #include <chrono>
@@ -133,8 +134,11 @@ public:
     [[nodiscard]] std::chrono::milliseconds last_contact(TimePoint now) const;
     // Whether the agent has only just started or lost its server, and may have the catalog soon.
     [[nodiscard]] bool is_connecting(TimePoint now) const;
+    coord::Task<void> await_connection();  // until it is not
 
 private:
+    static constexpr std::chrono::seconds connects_within{2};
+
     void apply(const agent::catalog::Change<agent::catalog::NodeView>& change, Touched& touched);
     void apply(const agent::catalog::Change<agent::catalog::ServiceView>& change, Touched& touched);
     void apply_sites(const agent::catalog::Publication& publication, Touched& touched);
@@ -160,6 +164,7 @@ private:
     bool connected_ = false;
     TimePoint connected_at_;  // when it was last connected
     TimePoint lost_at_;       // when it ceased to be current, or the first publication
+    coord::Condition connection_changed_;
 };
 
 }  // namespace http

@@ -16,7 +16,7 @@ constexpr std::size_t ignored_name_bytes_max = 64;
 }  // namespace
 
 void add_ignored(const Request& request, Response& response) {
-    static std::set<std::string> logged;  // used on the http thread only
+    thread_local std::set<std::string> logged;  // of one agent's http thread
     const auto& fields = request.ignored_fields;
     std::string names;
     for (std::size_t i = 0; i < std::min(fields.size(), ignored_told_max); ++i) {

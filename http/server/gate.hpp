@@ -16,10 +16,9 @@
 #include "agent/discovery/registry/local_services.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/established_tls.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/metrics.hpp"
 #include "http/server/message.hpp"
-
-#include <boost/asio/thread_pool.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -142,7 +141,7 @@ private:
     std::function<std::int64_t()> clock_ms_;
     std::string node_;                  // this agent's
     agent::host::CallerPlaces places_;  // used by places_thread_ only
-    boost::asio::thread_pool places_thread_{1};
+    coord::ThreadPool places_thread_{1};
     agent::rights::Denials denials_{"roster_http_denied_total",
                                     "Requests without the right that they need, by what was done."};
 };

@@ -1,5 +1,7 @@
 #include "http/server/tls_threads.hpp"
 
+#include "coord/base/reporter.hpp"
+
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/local/connect_pair.hpp>
 
@@ -34,7 +36,7 @@ struct TlsThreads::Loop {
         io.get_executor()};
     boost::asio::steady_timer opens_descriptors{io};  // now, where a failure is caught
     AgentDoor door;
-    std::thread thread{[this] { io.run(); }};
+    std::thread thread{coord::with_reporter([this] { io.run(); })};
 };
 
 TlsThreads::TlsThreads(boost::asio::io_context& http_io, std::size_t threads_max)

@@ -1,6 +1,7 @@
 #include "http/server/workers.hpp"
 
 #include "coord/base/awaited.hpp"
+#include "coord/base/reporter.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -42,7 +43,8 @@ struct Workers::Job {
 };
 
 void Workers::start(std::size_t threads) {
-    while (threads_.size() < threads) threads_.emplace_back([this] { work(); });
+    while (threads_.size() < threads)
+        threads_.emplace_back(coord::with_reporter([this] { work(); }));
 }
 
 void Workers::stop() {

@@ -11,7 +11,6 @@
 #include "agent/base/model/json_writer.hpp"
 #include "agent/base/model/record_json.hpp"
 #include "agent/discovery/checks/probe.hpp"
-#include "agent/discovery/sources/api_calls.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fallible.hpp"
 #include "modules/containers/exec.hpp"
@@ -129,10 +128,11 @@ coord::Task<checks::ProbeResult> CommandChecks::run(CheckDefinition check) {
     if (!uses_helper(is_systemd_service_, socket_))
         co_return co_await exec_.run(socket_, std::move(check));
     while (at_helper_ >= host::root_helper_clients_max / 2)
-        co_await sources::pause_for(io_, std::chrono::milliseconds(50));
+        co_await turn_.async_wait(coord::use_tuple);
     ++at_helper_;
     auto result = co_await ask_helper(std::move(check));
     --at_helper_;
+    turn_.cancel_one();
     co_return result;
 }
 

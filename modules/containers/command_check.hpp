@@ -14,7 +14,9 @@
 #include "modules/containers/exec.hpp"
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <filesystem>
 #include <memory>
@@ -45,6 +47,8 @@ private:
     bool is_systemd_service_;
     Exec exec_;
     std::size_t at_helper_ = 0;
+    // It is cancelled to wake a check that waits for a place at the helper.
+    boost::asio::steady_timer turn_{io_, std::chrono::steady_clock::time_point::max()};
 };
 
 }  // namespace agent::containers

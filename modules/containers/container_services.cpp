@@ -25,6 +25,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -96,8 +97,9 @@ coord::Task<void> ContainerServices::follow() {
 coord::Task<void> ContainerServices::probe(PortProbe probe) {
     coord::Backoff backoff(std::chrono::milliseconds(10), std::chrono::milliseconds(500));
     const bool may_be_proxied = probe.may_be_proxied;
+    const std::function<bool()> is_wanted = [&] { return !is_stopped_ && followed_.wants(probe); };
     for (;;) {
-        const auto found = co_await try_container_port(&io_, probe);
+        const auto found = co_await try_container_port(&options_.prober, probe, is_wanted);
         if (is_stopped_) co_return;
         if (found.has_greeted) probe.may_be_proxied = false;
         if (found.state == PortState::closed) probe.may_be_proxied = may_be_proxied;
@@ -123,7 +125,7 @@ bool ContainerServices::is_alone() const {
 // Only this host and its containers reach a gateway. That of a rootless engine is not the host's.
 void ContainerServices::drop_unusable_gateways(ContainerNews& news) const {
     if (news.changed.empty()) return;
-    const auto own = is_alone() ? net::list_own_addresses() : net::OwnAddresses();
+    const auto own = is_alone() ? options_.network.list_addresses() : net::OwnAddresses();
     for (auto& container : news.changed)
         if (net::find_address(own, container.gateway) == nullptr) container.gateway.clear();
 }

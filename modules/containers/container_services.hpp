@@ -9,6 +9,8 @@
 //          it removes what an earlier process has registered.
 // Fails:   problems().
 
+#include "agent/base/host/network.hpp"
+#include "agent/base/host/prober.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/registry/registrar.hpp"
@@ -27,6 +29,8 @@
 namespace agent::containers {
 
 struct ContainerServicesOptions {
+    const host::Network& network;
+    host::Prober& prober;
     Settings config;
     std::function<std::int64_t()> clock_ms;  // since 1970
     bool is_systemd_service = false;         // so there may be a root helper

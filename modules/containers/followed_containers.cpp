@@ -266,9 +266,14 @@ void FollowedContainers::refresh(Offer& offer) {
     if (!std::exchange(offer.is_registered, true)) orders_.services.back().definition = service;
 }
 
-bool FollowedContainers::take(const PortProbe& probe, PortState found) {
+bool FollowedContainers::wants(const PortProbe& probe) const {
     const auto offer = offers_.find(probe.id);
-    if (offer == offers_.end() || offer->second.probe != probe.number) return false;
+    return offer != offers_.end() && offer->second.probe == probe.number;
+}
+
+bool FollowedContainers::take(const PortProbe& probe, PortState found) {
+    if (!wants(probe)) return false;
+    const auto offer = offers_.find(probe.id);
     auto& port = offer->second.port;
     // Silence changes nothing that a reply has shown. But while the engine is away, it may be all
     // that tells of the container's end.

@@ -66,6 +66,8 @@ public:
     void restore(const ServiceDefinition& service, const CheckStatus& status);
     // Call it every few seconds, also without news: some states end with time.
     void take(const ContainerNews& news, std::int64_t now_ms);
+    // False once the container has gone, or has another probe.
+    [[nodiscard]] bool wants(const PortProbe& probe) const;
     // Returns whether to probe again.
     bool take(const PortProbe& probe, PortState found);
     // For services that were refused, or that somebody has deregistered. It takes their ids.

@@ -39,7 +39,13 @@ std::unique_ptr<jobs::Launcher> make_launcher(const extension::Agent& agent) {
     auto& io = agent.client.io();
     if (agent.has_root_helper)
         return std::make_unique<jobs::UnitLauncher>(io, host::root_helper_socket);
-    return std::make_unique<jobs::ChildLauncher>(io, agent.disk, agent.config_file, agent.find_api);
+    return std::make_unique<jobs::ChildLauncher>(
+        io,
+        jobs::ChildLauncherOptions{agent.environment.clocks,
+                                   agent.environment.programs,
+                                   agent.disk,
+                                   agent.config_file,
+                                   agent.find_api});
 }
 
 files::KeeperOptions keeper_options(const extension::Agent& agent) {
@@ -47,7 +53,9 @@ files::KeeperOptions keeper_options(const extension::Agent& agent) {
             agent.config.modules.get<files::TakenSets>(),
             agent.config.data_dir,
             agent.is_ready,
-            agent.gate};
+            agent.gate,
+            agent.environment.threads,
+            agent.environment.programs};
 }
 
 files::VersionStoreOptions store_options(const extension::Agent& agent) {

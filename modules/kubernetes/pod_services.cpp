@@ -10,6 +10,7 @@
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 #include "coord/client/client.hpp"
@@ -18,7 +19,6 @@
 #include "modules/kubernetes/settings.hpp"
 
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -61,7 +61,7 @@ std::string path_of(Resource resource, const std::string& space) {
 }  // namespace
 
 PodServices::PodServices(coord::Client& client,
-                         boost::asio::thread_pool& disk,
+                         coord::Executor& disk,
                          registry::Registrar& registrar,
                          const catalog::Catalog& catalog,
                          Settings config)

@@ -16,6 +16,7 @@
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/external_source.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 #include "coord/client/client.hpp"
@@ -24,7 +25,6 @@
 #include "modules/kubernetes/settings.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <functional>
 #include <map>
@@ -36,7 +36,7 @@ namespace agent::kubernetes {
 class PodServices {
 public:
     PodServices(coord::Client& client,
-                boost::asio::thread_pool& disk,
+                coord::Executor& disk,
                 registry::Registrar& registrar,
                 const catalog::Catalog& catalog,
                 Settings config);
@@ -65,7 +65,7 @@ private:
     void pass_on();
 
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     const Settings config_;
     FollowedSlices followed_;
     sources::ExternalSource node_;

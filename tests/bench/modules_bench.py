@@ -21,8 +21,15 @@ def find_naming(tree: Tree, folder: str) -> list[str]:
     return sorted(path for path, text in tree.code.items() if not path.startswith(folder) and named.search(text))
 
 
-def count_members(tree: Tree) -> int:
-    return len(re.findall(r"^    \w[^(\n]*? \w+_(?:\{| =|;)", tree.code["agent/main/agent.hpp"], re.M))
+def count_members(tree: Tree, name: str) -> int:
+    return len(re.findall(r"^    \w[^(\n]*? \w+_(?:\{| =|;)", tree.code.get(f"agent/main/{name}.hpp", ""), re.M))
+
+
+def describe_groups(tree: Tree) -> str:
+    """Returns the sizes of the groups that hold the parts of an agent."""
+    groups = re.findall(r"^struct (\w+) \{\n(.*?)^\};", tree.code.get("agent/main/groups.hpp", ""), re.M | re.S)
+    member = re.compile(r"^    \w[^;\n]* \w+(?: = \{\})?;", re.M)
+    return ", ".join(f"{name} {len(member.findall(body))}" for name, body in groups)
 
 
 def main() -> None:
@@ -33,7 +40,9 @@ def main() -> None:
     for commit in (options.before, options.after):
         tree = Tree(commit)
         lines = {path: text.count("\n") for path, text in tree.code.items()}
-        print(f"{commit}: {count_members(tree)} members of Agent, {sum(lines.values()):,} lines of source")
+        print(f"{commit}: {count_members(tree, 'agent')} members of Agent, {sum(lines.values()):,} lines of source")
+        if groups := describe_groups(tree):
+            print(f"  members of Daemon {count_members(tree, 'daemon')}, {groups}")
         for folder in sorted(path.removesuffix("module.hpp") for path in lines if path.endswith("/module.hpp")):
             naming = find_naming(tree, folder)
             size = sum(count for path, count in lines.items() if path.startswith(folder))

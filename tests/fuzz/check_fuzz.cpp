@@ -118,6 +118,7 @@ private:
     tcp::acceptor acceptor_{io_, {asio::ip::address_v4::loopback(), 0}};
     agent::checks::CheckRunner runner_{
         io_,
+        agent::host::linux_programs(),
         options(),
         {.status = [this](const auto& id, auto status) { found_[id] = std::move(status); },
          .deregister = [](const auto&) {}}};

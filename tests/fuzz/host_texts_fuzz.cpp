@@ -4,6 +4,7 @@
 // The first octet selects the kind of text: see `host_text_readers`.
 
 #include "agent/base/host/callers.hpp"
+#include "agent/base/host/disks.hpp"
 #include "agent/base/host/sockets.hpp"
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/net/duration.hpp"
@@ -19,7 +20,6 @@
 #include "agent/discovery/sinks/haproxy.hpp"
 #include "agent/discovery/sinks/haproxy_inherited.hpp"
 #include "agent/discovery/sinks/template_text.hpp"
-#include "agent/status/overview/host_facts.hpp"
 #include "modules/fleet/commands/job_tables.hpp"
 #include "modules/fleet/commands/set_tables.hpp"
 #include "modules/fleet/commands/share_tables.hpp"
@@ -90,8 +90,8 @@ void try_template(const std::string& text) {
 }
 
 void try_kernel_files(const std::string& text) {
-    agent::overview::Mounts().find(text, text);
-    agent::overview::find_memory([&](const std::string&) { return text.substr(0, 512); });
+    agent::host::Mounts().find(text, text);
+    agent::host::find_memory([&](const std::string&) { return text.substr(0, 512); });
     agent::host::place_in(text, "/", [] { return true; });
     agent::host::place_in(text, text.substr(0, text.size() / 2), [] { return false; });
     agent::cli::unit_of_group(text);

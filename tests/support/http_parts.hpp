@@ -19,6 +19,7 @@
 #include "agent/status/journal/notes.hpp"
 #include "agent/status/overview/host_keeper.hpp"
 #include "agent/status/overview/questions.hpp"
+#include "coord/base/executor.hpp"
 #include "http/agent_parts.hpp"
 #include "http/routes.hpp"
 #include "modules/fleet/coordination/coordination.hpp"
@@ -26,8 +27,6 @@
 #include "modules/fleet/jobs/job_engine.hpp"
 #include "modules/fleet/routes/parts.hpp"
 #include "modules/list.hpp"
-
-#include <boost/asio/thread_pool.hpp>
 
 namespace support {
 
@@ -43,7 +42,7 @@ struct HttpParts {
         : io(context),
           clock_ms(node.clock_ms),
           client(io, std::move(core)),
-          registrar(io, client, std::move(node)) {
+          registrar(io, agent::host::linux_threads(), client, std::move(node)) {
         of_modules.edit<const http::fleet::Parts*>() = &fleet;
     }
 
@@ -94,8 +93,8 @@ struct HttpParts {
     agent::failover::SiteStore site_store{client, catalog};
     agent::sites::Links links{client, {}};
     agent::coordination::Coordination coordination{client};
-    boost::asio::thread_pool disk{1};
-    agent::journal::Journal journal{io, disk, {"", clock_ms}};
+    coord::ThreadPool disk{1};
+    agent::journal::Journal journal{io, agent::host::linux_threads(), disk, {"", clock_ms}};
     agent::journal::Notes notes{client, journal, {"host1", clock_ms, true}};
     agent::jobs::JobEngine job_engine{
         client, catalog, {"host1", false, [] { return false; }, clock_ms}};
@@ -105,7 +104,8 @@ struct HttpParts {
     agent::following::ServerRequests server_requests{io, false, {}};
     agent::sinks::SinkReports sink_reports{client, "host1"};
     agent::sinks::PollingSinks polling_sinks{io, [](const auto&, const auto&) {}};
-    agent::sinks::Sinks no_sinks{io, {}, {clock_ms}};
+    agent::sinks::Sinks no_sinks{
+        io, agent::host::linux_threads(), agent::host::linux_programs(), {}, {clock_ms}};
     agent::checks::Quarantine empty_quarantine{"/dev/null"};
 
     // Tests may replace these before all().

@@ -64,6 +64,7 @@ struct AgentSettings {
     std::chrono::milliseconds output_sync_interval{300'000};
     std::size_t services_max = 100'000;
     std::size_t checks_max = 200'000;
+    host::Prober* prober = nullptr;  // of the catalog
 };
 
 class RunningAgent {
@@ -74,8 +75,8 @@ public:
                   {.connect = settings.connect,
                    .session_timeout = settings.session_timeout,
                    .resume = settings.resume}),
-          registrar_(io, client_, options_of(settings)),
-          catalog_(client_) {
+          registrar_(io, host::linux_threads(), client_, options_of(settings)),
+          catalog_(client_, {.prober = settings.prober}) {
         client_.on_state([this](coord::SessionState state) {
             states_.push_back(state);
             registrar_.on_session_state(state);

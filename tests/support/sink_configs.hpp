@@ -4,7 +4,9 @@
 // Thread:  any; values.
 
 #include "agent/base/config/settings/sinks.hpp"
-#include "agent/discovery/sinks/follower.hpp"
+#include "agent/base/host/programs.hpp"
+#include "agent/base/host/threads.hpp"
+#include "agent/discovery/sinks/sinks.hpp"
 
 #include <filesystem>
 #include <string>
@@ -16,6 +18,16 @@ namespace support {
 // The clock is always 7 ms after 1970.
 inline agent::sinks::SinkOptions sink_options() {
     return {.clock_ms = [] { return std::int64_t{7}; }, .settling = std::chrono::milliseconds(0)};
+}
+
+inline agent::sinks::Sinks make_sinks(boost::asio::io_context& io,
+                                      const std::vector<agent::config::SinkConfig>& configs,
+                                      agent::sinks::SinkOptions options = sink_options()) {
+    return {io,
+            agent::host::linux_threads(),
+            agent::host::linux_programs(),
+            configs,
+            std::move(options)};
 }
 
 inline agent::config::SinkConfig make_sink(std::string name,

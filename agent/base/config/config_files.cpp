@@ -21,7 +21,7 @@ namespace {
 
 namespace json = boost::json;
 
-// The core's tables and keys that Agent::take() applies.
+// The core's tables and keys that Agent::reload() applies.
 constexpr std::array reloaded{"access_control",
                               "alerts",
                               "authority",

@@ -1,8 +1,8 @@
 #pragma once
 // Reads the configuration, and keeps the last good one for a start with broken files.
 //
-// Fed by:  main; Agent, at each reload.
-// Read by: main, Agent.
+// Fed by:  main; Daemon, at each reload.
+// Read by: main, Daemon.
 // Thread:  main's, which becomes the agent's.
 // Fails:   read() fails like load_config(). If the copy cannot be written, the log says so.
 

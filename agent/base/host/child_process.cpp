@@ -356,4 +356,15 @@ void ChildProcess::send(int signal) { state_->send(signal); }
 
 void ChildProcess::kill() { state_->kill(); }
 
+Programs& linux_programs() {
+    class LinuxPrograms final : public Programs {
+    public:
+        std::shared_ptr<Child> make_child(asio::io_context& io, ChildOptions options) override {
+            return std::make_shared<ChildProcess>(io, std::move(options));
+        }
+    };
+    static LinuxPrograms programs;
+    return programs;
+}
+
 }  // namespace agent::host

@@ -1,6 +1,5 @@
 #include "agent/base/host/command.hpp"
 
-#include "agent/base/host/child_process.hpp"
 #include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/duration.hpp"
 
@@ -34,7 +33,8 @@ std::string describe_bad_end(const ChildEnd& end) {
 
 }  // namespace
 
-coord::Task<coord::Fallible> run_command(boost::asio::io_context& io, Command command) {
+coord::Task<coord::Fallible>
+run_command(boost::asio::io_context& io, Programs& programs, Command command) {
     if (command.args.empty()) co_return coord::Fallible();
     const auto program = name_arguments(command.args);
     ChildOptions options{.args = std::move(command.args),
@@ -44,7 +44,7 @@ coord::Task<coord::Fallible> run_command(boost::asio::io_context& io, Command co
                          .output_bytes_max = command_output_bytes_max,
                          .keeps_daemons = true,
                          .dies_with_us = true};
-    const auto child = std::make_shared<ChildProcess>(io, std::move(options));
+    const auto child = programs.make_child(io, std::move(options));
     if (auto started = child->start(); started.failed()) co_return started;
 
     const auto timed_out = std::make_shared<bool>(false);

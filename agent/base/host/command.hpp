@@ -6,6 +6,7 @@
 // Fails:   with the end of the command's output. At its timeout, or if this process dies, the
 //          command is killed with its process group.
 
+#include "agent/base/host/programs.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fallible.hpp"
 
@@ -23,6 +24,7 @@ struct Command {
     std::string input = {};
 };
 
-coord::Task<coord::Fallible> run_command(boost::asio::io_context& io, Command command);
+coord::Task<coord::Fallible>
+run_command(boost::asio::io_context& io, Programs& programs, Command command);
 
 }  // namespace agent::host

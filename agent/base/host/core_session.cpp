@@ -3,8 +3,6 @@
 #include "agent/base/net/within.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <chrono>
 #include <stdexcept>
 #include <utility>
@@ -16,7 +14,7 @@ using std::chrono_literals::operator""ms;
 
 CoreSession::CoreSession(coord::Client& client,
                          DataDir& data,
-                         boost::asio::thread_pool& disk,
+                         coord::Executor& disk,
                          CoreSessionOptions options)
     : client_(client),
       data_(data),
@@ -26,7 +24,7 @@ CoreSession::CoreSession(coord::Client& client,
 
 void CoreSession::on_session_state(coord::SessionState state) {
     if (state != coord::SessionState::connected) return;
-    boost::asio::post(disk_, [this, session = client_.session()] {
+    disk_.post([this, session = client_.session()] {
         try {
             data_.save_session(options_.owner, session);
         } catch (const std::runtime_error& unwritable) {

@@ -10,10 +10,10 @@
 #include "agent/base/host/data_dir.hpp"
 #include "agent/base/host/ending.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/client/client.hpp"
 
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <functional>
 #include <string>
@@ -34,7 +34,7 @@ public:
 
     CoreSession(coord::Client& client,
                 DataDir& data,
-                boost::asio::thread_pool& disk,
+                coord::Executor& disk,
                 CoreSessionOptions options);
 
     void start() { client_.start(); }
@@ -49,7 +49,7 @@ private:
 
     coord::Client& client_;
     DataDir& data_;
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     const CoreSessionOptions options_;
     boost::asio::steady_timer leaderless_;
 };

@@ -50,10 +50,13 @@ std::string find_stopped(const Reload& how) {
                : "";
 }
 
-coord::Task<coord::Fallible>
-reload(boost::asio::io_context& io, boost::asio::thread_pool& disk, Reload how, Workers before) {
+coord::Task<coord::Fallible> reload(boost::asio::io_context& io,
+                                    Programs& programs,
+                                    coord::Executor& disk,
+                                    Reload how,
+                                    Workers before) {
     Command command{how.command, how.timeout};
-    auto ran = co_await run_command(io, std::move(command));
+    auto ran = co_await run_command(io, programs, std::move(command));
     if (ran.failed() || !before.is_running || before.is_hidden) co_return ran;
     const bool needs_proof =
         !how.command.empty() && !before.all.empty() && replaces_workers(before.program);

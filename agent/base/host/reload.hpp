@@ -9,12 +9,13 @@
 //          replaces them. Otherwise the command's exit code decides.
 // Source:  "Controlling nginx" in its documentation.
 
+#include "agent/base/host/programs.hpp"
 #include "agent/base/host/workers.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fallible.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <chrono>
 #include <filesystem>
@@ -37,7 +38,10 @@ Workers find_workers(const Reload& how);
 std::string find_stopped(const Reload& how);
 
 // `before` is the result of find_workers() before the program could read the new files.
-coord::Task<coord::Fallible>
-reload(boost::asio::io_context& io, boost::asio::thread_pool& disk, Reload how, Workers before);
+coord::Task<coord::Fallible> reload(boost::asio::io_context& io,
+                                    Programs& programs,
+                                    coord::Executor& disk,
+                                    Reload how,
+                                    Workers before);
 
 }  // namespace agent::host

@@ -2,7 +2,7 @@
 // The interface to systemd: reports the agent's state, keeps its sockets across a restart, and
 // finds out why it must stop. Without systemd, the calls do nothing.
 //
-// Fed by:  Agent.
+// Fed by:  Daemon, AgentStatus.
 // Read by: `systemctl status`, and units that are ordered after the agent.
 // Thread:  agent.
 

@@ -14,16 +14,16 @@ constexpr const char* login_manager = "org.freedesktop.login1.Manager";
 
 }  // namespace
 
-ShutdownDelay::ShutdownDelay(boost::asio::io_context& io, ShutdownEvents events)
+LinuxShutdownDelay::LinuxShutdownDelay(boost::asio::io_context& io, ShutdownEvents events)
     : events_(std::move(events)),
       bus_(io,
            {.connected = [this](::sd_bus* bus) { connected(bus); },
             .settled = [] {},
             .lost = [] {}}) {}
 
-void ShutdownDelay::connected(::sd_bus* bus) {
+void LinuxShutdownDelay::connected(::sd_bus* bus) {
     const auto on_signal = [](::sd_bus_message* signal, void* self, ::sd_bus_error*) {
-        if (!is_forged(signal)) static_cast<ShutdownDelay*>(self)->take_signal(signal);
+        if (!is_forged(signal)) static_cast<LinuxShutdownDelay*>(self)->take_signal(signal);
         return 0;
     };
     ::sd_bus_match_signal_async(bus,
@@ -38,9 +38,9 @@ void ShutdownDelay::connected(::sd_bus* bus) {
     if (!lock_) take_lock(bus);
 }
 
-void ShutdownDelay::take_lock(::sd_bus* bus) {
+void LinuxShutdownDelay::take_lock(::sd_bus* bus) {
     const auto on_answer = [](::sd_bus_message* answer, void* self, ::sd_bus_error*) {
-        static_cast<ShutdownDelay*>(self)->take_answer(answer);
+        static_cast<LinuxShutdownDelay*>(self)->take_answer(answer);
         return 0;
     };
     ::sd_bus_call_method_async(bus,
@@ -59,7 +59,7 @@ void ShutdownDelay::take_lock(::sd_bus* bus) {
 }
 
 // The answer owns the descriptor that is the lock.
-void ShutdownDelay::take_answer(::sd_bus_message* answer) {
+void LinuxShutdownDelay::take_answer(::sd_bus_message* answer) {
     const auto* error = ::sd_bus_message_get_error(answer);
     if (error == nullptr) {
         lock_ = {::sd_bus_message_ref(answer), &::sd_bus_message_unref};
@@ -70,7 +70,7 @@ void ShutdownDelay::take_answer(::sd_bus_message* answer) {
     }
 }
 
-void ShutdownDelay::take_signal(::sd_bus_message* signal) {
+void LinuxShutdownDelay::take_signal(::sd_bus_message* signal) {
     int begins = 0;
     if (::sd_bus_message_read(signal, "b", &begins) < 0) return;
     if (begins != 0) return events_.begins(std::exchange(lock_, nullptr));

@@ -460,16 +460,6 @@ coord::Result<std::vector<Listener>> list_listeners(Transport transport) {
     return listeners;
 }
 
-coord::Result<std::set<std::uint16_t>> open_ports() {
-    std::set<std::uint16_t> ports;
-    for (const auto transport : {Transport::tcp, Transport::udp}) {
-        const auto listeners = list_listeners(transport);
-        if (!listeners) return listeners.error();
-        for (const auto& listener : *listeners) ports.insert(listener.port);
-    }
-    return ports;
-}
-
 std::size_t waiting_connections(std::uint16_t port) {
     std::size_t waiting = 0;
     for (const int family : {AF_INET, AF_INET6}) {

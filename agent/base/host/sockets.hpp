@@ -74,8 +74,6 @@ enum class Transport { tcp, udp };
 coord::Result<std::vector<Listener>> list_listeners(Transport transport);
 // Reads /proc/net/udp or udp6. A kernel without the module udp_diag has only these.
 std::vector<Listener> parse_udp_table(std::istream& table);
-// The ports of both transports.
-coord::Result<std::set<std::uint16_t>> open_ports();
 // How many connections to the TCP port wait until the process there accepts them. A process that is
 // stopped accepts none. 0 if no process listens.
 std::size_t waiting_connections(std::uint16_t port);

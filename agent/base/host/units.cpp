@@ -3,7 +3,9 @@
 #include "agent/base/host/units.hpp"
 
 #include "agent/base/host/known_units.hpp"
+#include "agent/base/host/shutdown_delay.hpp"
 #include "agent/base/host/system_bus.hpp"
+#include "agent/base/host/systemd.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/log.hpp"
 
@@ -12,6 +14,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
+#include <memory>
 #include <set>
 #include <string_view>
 #include <systemd/sd-bus.h>
@@ -129,18 +132,25 @@ void read_properties(::sd_bus_message* in, Unit& unit) {
     ::sd_bus_message_exit_container(in);
 }
 
-}  // namespace
-
-struct Units::State {
+struct LinuxUnits final : Units {
     static constexpr std::string_view shutdown_target = "shutdown.target";
 
-    State(asio::io_context& io, UnitReports told)
+    LinuxUnits(asio::io_context& io, UnitReports told)
         : reports(std::move(told)),
           bus(io,
               {.connected = [this](::sd_bus* to) { connected(to); },
                .settled = [this] { report(); },
                .lost = [this] { lost(); }}),
           soon(io) {}
+
+    void start() override { bus.open(); }
+    void stop() override { bus.close(); }
+    void look_at(const std::string& name) override {
+        if (bus.get() == nullptr) return;
+        ask(name);
+        bus.flush();
+    }
+    [[nodiscard]] bool is_shutting_down() const override { return has_shutdown_job; }
 
     // ---- the connection
 
@@ -160,7 +170,7 @@ struct Units::State {
         if (std::exchange(is_followed, false))
             fault.raise("connection to systemd lost: units keep their state");
         known.await_list();
-        is_shutting_down = false;
+        has_shutdown_job = false;
         questions = 0;
         to_ask.clear();
         newcomers.clear();
@@ -221,31 +231,31 @@ struct Units::State {
 
     static int on_done(::sd_bus_message* answer, void* self, ::sd_bus_error*) {
         if (::sd_bus_message_is_method_error(answer, nullptr) > 0)
-            static_cast<State*>(self)->bus.fail();
+            static_cast<LinuxUnits*>(self)->bus.fail();
         return 0;
     }
 
     // While systemd restarts, it answers with an error.
     static int on_list(::sd_bus_message* answer, void* self, ::sd_bus_error*) {
         if (::sd_bus_message_is_method_error(answer, nullptr) > 0)
-            static_cast<State*>(self)->bus.fail();
+            static_cast<LinuxUnits*>(self)->bus.fail();
         else
-            static_cast<State*>(self)->take_list(answer);
+            static_cast<LinuxUnits*>(self)->take_list(answer);
         return 0;
     }
 
     static int on_unit(::sd_bus_message* answer, void* self, ::sd_bus_error*) {
-        static_cast<State*>(self)->take_unit(answer);
+        static_cast<LinuxUnits*>(self)->take_unit(answer);
         return 0;
     }
 
     static int on_manager(::sd_bus_message* signal, void* self, ::sd_bus_error*) {
-        if (!is_forged(signal)) static_cast<State*>(self)->take_manager_signal(signal);
+        if (!is_forged(signal)) static_cast<LinuxUnits*>(self)->take_manager_signal(signal);
         return 0;
     }
 
     static int on_properties(::sd_bus_message* signal, void* self, ::sd_bus_error*) {
-        if (!is_forged(signal)) static_cast<State*>(self)->take_change(signal);
+        if (!is_forged(signal)) static_cast<LinuxUnits*>(self)->take_change(signal);
         return 0;
     }
 
@@ -306,7 +316,7 @@ struct Units::State {
         const char* name = "";
         ::sd_bus_message_skip(signal, "uo");
         ::sd_bus_message_read(signal, "s", &name);
-        if (name == shutdown_target) is_shutting_down = true;
+        if (name == shutdown_target) has_shutdown_job = true;
     }
 
     void take_job_end(::sd_bus_message* signal) {
@@ -315,7 +325,7 @@ struct Units::State {
         ::sd_bus_message_skip(signal, "uo");
         if (::sd_bus_message_read(signal, "ss", &name, &result) > 0)
             known.take_job_end(name, result);
-        if (name == shutdown_target) is_shutting_down = false;
+        if (name == shutdown_target) has_shutdown_job = false;
     }
 
     void take_change(::sd_bus_message* signal) {
@@ -339,7 +349,7 @@ struct Units::State {
     UnitReports reports;
     KnownUnits known;
     bool is_followed = false;  // since the first list
-    bool is_shutting_down = false;
+    bool has_shutdown_job = false;
     coord::Fault fault{"agent.units", "systemd_unreachable", coord::Severity::notice};
     std::size_t questions = 0;  // unanswered
     std::set<std::string> to_ask;
@@ -348,21 +358,22 @@ struct Units::State {
     asio::steady_timer soon;
 };
 
-Units::Units(asio::io_context& io, UnitReports reports)
-    : state_(std::make_unique<State>(io, std::move(reports))) {}
+class LinuxSystemd final : public Systemd {
+public:
+    std::unique_ptr<Units> make_units(asio::io_context& io, UnitReports reports) override {
+        return std::make_unique<LinuxUnits>(io, std::move(reports));
+    }
+    std::unique_ptr<ShutdownDelay> make_shutdown_delay(asio::io_context& io,
+                                                       ShutdownEvents events) override {
+        return std::make_unique<LinuxShutdownDelay>(io, std::move(events));
+    }
+};
 
-Units::~Units() = default;
+}  // namespace
 
-void Units::start() { state_->bus.open(); }
-
-void Units::stop() { state_->bus.close(); }
-
-bool Units::is_shutting_down() const { return state_->is_shutting_down; }
-
-void Units::look_at(const std::string& name) {
-    if (state_->bus.get() == nullptr) return;
-    state_->ask(name);
-    state_->bus.flush();
+Systemd& linux_systemd() {
+    static LinuxSystemd systemd;
+    return systemd;
 }
 
 }  // namespace agent::host

@@ -9,31 +9,20 @@
 //          messages mean.
 // Fails:   without a bus, nothing is reported. The connection is retried every second.
 
+#include "agent/base/host/interface.hpp"
 #include "agent/base/host/unit.hpp"
 
-#include <boost/asio/io_context.hpp>
-
-#include <memory>
 #include <string>
 
 namespace agent::host {
 
-class Units {
+class Units : public Interface {
 public:
-    Units(boost::asio::io_context& io, UnitReports reports);
-    ~Units();
-    Units(const Units&) = delete;
-    Units& operator=(const Units&) = delete;
-
-    void start();
-    void stop();
+    virtual void start() = 0;
+    virtual void stop() = 0;
     // Asks for everything about a unit, and reports it as loaded.
-    void look_at(const std::string& name);
-    [[nodiscard]] bool is_shutting_down() const;
-
-private:
-    struct State;
-    std::unique_ptr<State> state_;
+    virtual void look_at(const std::string& name) = 0;
+    [[nodiscard]] virtual bool is_shutting_down() const = 0;
 };
 
 }  // namespace agent::host

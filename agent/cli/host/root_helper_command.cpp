@@ -36,7 +36,7 @@ int run_root_helper(const Choice& choice, const RootHelperArguments& arguments) 
     options.duties[connections::root_duty_name] = connections::make_root_duty(arguments.config);
     asio::io_context io;
     host::RootHelper::Acceptor acceptor(io, asio::local::stream_protocol(), SD_LISTEN_FDS_START);
-    asio::thread_pool pool(4);
+    coord::ThreadPool pool(4);
     options.default_duty = sinks::make_root_duty(io, arguments.config);
     for (const auto add : choice.extensions.root_duties)
         add({io, pool, arguments.config, arguments.user, console.clock_ms, options.duties});

@@ -183,6 +183,15 @@ start_serving(ResolverSetup& setup, const ResolverPlan* link, const std::string&
     return started;
 }
 
+void tell_of_unchecked_networks(const ResolverSetup& setup, ContainerEngine engine) {
+    if (!is_live(setup.options) || has_engine(engine)) return;
+    setup.console.out << "note: " << name_of(engine) << " is not "
+                      << (engine == ContainerEngine::docker ? "running" : "installed")
+                      << ", so its networks were not checked. Containers in macvlan and ipvlan "
+                         "networks need --dns and the site's name server: when they run, "
+                         "'roster resolver status' checks that\n";
+}
+
 }  // namespace
 
 int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
@@ -228,12 +237,7 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
         if (!is_live(setup.options)) tell_commands(console, link.commands);
         tell_commands(console, plan.value->commands);
         for (const auto& note : plan.value->notes) console.out << "note: " << note << "\n";
-        if (is_live(setup.options) && !has_engine(engine))
-            console.out << "note: " << name_of(engine) << " is not "
-                        << (engine == ContainerEngine::docker ? "running" : "installed")
-                        << ", so its networks were not checked. Containers in macvlan and ipvlan "
-                           "networks need --dns and the site's name server: when they run, "
-                           "'roster resolver status' checks that\n";
+        tell_of_unchecked_networks(setup, engine);
         tell_of_reverse_zones(setup);
         return exit_ok;
     });

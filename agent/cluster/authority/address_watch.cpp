@@ -14,9 +14,11 @@ namespace agent::authority {
 
 // One more than a move takes.
 constexpr int looks_before_problem = 3;
+constexpr std::chrono::seconds address_look_every{2};
 
 AddressWatch::AddressWatch(boost::asio::io_context& io, AddressWatchOptions options)
-    : options_(std::move(options)), timer_(io) {
+    : options_(std::move(options)),
+      loop_(io, "address", {.every = address_look_every}, [this] { look(); }) {
     constexpr int address_bytes_max = 64;
     std::ifstream file(options_.file);
     file >> std::setw(address_bytes_max) >> last_ >> std::setw(address_bytes_max) >> former_;
@@ -29,16 +31,9 @@ AddressWatch::AddressWatch(boost::asio::io_context& io, AddressWatchOptions opti
 
 void AddressWatch::start() {
     if (net::is_loopback_host(options_.address) && !options_.choose) return;
+    loop_.start_asleep();
+    loop_.wake_after(address_look_every);
     look();
-    timer_.expires_after(std::chrono::seconds(2));
-    timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled && !is_stopped_) start();
-    });
-}
-
-void AddressWatch::stop() {
-    is_stopped_ = true;
-    timer_.cancel();
 }
 
 void AddressWatch::remember(const net::OwnAddresses& addresses) {

@@ -10,9 +10,9 @@
 
 #include "agent/base/model/problem.hpp"
 #include "agent/base/net/interfaces.hpp"
+#include "coord/base/loop.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <filesystem>
 #include <functional>
@@ -24,10 +24,10 @@ namespace agent::authority {
 struct AddressWatchOptions {
     std::string address;  // as published
     std::filesystem::path file;
+    std::function<net::OwnAddresses()> list_addresses;
     // Returns the address that this host should publish now. Empty: the address is configured.
     std::function<std::string(const std::string& former)> choose = {};
     std::function<void(const std::string& address)> move = {};
-    std::function<net::OwnAddresses()> list_addresses = net::list_own_addresses;
 };
 
 class AddressWatch {
@@ -35,7 +35,7 @@ public:
     AddressWatch(boost::asio::io_context& io, AddressWatchOptions options);
 
     void start();
-    void stop();
+    void stop() { loop_.stop(); }
     void look();
 
     // The address of the last process, if this one has replaced it because it was lost.
@@ -48,14 +48,13 @@ private:
     void remember(const net::OwnAddresses& addresses);
 
     const AddressWatchOptions options_;
-    boost::asio::steady_timer timer_;
     std::string last_;  // as in the file
     std::string former_;
     std::string moved_from_;
     std::string chosen_;  // at the last look
     std::vector<std::string> lost_;
     int looks_without_address_ = 0;
-    bool is_stopped_ = false;
+    coord::Loop loop_;
 };
 
 }  // namespace agent::authority

@@ -114,8 +114,8 @@ coord::Task<ClusterAnswer> AutoJoin::give_up_core() {
 }
 
 coord::Task<std::string> AutoJoin::find_own_entry() {
-    if (auto own = own_entry(host_.cluster, host_.node); !own.empty()) co_return own;
-    const auto addresses = net::list_own_addresses();
+    if (auto own = own_entry(host_.network, host_.cluster, host_.node); !own.empty()) co_return own;
+    const auto addresses = host_.network.list_addresses();
     const auto is_own = [&](const auto& one) {
         return net::find_address(addresses, one) != nullptr;
     };
@@ -133,7 +133,7 @@ coord::Task<ClusterAnswer> AutoJoin::join_or_found(std::string own) {
     if (is_first) {
         if (!first_)
             first_ = std::make_shared<FirstServer>(host_.io, host_.cluster, host_.clock_ms());
-        if (auto why = first_->listen(client_tls_port); !why.empty())
+        if (auto why = first_->listen(host_.network, client_tls_port); !why.empty())
             co_return refuse(std::move(why));
     }
     auto answer = co_await joining_.join_by_secret(std::move(*secret.value), own);

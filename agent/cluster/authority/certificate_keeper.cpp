@@ -6,6 +6,7 @@
 #include "agent/cluster/authority/join_token.hpp"
 #include "coord/base/log.hpp"
 
+#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -42,8 +43,7 @@ CertificateKeeper::CertificateKeeper(boost::asio::io_context& io,
       published_(std::move(published)),
       credentials_(credentials),
       clock_ms_(std::move(clock_ms)),
-      next_(load_next_authority(directory_)),
-      timer_(io) {}
+      next_(load_next_authority(directory_)) {}
 
 CertifiedHost CertificateKeeper::self(std::uint64_t member) const {
     CertifiedHost host{node_, credentials_.role, member, {credentials_.address}};
@@ -69,7 +69,7 @@ void CertificateKeeper::certify_server(std::uint64_t member) {
 
 void CertificateKeeper::start(Surroundings surroundings) {
     around_.emplace(std::move(surroundings));
-    arm(0s);
+    loop_.start();
     const auto issued = std::chrono::milliseconds(issued_ms(credentials_.authority.certificate));
     const auto left = issued + authority_lasts - std::chrono::milliseconds(clock_ms_());
     if (credentials_.role == HostRole::server && left < authority_expires_soon)
@@ -108,7 +108,7 @@ coord::Task<void> CertificateKeeper::follow() {
         if (current.until_ms == 0 && credentials_.authority.former) forget_former();
     } else {
         backoff_.reset();
-        if (!is_at_work_) arm(0s);
+        loop_.wake();
     }
 }
 
@@ -134,15 +134,7 @@ void CertificateKeeper::forget_former() {
 
 // ---- renewal
 
-void CertificateKeeper::arm(std::chrono::milliseconds after) {
-    timer_.expires_after(after);
-    timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled) coord::spawn(io_, "keep certificate", work());
-    });
-}
-
 coord::Task<void> CertificateKeeper::work() {
-    is_at_work_ = true;
     if (is_behind() && next_ && key_of(next_->certificate) == current_) co_await take_next();
     if (is_due()) co_await renew();
     if (!is_due() && is_certifiable(node_)) unrenewed_.clear();
@@ -150,14 +142,14 @@ coord::Task<void> CertificateKeeper::work() {
     if (is_changing) co_await around_->end_change();
     const bool is_connected = around_->client.state() == coord::SessionState::connected;
     if (is_connected && around_->forget_sidecars) co_await around_->forget_sidecars();
-    is_at_work_ = false;
     const bool was_lost = std::exchange(is_lost_, !is_connected);
-    if (is_lost_ && !was_lost && !around_->token_file.empty()) co_return arm(2s);
+    if (is_lost_ && !was_lost && !around_->token_file.empty()) co_return loop_.wake_after(2s);
     // A server signs its own certificate. It checks often, as its clock may have been wrong at the
     // start.
     const bool looks_often = is_lost_ || credentials_.role == HostRole::server;
-    if (!is_changing && !is_behind()) co_return arm(looks_often ? looks_often_every : looks_every);
-    arm(backoff_.next());
+    if (!is_changing && !is_behind())
+        co_return loop_.wake_after(looks_often ? looks_often_every : looks_every);
+    loop_.wake_after(backoff_.next());
 }
 
 // An agent without a session may learn the reason when it requests a certificate.

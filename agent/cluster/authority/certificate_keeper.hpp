@@ -14,10 +14,10 @@
 #include "agent/cluster/authority/join_messages.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/fault.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -59,7 +59,7 @@ public:
     [[nodiscard]] CertifiedHost self(std::uint64_t member) const;
 
     void start(Surroundings surroundings);
-    void stop() { timer_.cancel(); }
+    void stop() { loop_.stop(); }
     // Checks which authority signs the cluster's certificates now.
     coord::Task<void> follow();
     // Whether this server has a new authority, and is about to restart with it.
@@ -78,7 +78,6 @@ private:
     coord::Task<void> work();
     coord::Task<void> renew();
     coord::Task<std::string> ask(std::string server);
-    void arm(std::chrono::milliseconds after);
 
     boost::asio::io_context& io_;
     const std::filesystem::path directory_;
@@ -93,11 +92,10 @@ private:
     bool is_lost_ = false;  // there was no session at the last check
     // Between checks while the cluster changes its authority.
     coord::Backoff backoff_{std::chrono::seconds(5), std::chrono::seconds(600)};
-    bool is_at_work_ = false;
     bool is_taking_over_ = false;
     coord::Fault expiring_{"agent.authority", "authority_ending", coord::Severity::soon};
     coord::Fault unrenewed_{"agent.authority", "certificate_not_renewed", coord::Severity::soon};
-    boost::asio::steady_timer timer_;  // until the next check
+    coord::Loop loop_{io_, "keep certificate", {}, [this](const auto&) { return work(); }};
 };
 
 }  // namespace agent::authority

@@ -35,11 +35,13 @@ bool is_unreachable(const config::Config& config) { return config.address == "12
 // An agent takes the address from which it reaches the servers. A server's address is how the
 // others find the cluster, and another network may just have come up first. So an operator must
 // decide.
-void find_new_address(const config::Config& config, Credentials& credentials) {
+void find_new_address(const host::Network& network,
+                      const config::Config& config,
+                      Credentials& credentials) {
     const auto& servers = credentials.servers;
     const auto configured = is_unreachable(config) ? std::string() : config.address;
     std::string found;
-    if (!configured.empty() && is_of_this_host(configured)) {
+    if (!configured.empty() && is_of_this_host(network, configured)) {
         found = configured;
     } else if (credentials.role == HostRole::server) {
         throw std::runtime_error("this host has lost the address " + credentials.address +
@@ -47,9 +49,9 @@ void find_new_address(const config::Config& config, Credentials& credentials) {
                                  "that in roster.toml, as in address = \"10.0.0.7\", or the "
                                  "servers' names in cluster.servers");
     } else if (!servers.empty() && !net::is_ip_address(servers.front())) {
-        found = choose_address(AddressHints{.is_open = true}, "127.0.0.1", read_routes());
+        found = choose_address(AddressHints{.is_open = true}, "127.0.0.1", read_routes(network));
     } else if (!servers.empty()) {
-        found = find_own_address(servers.front());
+        found = network.find_source_address(servers.front());
     }
     if (found.empty() || found == "127.0.0.1") return;
     coord::logger("agent.authority")
@@ -73,18 +75,20 @@ std::vector<std::string> first_contacts(const Credentials& credentials) {
     return contacts;
 }
 
-void configure_server(config::Config& config, const Credentials& credentials) {
+void configure_server(const host::Network& network,
+                      config::Config& config,
+                      const Credentials& credentials) {
     auto& coord = config.coord;
     const auto files = tls_files(directory_in(config.data_dir));
     const auto& own = credentials.address;
     if (coord.peer_address.empty()) {
         coord.servers = with_port(first_contacts(credentials), peer_tls_port);
-        coord.peer_listen = net::format(net::HostPort{listen_address(own), peer_tls_port});
+        coord.peer_listen = net::format(net::HostPort{listen_address(network, own), peer_tls_port});
         coord.peer_address = net::format(net::HostPort{own, peer_tls_port});
         coord.peer_tls = files;
     }
     coord.tls.files = files;
-    coord.tls.listen = {net::format(net::HostPort{listen_address(own), client_tls_port})};
+    coord.tls.listen = {net::format(net::HostPort{listen_address(network, own), client_tls_port})};
     coord.tls.files.client_certificate = coord::ClientCertificate::optional;
     coord.tls.files.admits = true;
 }
@@ -109,8 +113,10 @@ std::string connect_string(const std::vector<std::string>& servers) {
     return fmt::format("{}", fmt::join(with_port(servers, client_tls_port), ","));
 }
 
-std::string own_entry(const config::ClusterConfig& cluster, const std::string& node) {
-    return config::find_own_server(cluster.servers, node, net::list_own_addresses());
+std::string own_entry(const host::Network& network,
+                      const config::ClusterConfig& cluster,
+                      const std::string& node) {
+    return config::find_own_server(cluster.servers, node, network.list_addresses());
 }
 
 Fleet fleet_of(const Credentials& credentials) {
@@ -147,13 +153,15 @@ void settle_core(const fs::path& data_dir, Credentials& credentials) {
     save_place(directory_in(data_dir), credentials);
 }
 
-void complete_config(config::Config& config, Credentials& credentials) {
-    if (config.coord.peer_address.empty() && !is_of_this_host(credentials.address))
-        find_new_address(config, credentials);
+void complete_config(const host::Network& network,
+                     config::Config& config,
+                     Credentials& credentials) {
+    if (config.coord.peer_address.empty() && !is_of_this_host(network, credentials.address))
+        find_new_address(network, config, credentials);
     if (is_unreachable(config) && net::is_ip_address(credentials.address))
         config.address = credentials.address;
     if (credentials.role == HostRole::server) {
-        configure_server(config, credentials);
+        configure_server(network, config, credentials);
     } else {
         configure_agent(config, credentials);
     }

@@ -2,6 +2,7 @@
 #include "agent/cluster/authority/first_server.hpp"
 
 #include "agent/base/config/settings/cluster.hpp"
+#include "agent/base/host/network.hpp"
 #include "agent/base/net/connect.hpp"
 #include "agent/cluster/authority/certificates.hpp"
 #include "agent/cluster/authority/join_frame.hpp"
@@ -44,10 +45,10 @@ FirstServer::FirstServer(asio::io_context& io, config::ClusterConfig cluster, st
     tls_.use_private_key(asio::buffer(own.key), asio::ssl::context::pem);
 }
 
-std::string FirstServer::listen(std::uint16_t port) {
+std::string FirstServer::listen(const host::Network& network, std::uint16_t port) {
     if (acceptor_.is_open()) return {};
     const auto& own = cluster_.servers.front();
-    const asio::ip::tcp::endpoint place(asio::ip::make_address(listen_address(own)), port);
+    const asio::ip::tcp::endpoint place(asio::ip::make_address(listen_address(network, own)), port);
     coord::Error failed;
     acceptor_.open(place.protocol(), failed);
     if (!failed) acceptor_.set_option(asio::ip::tcp::acceptor::reuse_address(true), failed);

@@ -10,6 +10,7 @@
 // Fails:   listen() returns a sentence for the user.
 
 #include "agent/base/config/settings/cluster.hpp"
+#include "agent/base/host/network.hpp"
 #include "agent/cluster/authority/join_messages.hpp"
 #include "coord/base/async.hpp"
 
@@ -32,7 +33,7 @@ public:
     FirstServer(boost::asio::io_context& io, config::ClusterConfig cluster, std::int64_t now_ms);
 
     // Returns why it cannot; empty: it listens.
-    [[nodiscard]] std::string listen(std::uint16_t port);
+    [[nodiscard]] std::string listen(const host::Network& network, std::uint16_t port);
     void stop();
 
     // Names the servers that have not asked, or were refused; empty: the cluster can be founded.

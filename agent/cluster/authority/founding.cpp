@@ -43,10 +43,10 @@ Founding::Founding(const ThisHost& host, std::string peers)
     : host_(host), peers_(std::move(peers)) {}
 
 ClusterAnswer Founding::found(const std::string& address) const {
-    const auto own = address.empty() ? find_own_address() : address;
+    const auto own = address.empty() ? host_.network.find_source_address({}) : address;
     if (own.empty())
         return refuse("this host has no default route: set its address with --address");
-    if (auto why = find_port_fault(own); !why.empty()) return refuse(std::move(why));
+    if (auto why = find_port_fault(host_.network, own); !why.empty()) return refuse(std::move(why));
     if (!is_certifiable(host_.node)) return refuse(bad_name);
     // Each start makes a new certificate, with the id that the core has then.
     const auto member = host_.has_core ? host_.member() : 0;
@@ -91,7 +91,7 @@ coord::Task<ClusterAnswer> Founding::create() {
         co_return refuse("no certificate can name " + own +
                          ": write the servers' names or IP addresses into roster.toml");
     if (!is_certifiable(host_.node)) co_return refuse(bad_name);
-    if (auto why = find_port_fault(own, {client_tls_port}); !why.empty())
+    if (auto why = find_port_fault(host_.network, own, {client_tls_port}); !why.empty())
         co_return refuse(std::move(why));
     if (auto why = co_await claim_authority(); !why.empty()) co_return refuse(std::move(why));
     const auto fresh = found_cluster(make_authority(host_.clock_ms()), self, host_.clock_ms());

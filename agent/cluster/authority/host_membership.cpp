@@ -31,8 +31,12 @@ constexpr const char* not_ready =
 
 // ---- at the start
 
-HostMembership::HostMembership(asio::io_context& io, config::Config& config, Options options)
+HostMembership::HostMembership(asio::io_context& io,
+                               const host::Network& network,
+                               config::Config& config,
+                               Options options)
     : io_(io),
+      network_(network),
       options_(std::move(options)),
       data_dir_(config.data_dir),
       directory_(config.data_dir / "authority"),
@@ -54,8 +58,9 @@ HostMembership::HostMembership(asio::io_context& io, config::Config& config, Opt
         hints_ = find_address_hints(config);
         hints_.is_open = hints_.is_open || credentials_;
         if (credentials_ && hints_.peers.empty())
-            hints_.peers = find_named_addresses(credentials_->address, data_dir_ / "address");
-        config.address = choose_address(hints_, config.address, read_routes());
+            hints_.peers =
+                find_named_addresses(network_, credentials_->address, data_dir_ / "address");
+        config.address = choose_address(hints_, config.address, read_routes(network_));
         finds_address_ = hints_.is_open && hints_.named.empty();
     }
     if (credentials_) take_credentials(config);
@@ -78,7 +83,7 @@ void HostMembership::find_credentials() {
 // the authority's key for the new certificate.
 void HostMembership::take_name() {
     const auto name =
-        peers_.empty() ? own_entry(cluster_, node_) : net::parse_host_port(peers_)->host;
+        peers_.empty() ? own_entry(network_, cluster_, node_) : net::parse_host_port(peers_)->host;
     const bool is_name = net::is_host(name) && !net::is_ip_address(name);
     if (!is_name || name == credentials_->address || credentials_->authority.key.empty()) return;
     credentials_ = moved(*credentials_, name);
@@ -104,7 +109,7 @@ void HostMembership::take_credentials(config::Config& config) {
     const auto published = is_known_by_address() ? std::string() : config.address;
     keeper_.emplace(io_, directory_, node_, *credentials_, options_.clock_ms, published);
     settle_core(data_dir_, *credentials_);
-    complete_config(config, *credentials_);
+    complete_config(network_, config, *credentials_);
     if (credentials_->role == HostRole::server)
         keeper_->certify_server(options_.member_id(data_dir_ / "coord"));
     publish_state();
@@ -163,6 +168,7 @@ void HostMembership::start(Surroundings surroundings) {
     retire_ = std::move(surroundings.retire);
     list_servers_ = std::move(surroundings.list_servers);
     here_.emplace(ThisHost{io_,
+                           network_,
                            surroundings.client,
                            node_,
                            data_dir_,
@@ -201,12 +207,13 @@ void HostMembership::start(Surroundings surroundings) {
 
 // An agent with --dev would forget everything if it restarted.
 AddressWatchOptions HostMembership::address_options(const std::string& address) {
-    AddressWatchOptions options{address, data_dir_ / "address"};
+    AddressWatchOptions options{
+        address, data_dir_ / "address", [this] { return network_.list_addresses(); }};
     if (!finds_address_ || !options_.is_lasting) return options;
     options.choose = [this, address](const std::string& former) {
         if (is_starting_again_) return address;
-        return is_known_by_address() ? choose_address(*credentials_, former, read_routes())
-                                     : choose_address(hints_, address, read_routes());
+        return is_known_by_address() ? choose_address(*credentials_, former, read_routes(network_))
+                                     : choose_address(hints_, address, read_routes(network_));
     };
     options.move = [this](const std::string& to) { move(to); };
     return options;
@@ -216,7 +223,7 @@ AddressWatchOptions HostMembership::address_options(const std::string& address) 
 void HostMembership::move(const std::string& address) {
     if (is_known_by_address()) {
         auto there = moved(*credentials_, address);
-        if (there.role == HostRole::server && !find_port_fault(address).empty()) return;
+        if (there.role == HostRole::server && !find_port_fault(network_, address).empty()) return;
         if (!is_saved([&] { save_place(directory_, there); })) return;
         *credentials_ = std::move(there);
     }
@@ -360,8 +367,8 @@ ClusterAnswer HostMembership::check_for_link() const {
 
 ClusterAnswer HostMembership::found_for_link(const std::string& address) const {
     if (is_starting_again_) return {.restarts = true};
-    const bool is_own = net::is_ip_address(address) && is_of_this_host(address);
-    if (!is_own && find_own_address().empty())
+    const bool is_own = net::is_ip_address(address) && is_of_this_host(network_, address);
+    if (!is_own && network_.find_source_address({}).empty())
         return refuse("this host has no default route: name its address with 'roster invite "
                       "--address IP' first");
     try {
@@ -410,7 +417,8 @@ coord::Task<ClusterAnswer> HostMembership::invite(InvitationTerms terms, std::st
             co_await here_->client.get_children(authority_path(cluster()) + "/names");
         if (!peers_.empty() || !is_known_by_address() || !hosts || hosts->names.size() > 1)
             co_return refuse("the cluster reaches this server at " + credentials_->address);
-        if (auto why = find_port_fault(address); !why.empty()) co_return refuse(std::move(why));
+        if (auto why = find_port_fault(network_, address); !why.empty())
+            co_return refuse(std::move(why));
         const auto there = moved(*credentials_, address);
         if (!is_saved([&] { save_place(directory_, there); }))
             co_return refuse("the address cannot be saved: the agent's log says why");

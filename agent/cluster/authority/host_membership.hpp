@@ -12,6 +12,7 @@
 
 #include "agent/base/config/config_fwd.hpp"
 #include "agent/base/config/settings/cluster.hpp"
+#include "agent/base/host/network.hpp"
 #include "agent/cluster/authority/address_choice.hpp"
 #include "agent/cluster/authority/address_watch.hpp"
 #include "agent/cluster/authority/admissions.hpp"
@@ -61,7 +62,10 @@ public:
     };
 
     // Completes `config` with the address, and for the cluster that this host belongs to.
-    HostMembership(boost::asio::io_context& io, config::Config& config, Options options);
+    HostMembership(boost::asio::io_context& io,
+                   const host::Network& network,
+                   config::Config& config,
+                   Options options);
 
     // The cluster's name; empty: this host belongs to none.
     [[nodiscard]] std::string cluster() const;
@@ -111,6 +115,7 @@ private:
     void publish_state();
 
     boost::asio::io_context& io_;
+    const host::Network& network_;
     const Options options_;
     const std::filesystem::path data_dir_;
     const std::filesystem::path directory_;

@@ -85,7 +85,7 @@ coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
             co_return refuse(loss + ": 'roster join --discard' leaves that behind, in " +
                              (host_.data_dir / "coord.replaced").string());
     }
-    Attempt attempt{*token, own_entry(host_.cluster, host_.node), {}};
+    Attempt attempt{*token, own_entry(host_.network, host_.cluster, host_.node), {}};
     co_return co_await join_alone(std::move(attempt));
 }
 
@@ -159,8 +159,8 @@ coord::Task<ClusterAnswer> Joining::join_with(Attempt attempt) {
     if (answer.role == HostRole::server && !has_ports) {
         const bool is_first =
             !host_.has_core && !attempt.own.empty() && attempt.own == host_.cluster.servers.front();
-        auto why = is_first ? find_port_fault(answer.address, {peer_tls_port})
-                            : find_port_fault(answer.address);
+        auto why = is_first ? find_port_fault(host_.network, answer.address, {peer_tls_port})
+                            : find_port_fault(host_.network, answer.address);
         if (!why.empty()) co_return refuse(std::move(why));
     }
     Credentials fresh{answer.role,

@@ -1,5 +1,6 @@
 #include "agent/cluster/authority/own_address.hpp"
 
+#include "agent/base/host/network.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/interfaces.hpp"
 #include "agent/cluster/authority/address_choice.hpp"
@@ -10,7 +11,6 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ip/udp.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -24,22 +24,13 @@ namespace agent::authority {
 
 namespace asio = boost::asio;
 
-std::string find_own_address(const std::string& other) try {
-    const asio::ip::udp::endpoint to(
-        asio::ip::make_address(net::is_ip_address(other) ? other : "192.0.2.1"), 9);
-    asio::io_context io;
-    asio::ip::udp::socket socket(io, to.protocol());
-    coord::Error failed;
-    socket.connect(to, failed);
-    const auto own = socket.local_endpoint(failed).address();
-    return failed || own.is_unspecified() ? std::string() : own.to_string();
-} catch (const boost::system::system_error&) {
-    return {};  // The kernel has no IPv6, or this process has no file descriptor left.
+Routes read_routes(const host::Network& network) {
+    return {network.list_addresses(),
+            [&network](const auto& to) { return network.find_source_address(to); }};
 }
 
-Routes read_routes() { return {net::list_own_addresses(), find_own_address}; }
-
-std::vector<std::string> find_named_addresses(const std::string& name,
+std::vector<std::string> find_named_addresses(const host::Network& network,
+                                              const std::string& name,
                                               const std::filesystem::path& last_file) {
     std::vector<std::string> addresses;
     asio::io_context io;
@@ -50,27 +41,29 @@ std::vector<std::string> find_named_addresses(const std::string& name,
     });
     io.run_for(std::chrono::seconds(1));
     std::ifstream(last_file) >> addresses.emplace_back();
-    const auto own = net::list_own_addresses();
+    const auto own = network.list_addresses();
     std::erase_if(addresses, [&](const std::string& one) {
         return net::is_loopback_host(one) || net::find_address(own, one) == nullptr;
     });
     return addresses;
 }
 
-std::string listen_address(const std::string& server) {
+std::string listen_address(const host::Network& network, const std::string& server) {
     if (net::is_ip_address(server)) return server;
     const auto is_ipv6 = [](const net::OwnAddress& own) {
         return own.address.find(':') != std::string::npos && own.address != "::1" &&
                !own.address.starts_with("fe80:");
     };
-    return std::ranges::any_of(net::list_own_addresses(), is_ipv6) ? "::" : "0.0.0.0";
+    return std::ranges::any_of(network.list_addresses(), is_ipv6) ? "::" : "0.0.0.0";
 }
 
-std::string find_port_fault(const std::string& address,
+std::string find_port_fault(const host::Network& network,
+                            const std::string& address,
                             std::initializer_list<std::uint16_t> ports) {
     asio::io_context io;
     for (const auto port : ports) {
-        const asio::ip::tcp::endpoint place(asio::ip::make_address(listen_address(address)), port);
+        const asio::ip::tcp::endpoint place(
+            asio::ip::make_address(listen_address(network, address)), port);
         asio::ip::tcp::acceptor acceptor(io, place.protocol());
         acceptor.set_option(asio::ip::tcp::acceptor::reuse_address(true));
         coord::Error failed;
@@ -84,10 +77,12 @@ std::string find_port_fault(const std::string& address,
     return {};
 }
 
-std::string find_port_fault(const std::string& address) {
-    return find_port_fault(address, {client_tls_port, peer_tls_port});
+std::string find_port_fault(const host::Network& network, const std::string& address) {
+    return find_port_fault(network, address, {client_tls_port, peer_tls_port});
 }
 
-bool is_of_this_host(const std::string& address) { return find_port_fault(address, {0}).empty(); }
+bool is_of_this_host(const host::Network& network, const std::string& address) {
+    return find_port_fault(network, address, {0}).empty();
+}
 
 }  // namespace agent::authority

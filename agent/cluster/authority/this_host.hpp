@@ -6,6 +6,7 @@
 // Thread:  agent.
 
 #include "agent/base/config/settings/cluster.hpp"
+#include "agent/base/host/network.hpp"
 #include "agent/cluster/authority/cluster_door.hpp"
 #include "coord/client/client.hpp"
 
@@ -22,6 +23,7 @@ namespace agent::authority {
 
 struct ThisHost {
     boost::asio::io_context& io;
+    const host::Network& network;
     coord::Client& client;
     std::string node;
     std::filesystem::path data_dir;

@@ -1,12 +1,11 @@
 #include "agent/cluster/bulletins/bulletin_store.hpp"
 
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/skipped_znodes.hpp"
 #include "coord/recipe/tree_cache.hpp"
 #include "coord/recipe/update_znode.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
 #include <map>
@@ -28,11 +27,14 @@ std::string path_of(std::string_view part) {
 struct BulletinStore::State : std::enable_shared_from_this<State> {
     // A bulletin that this agent writes.
     struct Draft {
-        explicit Draft(boost::asio::io_context& io) : pause(io) {}
-        std::optional<std::string> content;
+        Draft(State& state, const std::string& part)
+            : writing(state.client.io(),
+                      "bulletin",
+                      {.pace = write_every},
+                      [&state, part](const auto&) { return state.write(part); }) {}
+        std::string content;
         std::int64_t fence = 0;
-        boost::asio::steady_timer pause;
-        bool is_writing = false;
+        coord::Loop writing;
     };
 
     State(coord::Client& of_agent, std::string name)
@@ -51,7 +53,6 @@ struct BulletinStore::State : std::enable_shared_from_this<State> {
     template <class Bulletin>
     void put(std::string_view part, Bulletin bulletin);
     coord::Task<void> write(std::string part);
-    coord::Task<bool> write_once(std::string part, std::string content, std::int64_t own);
 
     coord::Client& client;
     std::string node;
@@ -97,49 +98,30 @@ void BulletinStore::State::put(std::string_view part, Bulletin bulletin) {
     if (!fence) return;
     bulletin.fence = static_cast<std::int64_t>(*fence);
     bulletin.by = node;
-    auto& draft = drafts.try_emplace(std::string(part), client.io()).first->second;
+    const std::string name(part);
+    auto& draft = drafts.try_emplace(name, *this, name).first->second;
     draft.fence = bulletin.fence;
     draft.content = encode(std::move(bulletin));
-    if (std::exchange(draft.is_writing, true)) return;
-    coord::spawn(client.io(),
-                 "bulletin",
-                 [state = shared_from_this(), part = std::string(part)]() -> coord::Task<void> {
-                     co_await state->write(part);
-                 });
+    draft.writing.start();
 }
 
-// Writes until nothing has changed for a second.
 coord::Task<void> BulletinStore::State::write(std::string part) {
+    const auto self = shared_from_this();
     auto& draft = drafts.at(part);
-    while (draft.content) {
-        const auto content = *std::exchange(draft.content, std::nullopt);
-        const bool is_done = co_await write_once(part, content, draft.fence);
-        if (!is_done && fence && !draft.content) draft.content = content;
-        draft.pause.expires_after(write_every);
-        co_await draft.pause.async_wait(coord::use_tuple);
-    }
-    draft.is_writing = false;
-}
-
-// Returns false to try again.
-coord::Task<bool>
-BulletinStore::State::write_once(std::string part, std::string content, std::int64_t own) {
+    const auto content = draft.content;  // put() may replace the draft meanwhile.
+    const auto own = draft.fence;
     bool is_older = false;
     const auto edit = [&](std::optional<std::string>& there, const coord::Stat& stat) {
         is_older = there && !may_replace(*there, static_cast<std::int64_t>(stat.mzxid), own);
         if (!is_older) there = content;
     };
     const auto error = co_await coord::update_znode(client, path_of(part), edit);
-    if (is_older) {
-        coord::logger("agent.overview")
-            .warn("bulletin not written: there is a newer master part={}", part);
-        co_return true;
-    }
-    if (!error) co_return true;
+    auto& log = coord::logger("agent.overview");
+    if (is_older) co_return log.warn("bulletin not written: there is a newer master part={}", part);
+    if (!error) co_return;
     failed.add();
-    coord::logger("agent.overview")
-        .warn("bulletin not written part={} error={}", part, error.message());
-    co_return false;
+    log.warn("bulletin not written part={} error={}", part, error.message());
+    draft.writing.wake();
 }
 
 BulletinStore::BulletinStore(coord::Client& client, std::string node)
@@ -159,10 +141,7 @@ void BulletinStore::stop() {
 void BulletinStore::begin(coord::Zxid fence) { state_->fence = fence; }
 void BulletinStore::end() {
     state_->fence.reset();
-    for (auto& [part, draft] : state_->drafts) {
-        draft.content.reset();
-        draft.pause.cancel();
-    }
+    for (auto& [part, draft] : state_->drafts) draft.writing.stop();
 }
 
 void BulletinStore::put(CoreBulletin bulletin) { state_->put(core_part, std::move(bulletin)); }

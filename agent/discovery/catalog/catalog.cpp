@@ -1,17 +1,15 @@
 #include "agent/discovery/catalog/catalog.hpp"
 
-#include "agent/base/net/connect.hpp"
-#include "agent/base/net/within.hpp"
+#include "agent/base/host/prober.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/chosen_part.hpp"
 #include "agent/discovery/catalog/site_caches.hpp"
-#include "coord/base/fallible.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/container.hpp"
 #include "coord/recipe/tree_cache.hpp"
 
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
@@ -25,17 +23,11 @@ namespace agent::catalog {
 
 namespace {
 
-using boost::asio::ip::tcp;
 using std::chrono_literals::operator""ms;
 
 constexpr auto guard_interval = 250ms;
 constexpr auto lasting_within = 500ms;
 constexpr auto half_patience = 1000ms;
-
-// Owns the socket, which may outlive the deadline for a moment.
-coord::Task<coord::Fallible> connect_with(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
-    co_return co_await net::connect(*socket, std::move(to), net::Reach::outsiders);
-}
 
 }  // namespace
 
@@ -46,6 +38,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent, const CatalogOptions& options)
         : client(of_agent),
           io(client.io()),
+          prober(options.prober),
           tree(options),
           services(client,
                    std::string(services_root),
@@ -83,9 +76,8 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                  [this](auto name) { return tree.find_service(name); },
                  [this](const auto& name) { return chosen && chosen->is_unread(name); }}),
           of_sites(client, views, options.follows_all, chosen, [this] { sites_settled(); }),
-          held_back(io),
-          next_watch(io),
-          next_fail_back(io) {
+          held_back(io) {
+        for (auto* loop : {&settling, &failing_back, &guarding}) loop->start_asleep();
         if (!options.follows_all) choose_part(options);
         tree.subscribe([this](const auto& here) { show(views.merge(here, Clock::now())); });
     }
@@ -100,7 +92,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
             tree,
             ChosenPartActions{switch_in(services),
                               switch_in(nodes),
-                              [this] { settle_soon(); },
+                              [this] { settling.wake(); },
                               [this](const auto& child, bool is_followed) {
                                   of_sites.follow_remote(child, is_followed);
                               },
@@ -113,15 +105,6 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     void take_names(std::vector<std::string> children) {
         chosen->listed(std::move(children));
         boost::asio::post(io, [] { ::malloc_trim(0); });
-    }
-    void settle_soon() {
-        if (std::exchange(is_settling_soon, true)) return;
-        boost::asio::post(io, [weak = weak_from_this()] {
-            const auto self = weak.lock();
-            if (!self || self->is_stopped) return;
-            self->is_settling_soon = false;
-            self->settled(self->told);
-        });
     }
     void settled(coord::Zxid zxid) {
         if (chosen) chosen->settle();
@@ -149,14 +132,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     void show(const std::shared_ptr<const Publication>& publication) {
         if (publication)
             for (const auto& subscriber : subscribers_of_all_sites) subscriber(publication);
-        const auto due = views.next_change();
-        if (!due || std::exchange(fail_back_at, due) == due) return;
-        next_fail_back.expires_at(*due);
-        next_fail_back.async_wait([weak = weak_from_this()](const auto& cancelled) {
-            const auto self = weak.lock();
-            if (cancelled || !self || self->is_stopped) return;
-            self->show(self->views.take_changes(Clock::now()));
-        });
+        if (const auto due = views.next_change()) failing_back.wake_at(*due);
     }
     // When a session ends, its node and its instances disappear together, but two caches report
     // them. Returns until when to wait for the other half, so that both are published together. The
@@ -181,8 +157,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         show(views.take_changes(Clock::now()));
         for (auto& path : tree.take_endangered())
             coord::spawn(io, "lasting list", make_lasting(shared_from_this(), std::move(path)));
-        if (!tree.guard().is_idle() && !std::exchange(is_watching, true))
-            coord::spawn(io, "guard", watch_losses(shared_from_this()));
+        if (!tree.guard().is_idle()) guarding.wake();
     }
 
     // All agents notice this at once. After random delays the first one does it, and most others
@@ -194,26 +169,20 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         coord::logger("agent.catalog").info("list of instances made lasting path={}", path);
     }
 
-    static coord::Task<void> watch_losses(std::shared_ptr<State> self) {
-        auto& guard = self->tree.guard();
-        while (!self->is_stopped && !guard.is_idle()) {
-            for (auto& probe : guard.take_due(Clock::now()))
-                coord::spawn(self->io, "guard probe", try_connection(self, std::move(probe)));
-            if (guard.has_changed()) self->settled(self->told);
-            self->next_watch.expires_after(guard_interval);
-            co_await self->next_watch.async_wait(coord::use_tuple);
-        }
-        self->is_watching = false;
+    void watch_losses() {
+        auto& guard = tree.guard();
+        for (auto& probe : guard.take_due(Clock::now()))
+            coord::spawn(io, "guard probe", try_connection(shared_from_this(), std::move(probe)));
+        if (guard.has_changed()) settled(told);
+        if (!guard.is_idle()) guarding.wake();
     }
     static coord::Task<void> try_connection(std::shared_ptr<State> self, Guard::Probe probe) {
-        const auto socket = std::make_shared<tcp::socket>(self->io);
-        const auto tried = co_await net::within(
-            self->io, Guard::probe_timeout, "guard connection", connect_with(socket, probe.to));
-        boost::system::error_code ignored;
-        socket->close(ignored);
+        const host::PortTest test{probe.to, Guard::probe_timeout};
+        host::PortResult tried;
+        if (self->prober != nullptr && !self->is_stopped) tried = co_await self->prober->test(test);
         if (self->is_stopped) co_return;
         auto& guard = self->tree.guard();
-        guard.report(probe, tried && !tried->failed(), Clock::now());
+        guard.report(probe, tried.answer == host::PortAnswer::open, Clock::now());
         if (guard.has_changed()) self->settled(self->told);
     }
 
@@ -237,6 +206,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
 
     coord::Client& client;
     boost::asio::io_context& io;
+    host::Prober* prober;
     CatalogTree tree;
     coord::Owner owner;
     coord::TreeCache services;
@@ -247,7 +217,6 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     SiteCaches of_sites;
     std::vector<CatalogSubscriber> subscribers_of_all_sites;
     bool has_read_all = false;  // once
-    bool is_settling_soon = false;
     // The zxids up to which the caches have reported, and that of the newest removal.
     coord::Zxid services_at{};
     coord::Zxid nodes_at{};
@@ -256,12 +225,12 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     coord::Zxid told{};
     bool is_held_back = false;  // a publication, for its other half
     boost::asio::steady_timer held_back;
-    bool is_watching = false;  // watch_losses() is running
     bool is_stopped = false;
-    boost::asio::steady_timer next_watch;
-    boost::asio::steady_timer next_fail_back;
-    std::optional<Clock::time_point> fail_back_at;  // as the timer was set last
     std::minstd_rand random{std::random_device{}()};
+    coord::Loop settling{io, "settle", {}, [this] { settled(told); }};
+    coord::Loop failing_back{
+        io, "fail back", {}, [this] { show(views.take_changes(Clock::now())); }};
+    coord::Loop guarding{io, "guard", {.pace = guard_interval}, [this] { watch_losses(); }};
 };
 
 Catalog::Catalog(coord::Client& client, const CatalogOptions& options)
@@ -301,11 +270,10 @@ void Catalog::stop() {
     state_->nodes.stop();
     state_->drained.stop();
     state_->of_sites.stop();
-    state_->next_fail_back.cancel();
     state_->is_held_back = false;
     state_->held_back.cancel();
     state_->is_stopped = true;
-    state_->next_watch.cancel();
+    for (auto* loop : {&state_->settling, &state_->failing_back, &state_->guarding}) loop->stop();
 }
 
 void Catalog::set_connected(bool connected) {

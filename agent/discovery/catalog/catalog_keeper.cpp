@@ -3,7 +3,6 @@
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -33,13 +32,15 @@ std::string read_octets(const std::filesystem::path& file) {
 }  // namespace
 
 CatalogKeeper::CatalogKeeper(boost::asio::io_context& io,
-                             boost::asio::thread_pool& disk,
+                             coord::Executor& disk,
                              CatalogKeeperOptions options)
     : disk_(disk),
       options_(std::move(options)),
       reading_(options_.file.string() + ".reading"),
-      timer_(io),
-      pause_(pause_min) {}
+      pause_(pause_min),
+      saving_(io, "save catalog", {}, [this] { save(); }) {
+    saving_.start_asleep();
+}
 
 std::optional<SavedCatalog> CatalogKeeper::load() const {
     std::error_code missing;
@@ -72,27 +73,22 @@ void CatalogKeeper::publish(const Publication& publication) {
 }
 
 void CatalogKeeper::changed() {
-    if (std::exchange(has_changed_, true)) return;
-    timer_.expires_after(pause_.load());
-    timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled) save();
-    });
+    if (!std::exchange(has_changed_, true)) saving_.wake_after(pause_.load());
 }
 
 void CatalogKeeper::stop() {
-    timer_.cancel();
+    saving_.stop();
     if (is_complete_ && has_changed_) save();
 }
 
 void CatalogKeeper::save() {
     has_changed_ = false;
-    boost::asio::post(
-        disk_, [this, encode = options_.collect(), saved_ms = options_.clock_ms()]() mutable {
-            auto catalog = encode();
-            catalog.ensemble = options_.ensemble;
-            catalog.saved_ms = saved_ms;
-            write(std::move(catalog));
-        });
+    disk_.post([this, encode = options_.collect(), saved_ms = options_.clock_ms()]() mutable {
+        auto catalog = encode();
+        catalog.ensemble = options_.ensemble;
+        catalog.saved_ms = saved_ms;
+        write(std::move(catalog));
+    });
 }
 
 void CatalogKeeper::write(SavedCatalog catalog) {

@@ -10,11 +10,11 @@
 
 #include "agent/discovery/catalog/saved_catalog.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fault.hpp"
+#include "coord/base/loop.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <atomic>
 #include <chrono>
@@ -38,9 +38,7 @@ class CatalogKeeper {
 public:
     static constexpr bool raises_faults = true;
 
-    CatalogKeeper(boost::asio::io_context& io,
-                  boost::asio::thread_pool& disk,
-                  CatalogKeeperOptions options);
+    CatalogKeeper(boost::asio::io_context& io, coord::Executor& disk, CatalogKeeperOptions options);
 
     // The file stays set aside until confirm(). If its content crashes the agent, the next start
     // ignores it.
@@ -54,14 +52,14 @@ private:
     void save();
     void write(SavedCatalog catalog);
 
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     const CatalogKeeperOptions options_;
     const std::filesystem::path reading_;
-    boost::asio::steady_timer timer_;
     bool is_complete_ = false;
     bool has_changed_ = false;
     coord::Fault fault_{"agent", "catalog_not_saved", coord::Severity::soon};
     std::atomic<std::chrono::steady_clock::duration> pause_;  // until it may be saved again
+    coord::Loop saving_;
 };
 
 }  // namespace agent::catalog

@@ -18,6 +18,10 @@
 #include <string>
 #include <vector>
 
+namespace agent::host {
+class Prober;
+}
+
 namespace agent::catalog {
 
 struct Abroad;
@@ -82,6 +86,8 @@ struct CatalogOptions {
     bool follows_all = true;   // false: only the services and nodes that are chosen
     std::string own_api = {};  // an IP address; it stands for servers that have api_address_tag
     std::string node = {};     // of this agent; it decides when a site that stood in leaves answers
+    // Tests held instances, and outlives the catalog. Null: none of them accepts a connection.
+    host::Prober* prober = nullptr;
 };
 
 }  // namespace agent::catalog

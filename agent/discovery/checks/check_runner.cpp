@@ -9,6 +9,7 @@
 #include "agent/discovery/checks/pace.hpp"
 #include "agent/discovery/checks/probe.hpp"
 #include "agent/discovery/checks/sandboxed_script.hpp"
+#include "coord/base/condition.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -103,8 +104,12 @@ using SlotPtr = std::shared_ptr<Slot>;
 }  // namespace
 
 struct CheckRunner::State : std::enable_shared_from_this<State> {
-    State(asio::io_context& context, CheckRunnerOptions given, CheckReports told)
+    State(asio::io_context& context,
+          host::Programs& of_host,
+          CheckRunnerOptions given,
+          CheckReports told)
         : io(context),
+          programs(of_host),
           options(std::move(given)),
           reports(std::move(told)),
           pace(context),
@@ -228,7 +233,8 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         ProbeResult result;
         result.status.output = why_not(definition);
         if (slot.is_removed || !result.status.output.empty()) co_return result;
-        const auto noted = Quarantine::begin_run(definition.id);
+        const auto noted =
+            options.quarantine != nullptr ? options.quarantine->begin_run(definition.id) : nullptr;
         if (!slot.probe) {
             // A check registered before a restart must still obey the current rules.
             std::string fault;
@@ -236,7 +242,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             const bool may_run = co_await pace.run(is_right);
             if (!may_run) result.status.output = "Not run: " + fault;
             if (!may_run) co_return result;
-            slot.probe = find_probe({io, pace, definition, options.sandbox});
+            slot.probe = find_probe({io, programs, pace, definition, options.sandbox});
             if (!slot.probe) slot.probe = options.make_other_probe(definition);
             if (!slot.probe)
                 result.status.output = config::name_missing_module("Not run: it", "containers");
@@ -273,6 +279,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         slot->passed =
             result.status.health == Health::critical ? Clock::time_point() : slot->started;
         start_waiting();
+        run_ended.notify();
         if (slot->is_removed) return;
 
         const auto now = Clock::now();
@@ -376,7 +383,9 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     asio::io_context& io;
+    host::Programs& programs;
     CheckRunnerOptions options;
+    coord::Condition run_ended;
     CheckReports reports;
     Pace pace;
     std::mt19937_64 random;
@@ -385,8 +394,11 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     Counters counters;
 };
 
-CheckRunner::CheckRunner(asio::io_context& io, CheckRunnerOptions options, CheckReports reports)
-    : state_(std::make_shared<State>(io, std::move(options), std::move(reports))) {}
+CheckRunner::CheckRunner(asio::io_context& io,
+                         host::Programs& programs,
+                         CheckRunnerOptions options,
+                         CheckReports reports)
+    : state_(std::make_shared<State>(io, programs, std::move(options), std::move(reports))) {}
 
 CheckRunner::~CheckRunner() { stop(); }
 
@@ -409,6 +421,10 @@ bool CheckRunner::has_passed(const std::string& check_id, Clock::time_point sinc
 
 bool CheckRunner::confirm(const std::string& check_id, Clock::time_point since) {
     return state_->confirm(check_id, since);
+}
+
+coord::Task<void> CheckRunner::await_run(Clock::time_point deadline) {
+    return state_->run_ended.wait(deadline);
 }
 
 coord::Task<CheckStatus> CheckRunner::try_once(std::string check_id) {

@@ -9,6 +9,7 @@
 //          check with an unchanged definition keeps its schedule and its counts. A check that is
 //          not allowed to run, or whose run throws, is critical, and its output says why.
 
+#include "agent/base/host/programs.hpp"
 #include "agent/base/host/sandbox.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/checks/check_state.hpp"
@@ -59,7 +60,10 @@ class CheckRunner {
 public:
     static constexpr bool has_no_problems = true;
 
-    CheckRunner(boost::asio::io_context& io, CheckRunnerOptions options, CheckReports reports);
+    CheckRunner(boost::asio::io_context& io,
+                host::Programs& programs,
+                CheckRunnerOptions options,
+                CheckReports reports);
     ~CheckRunner();
     CheckRunner(const CheckRunner&) = delete;
     CheckRunner& operator=(const CheckRunner&) = delete;
@@ -78,6 +82,8 @@ public:
                                   std::chrono::steady_clock::time_point since) const;
     // The same. If not, the check runs now, but once a second at most.
     bool confirm(const std::string& check_id, std::chrono::steady_clock::time_point since);
+    // Waits until a run of any check has ended.
+    coord::Task<void> await_run(std::chrono::steady_clock::time_point deadline);
     // Runs the check once more, outside its schedule; the result does not count. A check that is
     // not polled returns its last status, and an unknown one or one with a tag passes.
     coord::Task<CheckStatus> try_once(std::string check_id);

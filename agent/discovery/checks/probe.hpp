@@ -6,6 +6,7 @@
 // Thread:  agent.
 // Holds:   a run ends within its timeout and never blocks the thread.
 
+#include "agent/base/host/programs.hpp"
 #include "agent/base/host/sandbox.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/connect.hpp"
@@ -41,6 +42,7 @@ public:
 
 struct ProbeNeeds {
     boost::asio::io_context& io;
+    host::Programs& programs;
     Pace& pace;
     const CheckDefinition& check;
     host::Sandbox sandbox;

@@ -20,9 +20,13 @@
 namespace agent::checks {
 namespace {
 
+struct CrashNote {
+    int file;
+    std::string line;
+};
+
 // Read by the signal handler.
-std::array<std::atomic<const std::string*>, 1024> runs;  // the line to write for each
-std::atomic<int> notes = -1;
+std::array<std::atomic<const CrashNote*>, 1024> runs;
 std::atomic_flag crashed;
 
 struct Watched {
@@ -36,8 +40,9 @@ std::array<Watched, 5> watched{
 void note_crash(int signal, ::siginfo_t* why, void* /*context*/) {
     if (!crashed.test_and_set()) {
         for (const auto& run : runs) {
-            const auto* line = run.load();
-            if (line != nullptr && ::write(notes, line->data(), line->size()) < 0) break;
+            const auto* note = run.load();
+            if (note != nullptr && ::write(note->file, note->line.data(), note->line.size()) < 0)
+                break;
         }
     }
     for (const auto& [number, before] : watched) {
@@ -72,13 +77,18 @@ Quarantine::Quarantine(std::filesystem::path file) : file_(std::move(file)) {
     }
 }
 
-Quarantine::~Quarantine() { ::close(notes.exchange(-1)); }
+Quarantine::~Quarantine() { ::close(notes_); }
 
 void Quarantine::open() {
     const int fd = ::open(file_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0)
         throw std::runtime_error("cannot write " + file_.string() + ": " + std::strerror(errno));
-    if (const int old = notes.exchange(fd); old >= 0) ::close(old);
+    if (notes_ < 0) {
+        notes_ = fd;
+        return;
+    }
+    ::dup3(fd, notes_, O_CLOEXEC);
+    ::close(fd);
 }
 
 void Quarantine::watch_crashes() {
@@ -101,12 +111,13 @@ bool Quarantine::holds(const std::string& check_id) const {
     return found != crashes_.end() && found->second >= crashes_max;
 }
 
-std::shared_ptr<const void> Quarantine::begin_run(const std::string& check_id) {
-    auto line = std::make_unique<const std::string>(escape_component(check_id) + "\n");
+std::shared_ptr<const void> Quarantine::begin_run(const std::string& check_id) const {
+    auto note =
+        std::make_unique<const CrashNote>(CrashNote{notes_, escape_component(check_id) + "\n"});
     for (auto& run : runs) {
-        const std::string* free = nullptr;
-        if (!run.compare_exchange_strong(free, line.get())) continue;
-        return {line.release(), [&run](const std::string* ended) {
+        const CrashNote* free = nullptr;
+        if (!run.compare_exchange_strong(free, note.get())) continue;
+        return {note.release(), [&run](const CrashNote* ended) {
                     run = nullptr;
                     delete ended;
                 }};

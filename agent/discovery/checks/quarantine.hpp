@@ -29,12 +29,12 @@ public:
     Quarantine(const Quarantine&) = delete;
     Quarantine& operator=(const Quarantine&) = delete;
 
-    // Records crashes from now on, in the Quarantine that was constructed last.
+    // Records crashes from now on, in all Quarantines of the process.
     static void watch_crashes();
 
     [[nodiscard]] bool holds(const std::string& check_id) const;
     // A crash counts against the check while the returned object exists.
-    [[nodiscard]] static std::shared_ptr<const void> begin_run(const std::string& check_id);
+    [[nodiscard]] std::shared_ptr<const void> begin_run(const std::string& check_id) const;
     // Call it when a run completed, the check was deregistered or changed, or an operator restored
     // it.
     void clear(const std::string& check_id);
@@ -45,6 +45,7 @@ private:
     void open();
 
     std::filesystem::path file_;
+    int notes_ = -1;  // The descriptor of that file keeps its number, because runs have it.
     std::map<std::string, int> crashes_;  // by check id
 };
 

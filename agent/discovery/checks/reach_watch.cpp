@@ -3,15 +3,14 @@
 #include "agent/discovery/checks/reach_watch.hpp"
 
 #include "agent/base/model/tag_check.hpp"
-#include "agent/discovery/checks/tcp_check.hpp"
+#include "agent/base/net/target.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/log.hpp"
 
+#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ctime>
-#include <fstream>
 #include <utility>
 
 namespace agent::checks {
@@ -24,16 +23,6 @@ constexpr std::chrono::milliseconds listeners_pause_max{200};  // unless the lis
 constexpr std::chrono::seconds refused_for{3};
 constexpr std::size_t reach_probes_max = 64;   // at the same time
 constexpr std::size_t reach_problems_max = 4;  // of each kind
-
-bool routes_to_loopback(const std::string& interface) {
-    return std::ifstream("/proc/sys/net/ipv4/conf/" + interface + "/route_localnet").get() == '1';
-}
-
-std::chrono::nanoseconds used_thread_time() {
-    ::timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
 
 // A reload leaves no line.
 void log_port(const std::string& id,
@@ -60,34 +49,31 @@ ReachWatch::ReachWatch(boost::asio::io_context& io,
       registrar_(registrar),
       runner_(runner),
       options_(std::move(options)),
-      is_on_loopback_(net::is_loopback_host(registrar.node().address)),
-      timer_(io),
-      listeners_timer_(io) {}
+      is_on_loopback_(net::is_loopback_host(registrar.node().address)) {}
 
 void ReachWatch::start() {
     registrar_.on_registered([this](const auto& id) {
         unexamined_.insert(id);
-        const auto soon = std::chrono::steady_clock::now() + 4 * reach_soon;
-        if (probers_ == 0 && timer_.expiry() > soon) look_after(4 * reach_soon);
+        if (probers_ == 0) looking_.wake_after(4 * reach_soon);
         if (options_.watches_listeners) unreviewed_.insert(id);
-        if (listeners_timer_.expiry() > rests_until_) watch_listeners_at(rests_until_);
+        watching_.wake();
     });
+    if (options_.watches_listeners) watching_.start_asleep();
     // Before the registrar writes: a program may have died while no agent ran.
     network();
     watch_listeners();
     if (!options_.watches_listeners)
         for (const auto& [id, service] : registrar_.services()) registrar_.set_seen_port(id, {});
-    look_after({});
+    looking_.start();
 }
 
 void ReachWatch::stop() {
-    is_stopped_ = true;
-    timer_.cancel();
-    listeners_timer_.cancel();
+    looking_.stop();
+    watching_.stop();
 }
 
 void ReachWatch::tell(const std::string& id) {
-    if (is_stopped_) return;
+    if (!looking_.is_started()) return;
     const auto start = starts_.find(id);
     constexpr std::chrono::seconds start_period{30};
     const auto fault = faults_.find(id);
@@ -97,10 +83,10 @@ void ReachWatch::tell(const std::string& id) {
 }
 
 void ReachWatch::read_tcp_listeners() {
-    auto listed = host::list_listeners(host::Transport::tcp);
+    auto listed = options_.network.list_listeners(host::Transport::tcp);
     tcp_error_ = listed ? coord::Error() : listed.error();
     if (!listed) return;
-    tcp_read_ = {std::chrono::steady_clock::now(), options_.clock_ms()};
+    tcp_read_ = {std::chrono::steady_clock::now(), options_.clocks.wall_ms()};
     if (*listed == tcp_) return;
     tcp_ = std::move(*listed);
     index_listeners();
@@ -116,13 +102,13 @@ void ReachWatch::index_listeners() {
 const HostNetwork* ReachWatch::network() {
     if (std::chrono::steady_clock::now() - network_read_ >= reach_soon) {
         read_tcp_listeners();
-        auto udp = host::list_listeners(host::Transport::udp);
+        auto udp = options_.network.list_listeners(host::Transport::udp);
         udp_error_ = udp ? coord::Error() : udp.error();
         if (udp && *udp != udp_) {
             udp_ = std::move(*udp);
             index_listeners();
         }
-        auto addresses = net::list_own_addresses();
+        auto addresses = options_.network.list_addresses();
         if (!addresses.empty() && addresses != network_.addresses) {
             network_.addresses = std::move(addresses);
             is_review_due_ = true;
@@ -130,9 +116,10 @@ const HostNetwork* ReachWatch::network() {
         network_.lost = options_.lost_addresses();
         auto& routed = network_.routed_to_loopback;
         routed.clear();
-        if (routes_to_loopback("all")) routed.insert("all");
+        if (options_.network.routes_to_loopback("all")) routed.insert("all");
         const auto* own = net::find_address(network_.addresses, registrar_.node().address);
-        if (own != nullptr && routes_to_loopback(own->interface)) routed.insert(own->interface);
+        if (own != nullptr && options_.network.routes_to_loopback(own->interface))
+            routed.insert(own->interface);
         // Only now: with many sockets, the reading takes longer than `reach_soon`.
         network_read_ = std::chrono::steady_clock::now();
     }
@@ -140,42 +127,32 @@ const HostNetwork* ReachWatch::network() {
 }
 
 coord::Task<bool> ReachWatch::accepts(net::HostPort at) {
-    if (at.port == 0) co_return false;
-    CheckDefinition check;
-    check.tcp = net::format(at);
-    check.timeout = std::chrono::milliseconds(500);
-    TcpCheck probe(io_, std::move(check));
-    const auto result = co_await probe.run();
-    co_return result.status.health == Health::passing;
+    const auto to = net::parse_target(net::format(at));
+    if (!to) co_return false;
+    const host::PortTest test{*to, std::chrono::milliseconds(500)};
+    const auto result = co_await options_.prober.test(test);
+    co_return result.answer == host::PortAnswer::open;
 }
 
 // ---- ports that close
-
-void ReachWatch::watch_listeners_at(Time time) {
-    if (is_stopped_ || !options_.watches_listeners) return;
-    listeners_timer_.expires_at(time);
-    listeners_timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled && !is_stopped_) watch_listeners();
-    });
-}
 
 // This takes 0.5 % of the thread's time if it can keep its pauses with that. However many sockets
 // there are, it takes 5 % at most, and a quarter while they change.
 void ReachWatch::watch_listeners() {
     using std::chrono::nanoseconds;
-    const auto before = used_thread_time();
+    const auto& clocks = options_.clocks;
+    const auto before = clocks.thread_time();
     if (!registrar_.services().empty()) read_tcp_listeners();
-    const auto cost = used_thread_time() - before;
+    const auto cost = clocks.thread_time() - before;
     const bool is_idle = !is_review_due_ && unreviewed_.empty();
     review_ports();
     const auto now = std::chrono::steady_clock::now();
-    rests_until_ = now + std::max<nanoseconds>(reach_soon, 3 * (used_thread_time() - before));
-    if (registrar_.services().empty()) return watch_listeners_at(Time::max());
+    watching_.rest(std::max<nanoseconds>(reach_soon, 3 * (clocks.thread_time() - before)));
+    if (registrar_.services().empty()) return;
     const auto pause =
         std::clamp<nanoseconds>(200 * cost, listeners_pause_min, listeners_pause_max);
     const auto regular = now + std::max<nanoseconds>(pause, (is_idle ? 20 : 0) * cost);
-    const auto next = tcp_error_ ? regular : std::min(regular, closed_ports_.due());
-    watch_listeners_at(std::max(next, rests_until_));
+    watching_.wake_at(tcp_error_ ? regular : std::min(regular, closed_ports_.due()));
 }
 
 void ReachWatch::review_ports() {
@@ -195,14 +172,6 @@ void ReachWatch::review_ports() {
 }
 
 // ---- all instances
-
-void ReachWatch::look_after(std::chrono::milliseconds pause) {
-    if (is_stopped_) return;
-    timer_.expires_after(pause);
-    timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled && !is_stopped_ && probers_ == 0) look();
-    });
-}
 
 bool ReachWatch::is_unit_active(const std::string& id) const {
     const auto check = registrar_.checks().find("systemd:" + id);
@@ -266,10 +235,11 @@ void ReachWatch::examine_registered() {
 }
 
 void ReachWatch::look() {
+    if (probers_ > 0) return;
     if (!registrar_.services().empty() && network() == nullptr) {
         unexamined_.clear();
         all_due_ = {};
-        return look_after(reach_every);
+        return looking_.wake_after(reach_every);
     }
     if (std::chrono::steady_clock::now() >= all_due_)
         examine_all();
@@ -277,18 +247,19 @@ void ReachWatch::look() {
         examine_registered();
     probers_ = std::min(suspects_.size(), reach_probes_max);
     if (probers_ == 0) return look_again();
-    for (auto left = probers_; left > 0; --left) coord::spawn(io_, "reach", try_suspects());
+    for (auto left = probers_; left > 0; --left)
+        coord::spawn(io_, "reach", try_suspects(looking_.run()));
 }
 
 void ReachWatch::look_again() {
     const auto now = std::chrono::steady_clock::now();
     if (all_due_ == Time::max()) all_due_ = now + reach_every;
-    const auto pause = std::chrono::ceil<std::chrono::milliseconds>(all_due_ - now);
-    look_after(unexamined_.empty() ? pause : 4 * reach_soon);
+    looking_.wake_at(unexamined_.empty() ? all_due_ : now + 4 * reach_soon);
 }
 
-coord::Task<void> ReachWatch::try_suspects() {
-    while (!suspects_.empty() && !is_stopped_) {
+coord::Task<void> ReachWatch::try_suspects(coord::Loop::Run run) {
+    if (run.has_ended()) co_return;
+    while (!suspects_.empty()) {
         const auto suspect = suspects_.extract(suspects_.begin());
         const auto service = registrar_.services().find(suspect.key());
         if (service == registrar_.services().end()) continue;
@@ -299,6 +270,7 @@ coord::Task<void> ReachWatch::try_suspects() {
         if (!attempt.is_accepted && (attempt.at == Time() || now - attempt.at >= refused_for)) {
             attempt.at = now;
             attempt.is_accepted = co_await accepts(at);
+            if (run.has_ended()) co_return;
         }
         attempts_[key] = earlier_attempts_[key] = attempt;
         judge_suspect(suspect.key(), suspect.mapped(), at.port, attempt.is_accepted);
@@ -331,13 +303,14 @@ void ReachWatch::unit_started(const std::string& service_id, Time since) {
     silent_.erase(service_id);
     faults_.erase(service_id);
     tell(service_id);
-    coord::spawn(io_, "follow start", follow_start(service_id, since));
+    coord::spawn(io_, "follow start", follow_start(looking_.run(), service_id, since));
 }
 
-coord::Task<void> ReachWatch::follow_start(std::string id, Time since) {
+coord::Task<void> ReachWatch::follow_start(coord::Loop::Run run, std::string id, Time since) {
     const auto is_current = [&] {
+        if (run.has_ended()) return false;
         const auto start = starts_.find(id);
-        return !is_stopped_ && start != starts_.end() && start->second.since == since;
+        return start != starts_.end() && start->second.since == since;
     };
     const auto patient_until = std::chrono::steady_clock::now() + options_.patience;
     coord::Backoff backoff(reach_soon, std::chrono::seconds(1));

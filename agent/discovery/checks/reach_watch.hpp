@@ -12,6 +12,9 @@
 //          for `patience` only, and is a problem then: NAT may work for other hosts alone.
 // Fails:   while the kernel gives no list, all verdicts stay, and that is a problem.
 
+#include "agent/base/host/clocks.hpp"
+#include "agent/base/host/network.hpp"
+#include "agent/base/host/prober.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
@@ -19,9 +22,9 @@
 #include "agent/discovery/checks/reach.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/loop.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -34,8 +37,10 @@
 namespace agent::checks {
 
 struct ReachWatchOptions {
+    const host::Clocks& clocks;
+    const host::Network& network;
+    host::Prober& prober;
     std::function<std::vector<std::string>()> lost_addresses;
-    std::function<std::int64_t()> clock_ms;  // since 1970
     bool watches_listeners = true;
     std::chrono::milliseconds patience{60'000};
 };
@@ -68,12 +73,10 @@ private:
 
     void read_tcp_listeners();
     void index_listeners();
-    void watch_listeners_at(Time time);
     void watch_listeners();
     void review_ports();
-    void look_after(std::chrono::milliseconds pause);
     void look();
-    coord::Task<void> try_suspects();
+    coord::Task<void> try_suspects(coord::Loop::Run run);
     void
     judge_suspect(const std::string& id, const Reach& reach, std::uint16_t port, bool is_accepted);
     [[nodiscard]] bool is_unit_active(const std::string& id) const;
@@ -84,7 +87,7 @@ private:
     // Returns null if the kernel gives no list.
     const HostNetwork* network();
     coord::Task<bool> accepts(net::HostPort at);
-    coord::Task<void> follow_start(std::string id, Time since);
+    coord::Task<void> follow_start(coord::Loop::Run run, std::string id, Time since);
     coord::Task<std::string> find_listener_fault(std::string id, bool is_patient);
     coord::Task<std::string> find_old_result(std::string id, Time since);
     void tell(const std::string& id);
@@ -94,8 +97,6 @@ private:
     CheckRunner& runner_;
     const ReachWatchOptions options_;
     const bool is_on_loopback_;  // the address of this host
-    boost::asio::steady_timer timer_;
-    boost::asio::steady_timer listeners_timer_;
     std::vector<host::Listener> tcp_;
     std::vector<host::Listener> udp_;
     ClosedPorts::Moment tcp_read_;
@@ -109,7 +110,6 @@ private:
     std::set<std::string> unreviewed_;
     std::set<std::string> unexamined_;
     Time all_due_;                       // the next look at all services; max() during one
-    Time rests_until_;                   // no list is read for a registration or a deadline before
     std::set<std::uint16_t> seen_open_;  // ports of services
     // By service id.
     std::map<std::string, Start> starts_;
@@ -122,7 +122,8 @@ private:
     Problems on_loopback_;
     std::set<std::string> distant_hosts_;  // a few; only while this host publishes loopback
     std::size_t probers_ = 0;              // running try_suspects()
-    bool is_stopped_ = false;
+    coord::Loop looking_{io_, "reach", {}, [this] { look(); }};
+    coord::Loop watching_{io_, "listeners", {}, [this] { watch_listeners(); }};
 };
 
 }  // namespace agent::checks

@@ -6,7 +6,7 @@
 // Holds:   a script is refused only if it starts a program that is known to need what the sandbox
 //          forbids. For other scripts, the output of a failed run says what the cause may be.
 
-#include "agent/base/host/child_process.hpp"
+#include "agent/base/host/programs.hpp"
 #include "agent/base/host/sandbox.hpp"
 #include "agent/base/model/service.hpp"
 

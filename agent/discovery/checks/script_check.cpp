@@ -1,6 +1,5 @@
 #include "agent/discovery/checks/script_check.hpp"
 
-#include "agent/base/host/child_process.hpp"
 #include "agent/discovery/checks/sandboxed_script.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -37,8 +36,11 @@ CheckStatus judge(const host::ChildEnd& end, const host::Sandbox& sandbox) {
 
 }  // namespace
 
-ScriptCheck::ScriptCheck(asio::io_context& io, CheckDefinition definition, host::Sandbox sandbox)
-    : io_(io), definition_(std::move(definition)), sandbox_(sandbox) {}
+ScriptCheck::ScriptCheck(asio::io_context& io,
+                         host::Programs& programs,
+                         CheckDefinition definition,
+                         host::Sandbox sandbox)
+    : io_(io), programs_(programs), definition_(std::move(definition)), sandbox_(sandbox) {}
 
 ScriptCheck::~ScriptCheck() = default;
 
@@ -50,7 +52,7 @@ coord::Task<ProbeResult> ScriptCheck::run() {
                                .own_group = true,
                                .capture = true,
                                .output_bytes_max = definition_.output_bytes_max};
-    const auto child = std::make_shared<host::ChildProcess>(io_, std::move(options));
+    const auto child = programs_.make_child(io_, std::move(options));
     ProbeResult result;
     const auto started = child->start();
     result.status.output = started.why();
@@ -83,7 +85,7 @@ void ScriptCheck::cancel() {
 }
 
 std::unique_ptr<Probe> make_probe(ProbeOf<CheckKind::script>, const ProbeNeeds& needs) {
-    return std::make_unique<ScriptCheck>(needs.io, needs.check, needs.sandbox);
+    return std::make_unique<ScriptCheck>(needs.io, needs.programs, needs.check, needs.sandbox);
 }
 
 }  // namespace agent::checks

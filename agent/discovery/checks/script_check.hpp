@@ -10,7 +10,7 @@
 // Fails:   a status whose output says why.
 // Source:  Consul's script check.
 
-#include "agent/base/host/child_process.hpp"
+#include "agent/base/host/programs.hpp"
 #include "agent/base/host/sandbox.hpp"
 #include "agent/discovery/checks/probe.hpp"
 
@@ -23,6 +23,7 @@ namespace agent::checks {
 class ScriptCheck : public Probe {
 public:
     ScriptCheck(boost::asio::io_context& io,
+                host::Programs& programs,
                 CheckDefinition definition,
                 host::Sandbox sandbox = {});
     ~ScriptCheck() override;
@@ -32,9 +33,10 @@ public:
 
 private:
     boost::asio::io_context& io_;
+    host::Programs& programs_;
     CheckDefinition definition_;
     host::Sandbox sandbox_;
-    std::shared_ptr<host::ChildProcess> child_;  // during a run
+    std::shared_ptr<host::Child> child_;  // during a run
 };
 
 }  // namespace agent::checks

@@ -4,14 +4,15 @@
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/discovery/connections/address_plan.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/proto/zxid_jump.hpp"
 #include "coord/recipe/update_znode.hpp"
 
-#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <random>
 #include <set>
 #include <utility>
@@ -37,12 +38,7 @@ struct AddressKeeper::State {
 
     // Exists only while this agent is the master.
     struct Term {
-        Term(boost::asio::io_context& io, coord::Zxid number)
-            : fence(static_cast<std::int64_t>(number)), pause(io) {}
-
-        void wake() {
-            if (is_idle) pause.cancel();
-        }
+        explicit Term(coord::Zxid number) : fence(static_cast<std::int64_t>(number)) {}
 
         const std::int64_t fence;
         std::set<std::string> changed;   // services to review
@@ -52,10 +48,7 @@ struct AddressKeeper::State {
         Clock::time_point sized_at;
         Clock::time_point retries_at;
         std::string refusal;  // of the last write
-        bool is_idle = false;
-        boost::asio::steady_timer pause;
     };
-    using TermPtr = std::shared_ptr<Term>;
 
     State(coord::Client& of_agent, AddressStore& all, std::function<std::int64_t()> clock)
         : client(of_agent), store(all), clock_ms(std::move(clock)) {}
@@ -65,15 +58,17 @@ struct AddressKeeper::State {
     [[nodiscard]] bool is_needed() const { return is_current && !hosts_by_range.empty(); }
     void touch_due(Term& now);
     std::vector<coord::Op> plan(Term& now, const coord::ZnodeData& root) const;
-    coord::Task<bool> write(TermPtr now);
-    coord::Task<void> work(TermPtr now);
+    coord::Task<bool> write(coord::Loop::Run run);
+    coord::Task<void> work(coord::Loop::Run run);
 
     coord::Client& client;
     AddressStore& store;
     std::function<std::int64_t()> clock_ms;
     std::map<std::string, std::set<std::string>> hosts_by_range;
-    bool is_current = false;  // the catalog
-    TermPtr term;             // null: this agent is not the master
+    bool is_current = false;     // the catalog
+    std::unique_ptr<Term> term;  // null: this agent is not the master
+    coord::Loop loop{
+        client.io(), "address keeper", {}, [this](const auto& run) { return work(run); }};
 };
 
 void AddressKeeper::State::note(const NodeRecord& node, bool is_there) {
@@ -137,55 +132,56 @@ std::vector<coord::Op> AddressKeeper::State::plan(Term& now, const coord::ZnodeD
 }
 
 // Returns false if the next attempt should wait.
-coord::Task<bool> AddressKeeper::State::write(TermPtr now) {
+coord::Task<bool> AddressKeeper::State::write(coord::Loop::Run run) {
     // The counter first: if the book lacks a later write, the counter's version has changed too.
     const auto root = co_await client.get_data(std::string(virtual_root));
-    if (term != now) co_return false;
+    if (run.has_ended()) co_return false;
     const bool is_read = co_await store.catch_up();
-    if (term != now || !is_read || !is_needed()) co_return false;
+    if (run.has_ended() || !is_read || !is_needed()) co_return false;
     if (!root) co_return root.error() == coord::Errc::no_node;  // The store has just created it.
     const auto written_at = static_cast<std::int64_t>(root->stat.mzxid);
-    if (!bulletins::may_replace(root->data, written_at, now->fence)) co_return false;
-    auto ops = plan(*now, *root);
+    if (!bulletins::may_replace(root->data, written_at, term->fence)) co_return false;
+    auto ops = plan(*term, *root);
     coord::Error error;
     if (!ops.empty()) error = co_await coord::commit_all(client, std::move(ops));
+    if (run.has_ended()) co_return false;
     const bool is_refused = error && !coord::is_conflict(error) && is_current;
-    const auto before = std::exchange(now->refusal, is_refused ? error.message() : std::string());
-    if (is_refused && before != now->refusal)
+    const auto before = std::exchange(term->refusal, is_refused ? error.message() : std::string());
+    if (is_refused && before != term->refusal)
         coord::logger("agent.connections")
-            .warn("virtual addresses not written error={}", now->refusal);
+            .warn("virtual addresses not written error={}", term->refusal);
     co_return !error;
 }
 
-coord::Task<void> AddressKeeper::State::work(TermPtr now) {
-    while (term == now) {
-        if (is_needed()) touch_due(*now);
-        now->is_idle = !is_needed() || now->changed.empty();
-        if (!now->is_idle) {
-            const bool goes_on = co_await write(now);
-            if (term != now || (goes_on && now->changed.size() >= address_writes_max)) continue;
-            // Services that come in a row are written together.
-            now->pause.expires_after(std::chrono::milliseconds(goes_on ? 10 : 500));
-        } else {
-            const bool retries = is_needed() && !now->waiting.empty();
-            now->pause.expires_at(retries ? now->retries_at : Clock::time_point::max());
-        }
-        co_await now->pause.async_wait(coord::use_tuple);
+coord::Task<void> AddressKeeper::State::work(coord::Loop::Run run) {
+    if (!is_needed()) co_return;
+    touch_due(*term);
+    if (term->changed.empty()) {
+        if (!term->waiting.empty()) loop.wake_at(term->retries_at);
+        co_return;
     }
+    const bool goes_on = co_await write(run);
+    if (run.has_ended()) co_return;
+    // Services that come in a row are written together.
+    if (!goes_on || term->changed.size() < address_writes_max)
+        loop.rest(std::chrono::milliseconds(goes_on ? 10 : 500));
+    loop.wake();
 }
 
 AddressKeeper::AddressKeeper(coord::Client& client,
                              AddressStore& store,
                              std::function<std::int64_t()> clock_ms)
-    : state_(std::make_shared<State>(client, store, std::move(clock_ms))) {
+    : state_(std::make_unique<State>(client, store, std::move(clock_ms))) {
     store.on_change([&state = *state_](const auto& service) {
         if (!state.term) return;
         // Without a host that wants addresses, the set must not grow with each new name.
         if (state.hosts_by_range.empty()) return;
         state.term->changed.insert(service);
-        state.term->wake();
+        state.loop.wake();
     });
 }
+
+AddressKeeper::~AddressKeeper() = default;
 
 void AddressKeeper::publish(const catalog::Publication& publication) {
     auto& state = *state_;
@@ -198,7 +194,7 @@ void AddressKeeper::publish(const catalog::Publication& publication) {
     }
     if (!state.term) return;
     if (state.hosts_by_range.empty()) state.term->size = 0;
-    if (state.is_needed()) state.term->wake();
+    if (state.is_needed()) state.loop.wake();
 }
 
 Problems AddressKeeper::problems() const {
@@ -234,15 +230,13 @@ Problems AddressKeeper::problems() const {
 }
 
 void AddressKeeper::begin(coord::Zxid fence) {
-    const auto term = std::make_shared<State::Term>(state_->client.io(), fence);
-    state_->term = term;
-    coord::spawn(state_->client.io(),
-                 "address keeper",
-                 [state = state_, term]() -> coord::Task<void> { co_await state->work(term); });
+    state_->term = std::make_unique<State::Term>(fence);
+    state_->loop.start();
 }
 
 void AddressKeeper::end() {
-    if (const auto term = std::exchange(state_->term, nullptr)) term->pause.cancel();
+    state_->loop.stop();
+    state_->term.reset();
 }
 
 }  // namespace agent::connections

@@ -27,7 +27,7 @@ public:
     AddressKeeper(coord::Client& client,
                   AddressStore& store,
                   std::function<std::int64_t()> clock_ms);
-    ~AddressKeeper() { end(); }
+    ~AddressKeeper();
     AddressKeeper(const AddressKeeper&) = delete;
     AddressKeeper& operator=(const AddressKeeper&) = delete;
 
@@ -38,7 +38,7 @@ public:
 
 private:
     struct State;
-    std::shared_ptr<State> state_;
+    std::unique_ptr<State> state_;
 };
 
 }  // namespace agent::connections

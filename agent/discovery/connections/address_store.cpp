@@ -5,7 +5,6 @@
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -31,12 +30,11 @@ Parsed<SavedAddresses> load_addresses(const std::filesystem::path& path) {
 }  // namespace
 
 AddressStore::AddressStore(coord::Client& client,
-                           boost::asio::thread_pool& disk,
+                           coord::Executor& disk,
                            AddressStoreOptions options)
     : client_(client),
       disk_(disk),
       options_(std::move(options)),
-      save_timer_(client.io()),
       not_saved_(std::make_shared<coord::Fault>(
           "agent.connections", "virtual_addresses_not_saved", Severity::soon)),
       mirror_({.read = [this](const auto& name, const auto& znode) { return read(name, znode); },
@@ -61,6 +59,7 @@ void AddressStore::start() {
         std::filesystem::remove(options_.file, ignored);
         return;
     }
+    saving_.start_asleep();
     restore();
     activate();
 }
@@ -73,7 +72,7 @@ void AddressStore::activate() {
 
 void AddressStore::stop() {
     cache_.stop();
-    save_timer_.cancel();
+    saving_.stop();
     if (is_unsaved_) save();
 }
 
@@ -109,7 +108,8 @@ void AddressStore::take(const std::vector<coord::Change<StoredAddress>>& changes
         if (change.before != change.after) addresses.changes.push_back(std::move(change));
     }
     if (std::exchange(has_published_, true) && addresses.changes.empty()) return;
-    if (cache_.synced()) save_soon();
+    is_unsaved_ = is_unsaved_ || cache_.synced();
+    if (is_unsaved_) saving_.wake();
     published_at_ = Clock::now();
     subscriber_(std::make_shared<const VirtualAddresses>(std::move(addresses)));
 }
@@ -247,22 +247,14 @@ void AddressStore::restore() {
 }
 
 // Saves at once after a quiet second: a crash must not lose an address that a program has.
-void AddressStore::save_soon() {
-    if (std::exchange(is_unsaved_, true)) return;
-    save_timer_.expires_at(saves_from_);
-    save_timer_.async_wait([this](const auto& cancelled) {
-        if (!cancelled) save();
-    });
-}
-
 void AddressStore::save() {
     is_unsaved_ = false;
-    saves_from_ = Clock::now() + std::chrono::seconds(1 + published_.size() / 10'000);
+    saving_.rest(std::chrono::seconds(1 + published_.size() / 10'000));
     SavedAddresses saved{options_.origin, {}};
     for (const auto& [service, address] : published_)
         saved.numbers.emplace_hint(
             saved.numbers.end(), service, address - options_.config.range.base);
-    boost::asio::post(disk_, [saved = std::move(saved), file = options_.file, fault = not_saved_] {
+    disk_.post([saved = std::move(saved), file = options_.file, fault = not_saved_] {
         try {
             coord::replace_file(file, encode(saved));
             fault->clear();

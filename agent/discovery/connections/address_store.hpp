@@ -15,11 +15,10 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/connections/address_book.hpp"
+#include "coord/base/executor.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/mirror.hpp"
-
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <chrono>
 #include <filesystem>
@@ -44,9 +43,7 @@ struct AddressStoreOptions {
 
 class AddressStore {
 public:
-    AddressStore(coord::Client& client,
-                 boost::asio::thread_pool& disk,
-                 AddressStoreOptions options);
+    AddressStore(coord::Client& client, coord::Executor& disk, AddressStoreOptions options);
 
     void subscribe(std::function<void(const std::shared_ptr<const VirtualAddresses>&)> subscriber);
     void start();
@@ -85,11 +82,10 @@ private:
     void follow(const std::string& service);
     void note_lack(const std::string& service);
     [[nodiscard]] bool is_overdue(Clock::time_point lacks_since) const;
-    void save_soon();
     void save();
 
     coord::Client& client_;
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     const AddressStoreOptions options_;
     std::function<void(const std::shared_ptr<const VirtualAddresses>&)> subscriber_;
     std::function<void(const std::string&)> changed_;
@@ -103,13 +99,12 @@ private:
     bool is_active_ = false;
     bool has_published_ = false;
     bool is_unsaved_ = false;
-    Clock::time_point saves_from_;
-    boost::asio::steady_timer save_timer_;
     std::shared_ptr<coord::Fault> not_saved_;  // shared with the disk thread
     coord::MetricSet unreported_;
     coord::SkippedZnodes skipped_{"agent.connections", unreported_, "", ""};
     coord::Mirror<StoredAddress> mirror_;
     coord::TreeCache cache_;
+    coord::Loop saving_{client_.io(), "save addresses", {}, [this] { save(); }};
 };
 
 }  // namespace agent::connections

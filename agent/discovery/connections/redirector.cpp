@@ -4,8 +4,6 @@
 #include "agent/discovery/connections/host_state.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <fstream>
@@ -29,9 +27,9 @@ std::string read_first_line(const std::filesystem::path& file) {
     return line;
 }
 
-// No hook outlasts a reboot.
-std::string name_this_boot() {
-    return "boot " + read_first_line("/proc/sys/kernel/random/boot_id");
+std::string name_kernel_boot(const host::Clocks& clocks) {
+    const auto id = clocks.boot_id();
+    return "boot " + id.substr(0, id.find('/'));
 }
 
 std::optional<Problem> find_hook_problem(const coord::Parsed<HookReport>& reply) {
@@ -48,20 +46,17 @@ std::optional<Problem> find_hook_problem(const coord::Parsed<HookReport>& reply)
 }  // namespace
 
 Redirector::Redirector(boost::asio::io_context& io,
-                       boost::asio::thread_pool& disk,
-                       RootWork& root,
-                       catalog::Question question)
-    : io_(io), disk_(disk), root_(root), pause_(io), rest_(io) {
-    const auto& config = root.settings().connections;
-    if (config.is_virtual) book_.emplace(TargetRules{std::move(question), config.range});
-}
-
-void Redirector::start() { coord::spawn(io_, "hook", book_ ? keep_hook() : remove_old_hook()); }
-
-void Redirector::stop() {
-    is_stopped_ = true;
-    pause_.cancel();
-    rest_.cancel();
+                       coord::Executor& disk,
+                       RedirectorOptions options)
+    : disk_(disk),
+      hook_table_(options.hook_table),
+      settings_(std::move(options.settings)),
+      this_boot_(name_kernel_boot(options.clocks)),
+      loop_(io, "hook", {}, [this](const auto& run) {
+          return book_ ? keep_hook(run) : remove_old_hook(run);
+      }) {
+    const auto& config = settings_.connections;
+    if (config.is_virtual) book_.emplace(TargetRules{std::move(options.question), config.range});
 }
 
 void Redirector::publish(const catalog::Publication& publication) {
@@ -72,7 +67,7 @@ void Redirector::publish(const catalog::Publication& publication) {
 void Redirector::publish(const VirtualAddresses& addresses) {
     if (!book_) return;
     book_->take(addresses);
-    pause_.cancel();  // also without a change: the first names may be none
+    loop_.wake();  // also without a change: the first names may be none
 }
 
 void Redirector::publish(const Unreachable& unreachable) {
@@ -81,13 +76,12 @@ void Redirector::publish(const Unreachable& unreachable) {
 }
 
 void Redirector::wake() {
-    if (book_ && book_->has_changes()) pause_.cancel();
+    if (book_ && book_->has_changes()) loop_.wake();
 }
 
 Problems Redirector::problems() const { return problem_ ? Problems{*problem_} : Problems(); }
 
 void Redirector::set_problem(std::optional<Problem> problem) {
-
     if (problem && problem != problem_)
         coord::logger("agent.connections").warn("{}", problem->text);
     problem_ = std::move(problem);
@@ -95,67 +89,57 @@ void Redirector::set_problem(std::optional<Problem> problem) {
 
 coord::Task<coord::Parsed<HookReport>> Redirector::send(const RedirectionBook::Batch& batch) {
     auto data = static_cast<char>(batch.how) + encode(batch.redirections);
-    auto reply = co_await root_.ask(redirect_verb, std::move(data));
+    auto reply = co_await hook_table_.ask(redirect_verb, std::move(data));
     coord::Parsed<HookReport> report{std::nullopt, std::move(reply.error), reply.code};
     if (reply.value) report = {parse_hook_report(*reply.value), host::invalid_helper_reply};
     co_return report;
 }
 
-coord::Task<void> Redirector::keep_hook() {
-    const auto& settings = root_.settings();
-    bool was_answered = true;
-    std::uint32_t last_map = 0;
-    while (!is_stopped_) {
-        const auto begun = std::chrono::steady_clock::now();
-        const auto batch = book_->make_batch(begun);
-        const auto reply = co_await send(batch);
-        if (is_stopped_) co_return;
-        const auto map = reply.value ? std::optional(reply.value->map) : std::nullopt;
-        const bool is_first_failure = std::exchange(was_answered, map.has_value()) && !map;
-        if (!is_first_failure) set_problem(find_hook_problem(reply));
-        if (auto names = book_->settle(batch, map); names && subscriber_)
-            subscriber_(std::make_shared<const VirtualNames>(std::move(*names)));
-        if (map && std::exchange(last_map, *map) != *map && *map != 0) {
-            coord::logger("agent.connections")
-                .info("redirecting range={} cgroup={}",
-                      net::format(settings.connections.range),
-                      settings.connections.cgroup);
-            boost::asio::post(disk_, [file = settings.data_dir / hook_mark] {
-                std::ofstream(file) << name_this_boot() << '\n';
-            });
-            continue;
-        }
-        if (!batch.names.empty()) {
-            const auto took = std::chrono::steady_clock::now() - begun;
-            rest_.expires_after(std::clamp<std::chrono::steady_clock::duration>(
-                rest_share * took, rest_min, rest_max));
-            co_await rest_.async_wait(coord::use_tuple);
-        }
-        if (is_stopped_ || book_->has_changes()) continue;
-        pause_.expires_after(is_first_failure ? first_retry_pause : hook_check_interval);
-        co_await pause_.async_wait(coord::use_tuple);
+coord::Task<void> Redirector::keep_hook(coord::Loop::Run run) {
+    const auto begun = std::chrono::steady_clock::now();
+    const auto batch = book_->make_batch(begun);
+    const auto reply = co_await send(batch);
+    if (run.has_ended()) co_return;
+    const auto map = reply.value ? std::optional(reply.value->map) : std::nullopt;
+    const bool is_first_failure = std::exchange(was_answered_, map.has_value()) && !map;
+    if (!is_first_failure) set_problem(find_hook_problem(reply));
+    if (auto names = book_->settle(batch, map); names && subscriber_)
+        subscriber_(std::make_shared<const VirtualNames>(std::move(*names)));
+    if (map && std::exchange(last_map_, *map) != *map && *map != 0) {
+        coord::logger("agent.connections")
+            .info("redirecting range={} cgroup={}",
+                  net::format(settings_.connections.range),
+                  settings_.connections.cgroup);
+        disk_.post([file = settings_.data_dir / hook_mark, boot = this_boot_] {
+            std::ofstream(file) << boot << '\n';
+        });
+        co_return loop_.wake();
     }
+    const auto took = std::chrono::steady_clock::now() - begun;
+    coord::Loop::Duration rest{};
+    if (!batch.names.empty())
+        rest = std::clamp<coord::Loop::Duration>(rest_share * took, rest_min, rest_max);
+    loop_.rest(is_first_failure ? rest + first_retry_pause : rest);
+    if (is_first_failure || book_->has_changes()) co_return loop_.wake();
+    loop_.wake_after(rest + hook_check_interval);
 }
 
-coord::Task<void> Redirector::remove_old_hook() {
-    const auto is_left = [file = root_.settings().data_dir / hook_mark] {
-        const auto boot = read_first_line(file);
-        return !boot.empty() && boot == name_this_boot();
+coord::Task<void> Redirector::remove_old_hook(coord::Loop::Run run) {
+    const auto is_left = [file = settings_.data_dir / hook_mark, boot = this_boot_] {
+        return read_first_line(file) == boot;
     };
-    while (!is_stopped_) {
-        const bool has_hook = co_await coord::on_disk(disk_, is_left);
-        if (!has_hook || is_stopped_) break;
-        const auto reply = co_await root_.ask(unhook_verb, "");
-        if (reply.value || is_stopped_) break;
-        const Problem left{.name = "hook_failing",
-                           .text = "cannot remove the virtual addresses: " + reply.error,
-                           .next_here = reply.code == needs_setup ? setup_command
-                                                                  : "roster resolver remove"};
-        set_problem(left);
-        pause_.expires_after(hook_check_interval);
-        co_await pause_.async_wait(coord::use_tuple);
-    }
-    problem_.reset();
+    const bool has_hook = co_await coord::on_disk(disk_, is_left);
+    if (run.has_ended()) co_return;
+    if (!has_hook) co_return problem_.reset();
+    const auto reply = co_await hook_table_.ask(unhook_verb, "");
+    if (run.has_ended()) co_return;
+    if (reply.value) co_return problem_.reset();
+    const Problem left{.name = "hook_failing",
+                       .text = "cannot remove the virtual addresses: " + reply.error,
+                       .next_here =
+                           reply.code == needs_setup ? setup_command : "roster resolver remove"};
+    set_problem(left);
+    loop_.wake_after(hook_check_interval);
 }
 
 }  // namespace agent::connections

@@ -9,13 +9,15 @@
 //          With `virtual = false` it only removes the hook of an earlier run.
 // Fails:   each failure is a problem, and is retried.
 
+#include "agent/base/host/clocks.hpp"
+#include "agent/base/host/hook_table.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/connections/redirection_book.hpp"
 #include "agent/discovery/connections/root_duty.hpp"
+#include "coord/base/executor.hpp"
+#include "coord/base/loop.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <functional>
 #include <memory>
@@ -24,39 +26,44 @@
 
 namespace agent::connections {
 
+struct RedirectorOptions {
+    const host::Clocks& clocks;
+    host::HookTable& hook_table;
+    DutySettings settings;
+    catalog::Question question;
+};
+
 class Redirector {
 public:
     using Subscriber = std::function<void(const std::shared_ptr<const VirtualNames>&)>;
 
-    Redirector(boost::asio::io_context& io,
-               boost::asio::thread_pool& disk,
-               RootWork& root,
-               catalog::Question question);
+    Redirector(boost::asio::io_context& io, coord::Executor& disk, RedirectorOptions options);
 
     void subscribe(Subscriber subscriber) { subscriber_ = std::move(subscriber); }
-    void start();
-    void stop();
+    void start() { loop_.start(); }
+    void stop() { loop_.stop(); }
     void publish(const catalog::Publication& publication);
     void publish(const VirtualAddresses& addresses);
     void publish(const Unreachable& unreachable);
     [[nodiscard]] Problems problems() const;
 
 private:
-    coord::Task<void> keep_hook();
-    coord::Task<void> remove_old_hook();
+    coord::Task<void> keep_hook(coord::Loop::Run run);
+    coord::Task<void> remove_old_hook(coord::Loop::Run run);
     coord::Task<coord::Parsed<HookReport>> send(const RedirectionBook::Batch& batch);
     void wake();
     void set_problem(std::optional<Problem> problem);
 
-    boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
-    RootWork& root_;
+    coord::Executor& disk_;
+    host::HookTable& hook_table_;
+    const DutySettings settings_;
+    const std::string this_boot_;          // the line of the mark: no hook outlasts a reboot
     std::optional<RedirectionBook> book_;  // none: `virtual = false`
     Subscriber subscriber_;
-    boost::asio::steady_timer pause_;
-    boost::asio::steady_timer rest_;  // a change does not end it
     std::optional<Problem> problem_;
-    bool is_stopped_ = false;
+    bool was_answered_ = true;  // the last request
+    std::uint32_t last_map_ = 0;
+    coord::Loop loop_;
 };
 
 }  // namespace agent::connections

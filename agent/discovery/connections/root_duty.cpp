@@ -7,8 +7,7 @@
 #include "agent/discovery/connections/hook.hpp"
 #include "agent/discovery/connections/host_state.hpp"
 #include "coord/base/encoding.hpp"
-
-#include <boost/asio/thread_pool.hpp>
+#include "coord/base/executor.hpp"
 
 #include <algorithm>
 #include <array>
@@ -104,8 +103,8 @@ public:
     }
 
     std::shared_ptr<DutyState> state;
-    boost::asio::thread_pool hook_thread{1};
-    boost::asio::thread_pool other_thread{1};
+    coord::ThreadPool hook_thread{1};
+    coord::ThreadPool other_thread{1};
 };
 
 namespace {

@@ -2,7 +2,7 @@
 // Does the work for [connections] that needs privileges: in the root helper, or in an agent that
 // runs as root.
 //
-// Fed by:  Redirector and the part that closes connections, through RootWork.
+// Fed by:  Redirector and SilenceWatch, through RootWork.
 // Thread:  that of `io`. The work runs on threads of its own: one for the hook, one for the rest.
 // Holds:   a request has a verb and data. The root helper takes the range, the control group and
 //          the switches from root's configuration file. To add a request, add a row to `verbs` in
@@ -22,6 +22,7 @@
 // in that sandbox lacks the capabilities, and asks the helper too.
 
 #include "agent/base/config/settings/connections.hpp"
+#include "agent/base/host/hook_table.hpp"
 #include "agent/base/host/root_helper.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/parsed.hpp"
@@ -47,20 +48,15 @@ struct DutySettings {
 class Duty;
 
 // Asks for such work. It starts no thread before the first request.
-class RootWork {
+class RootWork final : public host::HookTable {
 public:
     RootWork(boost::asio::io_context& io, DutySettings settings);
-    ~RootWork();
-    RootWork(const RootWork&) = delete;
-    RootWork& operator=(const RootWork&) = delete;
+    ~RootWork() override;
 
-    // Returns what the verb's function has returned. `data` has no newline.
-    coord::Task<coord::Parsed<std::string>> ask(std::string verb, std::string data);
+    coord::Task<coord::Parsed<std::string>> ask(std::string verb, std::string data) override;
 
     // Leaves all work to the root helper, even if this process could do it.
     void use_helper() { uses_helper_ = true; }
-
-    [[nodiscard]] const DutySettings& settings() const { return settings_; }
 
 private:
     boost::asio::io_context& io_;

@@ -6,11 +6,9 @@
 #include "agent/discovery/connections/closing.hpp"
 #include "coord/base/log.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+
 #include <algorithm>
-#include <ctime>
-#include <deque>
-#include <net/if.h>
-#include <system_error>
 #include <unistd.h>
 #include <utility>
 
@@ -26,56 +24,38 @@ constexpr std::chrono::seconds listing_credit_max{10};  // a quiet time pays for
 // With 5 % of the packets lost in each direction, all of three fail once in 1,000 tests.
 constexpr int connections_per_test = 5;
 
-std::chrono::nanoseconds time_of_this_thread() {
-    ::timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
-
-// Docker, Podman and LXC name their ends of a container's link "veth…", systemd-nspawn "ve-…".
-bool has_container_links() {
-    auto* const all = ::if_nameindex();
-    if (all == nullptr) return false;
-    bool found = false;
-    for (const auto* one = all; one->if_name != nullptr; ++one)
-        found = found || std::string_view(one->if_name).starts_with("ve");
-    ::if_freenameindex(all);
-    return found;
-}
-
 // The connections of one test. They begin one after the other, and all wait until its end.
 struct TestConnections {
-    explicit TestConnections(boost::asio::io_context& io) : pause(io) {}
+    TestConnections(boost::asio::io_context& io, host::Prober& of_host, net::HostPort peer)
+        : prober(of_host), to(std::move(peer)), pause(io) {}
 
+    host::Prober& prober;
+    const net::HostPort to;
     boost::asio::steady_timer pause;
-    std::deque<boost::asio::ip::tcp::socket> sockets;
+    int waiting = 0;
     Silence::Outcome outcome = Silence::Outcome::timed_out;
     std::chrono::microseconds round_trip{0};
     bool has_ended = false;
 };
 
-std::chrono::microseconds microseconds_since(std::chrono::steady_clock::time_point time) {
-    return std::chrono::ceil<std::chrono::microseconds>(std::chrono::steady_clock::now() - time);
-}
-
-coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test, net::HostPort to) {
-    if (test->has_ended) co_return;
-    const auto began = std::chrono::steady_clock::now();
-    auto& socket = test->sockets.emplace_back(test->pause.get_executor());
-    const auto tried = co_await net::connect(socket, to, net::Reach::outsiders);
-    // "No route to host" is the timeout of ARP.
-    const bool is_silence =
-        tried.code() == std::errc::host_unreachable || tried.code() == std::errc::timed_out;
-    if (is_silence || test->has_ended || test->outcome != Silence::Outcome::timed_out) co_return;
-    test->outcome = tried.failed() ? Silence::Outcome::failed : Silence::Outcome::accepted;
-    test->round_trip = microseconds_since(began);
+coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test,
+                                      std::chrono::milliseconds timeout) {
+    host::PortTest port{test->to, timeout};
+    const auto tried = co_await test->prober.test(port);
+    if (tried.answer == host::PortAnswer::silent || test->outcome != Silence::Outcome::timed_out) {
+        if (--test->waiting == 0 && test->pause.expiry() == Silence::Time::max())
+            test->pause.cancel();
+        co_return;
+    }
+    const bool is_open = tried.answer == host::PortAnswer::open;
+    test->outcome = is_open ? Silence::Outcome::accepted : Silence::Outcome::failed;
+    test->round_trip = tried.took;
     // The first connection after an outage includes the wait for ARP or for a retransmission.
-    if (!tried.failed() && test->round_trip > Silence::timeout_min / 3) {
-        const auto again = std::chrono::steady_clock::now();
-        auto& second = test->sockets.emplace_back(test->pause.get_executor());
-        const auto retried = co_await net::connect(second, to, net::Reach::outsiders);
-        if (!retried.failed())
-            test->round_trip = std::min(test->round_trip, microseconds_since(again));
+    if (is_open && tried.took > Silence::timeout_min / 3) {
+        port.timeout -= std::chrono::floor<std::chrono::milliseconds>(tried.took);
+        const auto retried = co_await test->prober.test(port);
+        if (retried.answer == host::PortAnswer::open)
+            test->round_trip = std::min(tried.took, retried.took);
     }
     test->has_ended = true;
     test->pause.cancel();
@@ -84,112 +64,115 @@ coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test, net
 }  // namespace
 
 SilenceWatch::SilenceWatch(boost::asio::io_context& io,
-                           RootWork& root,
+                           SilenceNeeds needs,
                            SilenceRules rules,
                            const catalog::Publication* restored)
-    : io_(io), silence_(std::move(rules)), root_(root), timer_(io) {
+    : io_(io),
+      needs_(needs),
+      closes_dead_(rules.close_dead),
+      silence_(std::move(rules)),
+      lister_(needs.threads.make_executor(1)),
+      watching_(io,
+                "silence",
+                {.every = timeouts_read_every},
+                [this](const auto& run) { return watch(run); }),
+      closing_(io, "close connections", {}, [this](const auto& run) { return close_some(run); }) {
     if (restored != nullptr) publish(*restored);
-    if (root_.settings().connections.close_dead) next_empty_request_.emplace();
 }
 
 void SilenceWatch::publish(const catalog::Publication& publication) {
     silence_.publish(publication, std::chrono::steady_clock::now());
 }
 
-void SilenceWatch::start() { coord::spawn(io_, "silence", watch()); }
+void SilenceWatch::start() {
+    closing_.start_asleep();
+    if (closes_dead_) closing_.wake();
+    watching_.start();
+}
 
 void SilenceWatch::stop() {
-    is_stopped_ = true;
-    timer_.cancel();
+    watching_.stop();
+    closing_.stop();
 }
 
-coord::Task<void> SilenceWatch::watch() {
-    std::optional<std::uint64_t> seen;
-    while (!is_stopped_) {
-        const auto timeouts = host::count_tcp_timeouts();
-        const auto now = std::chrono::steady_clock::now();
-        const auto need = silence_.need(now);
-        const bool has_reason = need != Silence::Need::none || !timeouts || timeouts != seen;
-        if (next_empty_request_ && now >= *next_empty_request_) begin_closing();
-        if (need == Silence::Need::urgent || (has_reason && now >= next_look_)) {
-            seen = timeouts;
-            co_await look();
-        }
-        if (is_stopped_) break;
-        tell_change();
-        timer_.expires_after(timeouts_read_every);
-        co_await timer_.async_wait(coord::use_tuple);
+coord::Task<void> SilenceWatch::watch(coord::Loop::Run run) {
+    const auto timeouts = needs_.network.count_tcp_timeouts();
+    const auto now = std::chrono::steady_clock::now();
+    const auto need = silence_.need(now);
+    const bool has_reason = need != Silence::Need::none || !timeouts || timeouts != timeouts_seen_;
+    if (need == Silence::Need::urgent || (has_reason && now >= next_look_)) {
+        timeouts_seen_ = timeouts;
+        co_await look(run);
     }
+    if (!run.has_ended()) tell_change();
 }
 
-coord::Task<void> SilenceWatch::look() {
+coord::Task<void> SilenceWatch::look(coord::Loop::Run run) {
     Silence::Look look{.at = std::chrono::steady_clock::now()};
     const auto suspects = silence_.suspects();
     std::chrono::nanoseconds cost{};
     const auto list = [&] {
-        const auto began = time_of_this_thread();
-        look.has_containers = !suspects.empty() && has_container_links();
-        auto listed = host::visit_connections([&](const auto& connection) {
+        const auto began = needs_.clocks.thread_time();
+        look.has_containers = !suspects.empty() && needs_.network.has_container_links();
+        auto listed = needs_.network.visit_connections([&](const auto& connection) {
             if (connection.retransmits || suspects.contains(connection.peer))
                 look.peers[connection.peer].add(connection);
         });
-        cost = time_of_this_thread() - began;
+        cost = needs_.clocks.thread_time() - began;
         return listed;
     };
-    const auto listed = co_await coord::on_disk(lister_, list);
-    if (is_stopped_) co_return;
+    const auto listed = co_await coord::on_disk(*lister_, list);
+    if (run.has_ended()) co_return;
     next_look_ = std::max(next_look_, look.at - listing_credit_max) + pause_per_listing_time * cost;
     cannot_look_ = listed ? "" : net::sentence(listed.error());
     if (!listed) co_return;
     auto steps = silence_.judge(look);
     tell_change();
-    for (const auto& test : steps.tests) coord::spawn(io_, "test connections", run_test(test));
+    for (const auto& test : steps.tests) coord::spawn(io_, "test connections", run_test(run, test));
     to_close_.merge(steps.to_close);
-    if (!to_close_.empty()) begin_closing();
+    if (!to_close_.empty()) closing_.wake();
 }
 
-void SilenceWatch::begin_closing() {
-    if (!std::exchange(is_closing_, true)) coord::spawn(io_, "close connections", close_all());
-}
-
-coord::Task<void> SilenceWatch::run_test(Silence::Test test) {
-    const auto state = std::make_shared<TestConnections>(io_);
+coord::Task<void> SilenceWatch::run_test(coord::Loop::Run run, Silence::Test test) {
+    if (run.has_ended()) co_return;
     const net::HostPort to{test.to.address().to_string(), test.to.port()};
+    const auto state = std::make_shared<TestConnections>(io_, needs_.prober, to);
     for (int left = connections_per_test; left > 0 && !state->has_ended; --left) {
-        coord::spawn(io_, "test connection", add_test_connection(state, to));
+        ++state->waiting;
+        const auto until_end = test.timeout + (left - 1) * test.timeout / 4;
+        coord::spawn(io_, "test connection", add_test_connection(state, until_end));
         state->pause.expires_after(left > 1 ? test.timeout / 4 : test.timeout);
         co_await state->pause.async_wait(coord::use_tuple);
+        if (run.has_ended()) co_return;
     }
-    state->has_ended = true;
-    boost::system::error_code ignored;
-    for (auto& socket : state->sockets) socket.close(ignored);
+    // A connection that the prober's budget has delayed is no sign of silence.
+    state->pause.expires_at(Silence::Time::max());
+    if (!state->has_ended && state->waiting > 0) co_await state->pause.async_wait(coord::use_tuple);
+    if (run.has_ended()) co_return;
     silence_.report(test.to, state->outcome, state->round_trip, std::chrono::steady_clock::now());
-    timer_.cancel();
+    watching_.wake();
 }
 
-coord::Task<void> SilenceWatch::close_all() {
-    boost::asio::steady_timer pause(io_);
-    do {
-        CloseRequest request{::geteuid(), ::getpid()};
-        while (!to_close_.empty() && request.dead.size() < dead_endpoints_max)
-            request.dead.insert(to_close_.extract(to_close_.begin()));
-        pause.expires_after(hook_goes_first_by);
-        co_await pause.async_wait(coord::use_tuple);
-        if (is_stopped_) break;
-        const auto closed = co_await root_.ask(close_verb, encode(request));
-        cannot_close_ = closed.error;
-        if (!closed.value || *closed.value == nothing_closed) continue;
-        const auto& first = request.dead.begin()->first;
-        coord::logger("agent.connections")
-            .info("closed connections to dead instances instances={} first={} {}",
-                  request.dead.size(),
-                  net::format(net::HostPort{first.address().to_string(), first.port()}),
-                  *closed.value);
-    } while (!to_close_.empty() && !is_stopped_);
-    next_empty_request_.reset();
-    if (!cannot_close_.empty())
-        next_empty_request_ = std::chrono::steady_clock::now() + pause_after_failed_closing;
-    is_closing_ = false;
+// An empty request shows whether closing is possible: at the start, and after a failure.
+coord::Task<void> SilenceWatch::close_some(coord::Loop::Run run) {
+    CloseRequest request{::geteuid(), ::getpid()};
+    while (!to_close_.empty() && request.dead.size() < dead_endpoints_max)
+        request.dead.insert(to_close_.extract(to_close_.begin()));
+    boost::asio::steady_timer pause(io_, hook_goes_first_by);
+    co_await pause.async_wait(coord::use_tuple);
+    if (run.has_ended()) co_return;
+    const auto closed = co_await needs_.hook_table.ask(close_verb, encode(request));
+    if (run.has_ended()) co_return;
+    cannot_close_ = closed.error;
+    if (!to_close_.empty()) closing_.wake();
+    if (!cannot_close_.empty()) closing_.wake_after(pause_after_failed_closing);
+    if (!closed.value || *closed.value == nothing_closed) co_return;
+    const auto& first = request.dead.begin()->first;
+    coord::logger("agent.connections")
+        .info("closed connections to dead instances instances={} first={} {}",
+              request.dead.size(),
+              net::format(net::HostPort{first.address().to_string(), first.port()}),
+              *closed.value);
 }
 
 void SilenceWatch::tell_change() {

@@ -8,13 +8,17 @@
 // Holds:   it lists sockets only after a timeout, or for a suspect. Over time that takes a
 //          fortieth of a core at most, and one list for each test that newly times out.
 
-#include "agent/discovery/connections/root_duty.hpp"
+#include "agent/base/host/clocks.hpp"
+#include "agent/base/host/hook_table.hpp"
+#include "agent/base/host/network.hpp"
+#include "agent/base/host/prober.hpp"
+#include "agent/base/host/threads.hpp"
 #include "agent/discovery/connections/silence.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
+#include "coord/base/loop.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <functional>
 #include <memory>
@@ -23,13 +27,21 @@
 
 namespace agent::connections {
 
+struct SilenceNeeds {
+    const host::Clocks& clocks;
+    host::Threads& threads;
+    const host::Network& network;
+    host::Prober& prober;
+    host::HookTable& hook_table;
+};
+
 class SilenceWatch {
 public:
     using Subscriber = std::function<void(const std::shared_ptr<const Unreachable>&)>;
 
     // `restored`: the saved catalog, or null.
     SilenceWatch(boost::asio::io_context& io,
-                 RootWork& root,
+                 SilenceNeeds needs,
                  SilenceRules rules,
                  const catalog::Publication* restored);
 
@@ -40,27 +52,25 @@ public:
     [[nodiscard]] Problems problems() const;
 
 private:
-    coord::Task<void> watch();
-    coord::Task<void> look();
-    coord::Task<void> run_test(Silence::Test test);
-    coord::Task<void> close_all();
-    void begin_closing();
+    coord::Task<void> watch(coord::Loop::Run run);
+    coord::Task<void> look(coord::Loop::Run run);
+    coord::Task<void> run_test(coord::Loop::Run run, Silence::Test test);
+    coord::Task<void> close_some(coord::Loop::Run run);
     void tell_change();
 
     boost::asio::io_context& io_;
+    const SilenceNeeds needs_;
+    const bool closes_dead_;
     Silence silence_;
-    RootWork& root_;
     Subscriber subscriber_;
-    boost::asio::steady_timer timer_;
-    Silence::Time next_look_;  // if it is not urgent
-    // Then an empty request shows whether closing is possible: at the start, and after a failure.
-    std::optional<Silence::Time> next_empty_request_;
-    DeadEndpoints to_close_;   // they wait for the request before them
-    std::string cannot_look_;  // why; empty if the last attempt has succeeded
+    Silence::Time next_look_;                     // if it is not urgent
+    std::optional<std::uint64_t> timeouts_seen_;  // at the last look
+    DeadEndpoints to_close_;                      // they wait for the request before them
+    std::string cannot_look_;                     // why; empty if the last attempt has succeeded
     std::string cannot_close_;
-    bool is_closing_ = false;
-    bool is_stopped_ = false;
-    boost::asio::thread_pool lister_{1};
+    const std::unique_ptr<coord::Executor> lister_;
+    coord::Loop watching_;
+    coord::Loop closing_;
 };
 
 }  // namespace agent::connections

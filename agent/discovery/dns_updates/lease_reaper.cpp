@@ -3,8 +3,7 @@
 #include "agent/discovery/dns_updates/store.hpp"
 #include "coord/base/deadlines.hpp"
 #include "coord/base/log.hpp"
-
-#include <boost/asio/steady_timer.hpp>
+#include "coord/base/loop.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -18,7 +17,6 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::int64_t moment_ms_max = 500;
-constexpr milliseconds again{1000};         // after a failure
 constexpr milliseconds look_every{30'000};  // the clock may be changed
 
 // Returns when the instance's lease ends; 0: it has none.
@@ -29,36 +27,33 @@ std::int64_t lease_end_of(const catalog::InstanceView* instance) {
 
 }  // namespace
 
-struct LeaseReaper::State : std::enable_shared_from_this<State> {
-    State(boost::asio::io_context& with,
+struct LeaseReaper::State {
+    State(boost::asio::io_context& io,
           coord::Client& of_agent,
           std::string name,
           std::function<std::int64_t()> clock)
-        : io(with),
-          client(of_agent),
+        : client(of_agent),
           node(std::move(name)),
           clock_ms(std::move(clock)),
-          timer(io) {}
+          loop(io, "lease reaper", {}, [this](const auto& run) { return reap(run); }) {
+        loop.start_asleep();
+    }
 
     void keep(const std::string& path, std::int64_t expires_ms);
     void forget(const std::string& path);
     void watch(const catalog::Change<catalog::ServiceView>& service);
-    void arm(milliseconds least = milliseconds(0));
-    coord::Task<void> reap();
+    void arm();
+    coord::Task<void> reap(coord::Loop::Run run);
     [[nodiscard]] std::int64_t moment_of(const std::string& path) const {
         return static_cast<std::int64_t>(std::hash<std::string>{}(node + path) %
                                          static_cast<std::size_t>(moment_ms_max));
     }
 
-    boost::asio::io_context& io;
     coord::Client& client;
     std::string node;
     std::function<std::int64_t()> clock_ms;
-    boost::asio::steady_timer timer;
     coord::Deadlines<std::int64_t> due;  // by path: when this agent looks at it
     bool has_read = false;               // the catalog from the core
-    bool reaping = false;
-    bool stopped = false;
     coord::MetricSet metrics;
     coord::Gauge size{metrics,
                       "roster_dns_leases",
@@ -66,6 +61,7 @@ struct LeaseReaper::State : std::enable_shared_from_this<State> {
     coord::Counter reaped{metrics,
                           "roster_dns_leases_over_total",
                           "Instances and names from which this agent removed expired records."};
+    coord::Loop loop;
 };
 
 void LeaseReaper::State::forget(const std::string& path) {
@@ -94,48 +90,35 @@ void LeaseReaper::State::watch(const catalog::Change<catalog::ServiceView>& serv
             keep(path_of(*change.after), end);
 }
 
-void LeaseReaper::State::arm(milliseconds least) {
-    const auto next = due.next();
-    if (stopped || reaping || !next) return;
-    const milliseconds left(*next - clock_ms());
-    timer.expires_after(std::clamp(left, least, look_every));
-    timer.async_wait([state = shared_from_this()](const auto& cancelled) {
-        if (cancelled || state->stopped) return;
-        state->reaping = true;
-        coord::spawn(
-            state->io, "lease reaper", [state]() -> coord::Task<void> { co_await state->reap(); });
-    });
+void LeaseReaper::State::arm() {
+    if (const auto next = due.next())
+        loop.wake_after(std::clamp(milliseconds(*next - clock_ms()), milliseconds(0), look_every));
 }
 
 // Removes all expired leases. A removed one is not looked at again until the watch reports it.
-coord::Task<void> LeaseReaper::State::reap() {
-    milliseconds pause{0};
-    while (!stopped) {
+coord::Task<void> LeaseReaper::State::reap(coord::Loop::Run run) {
+    for (;;) {
         const auto now = clock_ms();
         const auto path = due.first_due(now);
-        if (!path) break;
+        if (!path) co_return arm();
         const auto done = co_await expire_dynamic(client, *path, now);
-        if (!done) {
-            pause = again;
-            break;
-        }
+        if (run.has_ended()) co_return;
+        if (!done) co_return loop.retry();
         if (*done) {
             reaped.add();
             coord::logger("agent.lease_reaper").info("lease expired path={}", *path);
         }
         if (due.find(*path).value_or(now + 1) <= now) forget(*path);
     }
-    reaping = false;
-    arm(pause);
 }
 
 LeaseReaper::LeaseReaper(boost::asio::io_context& io,
                          coord::Client& client,
                          std::string node,
                          std::function<std::int64_t()> clock_ms)
-    : state_(std::make_shared<State>(io, client, std::move(node), std::move(clock_ms))) {}
+    : state_(std::make_unique<State>(io, client, std::move(node), std::move(clock_ms))) {}
 
-LeaseReaper::~LeaseReaper() { stop(); }
+LeaseReaper::~LeaseReaper() = default;
 
 void LeaseReaper::publish(const catalog::Publication& publication) {
     for (const auto& service : publication.services) state_->watch(service);
@@ -159,10 +142,7 @@ void LeaseReaper::publish(const DynamicPublication& publication) {
     state_->arm();
 }
 
-void LeaseReaper::stop() {
-    state_->stopped = true;
-    state_->timer.cancel();
-}
+void LeaseReaper::stop() { state_->loop.stop(); }
 
 std::vector<coord::Metric> LeaseReaper::metrics() const { return state_->metrics.read(); }
 

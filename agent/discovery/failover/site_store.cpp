@@ -12,13 +12,7 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds between_requests{100};
-constexpr std::chrono::milliseconds between_looks{10};
 constexpr std::chrono::seconds read_back_within{5};
-
-coord::Task<void> pause_briefly(boost::asio::io_context& io) {
-    boost::asio::steady_timer pause(io, between_looks);
-    co_await pause.async_wait(coord::use_tuple);
-}
 
 Confirmation sort_sites(const sites::Sites* sites, coord::Zxid asked) {
     Confirmation found;
@@ -56,6 +50,18 @@ put_child(coord::Client& client, std::string path, std::string data, coord::Note
     co_return error;
 }
 
+coord::Task<coord::Result<coord::Zxid>> write_request(coord::Client& client,
+                                                      std::shared_ptr<const sites::Sites> known) {
+    const auto* const own = known ? known->own() : nullptr;
+    if (own == nullptr) co_return coord::Errc::no_node;
+    const auto path = sites::site_path(own->name, sites::confirm_child);
+    const auto error = co_await put_child(client, path, std::string(), std::nullopt);
+    if (error) co_return error;
+    const auto written = co_await client.exists(path);
+    if (!written) co_return written.error();
+    co_return written->mzxid;
+}
+
 }  // namespace
 
 bool has_other_sites(const sites::Sites* sites) {
@@ -64,13 +70,14 @@ bool has_other_sites(const sites::Sites* sites) {
 }
 
 SiteStore::SiteStore(coord::Client& client, catalog::Catalog& catalog, SiteStoreOptions options)
-    : client_(client), catalog_(catalog), options_(std::move(options)), next_look_(client.io()) {}
-
-void SiteStore::start() { coord::spawn(client_.io(), "site drains", end_drains()); }
-
-void SiteStore::stop() {
-    is_stopped_ = true;
-    next_look_.cancel();
+    : client_(client), catalog_(catalog), options_(std::move(options)) {
+    asking_.start_asleep();
+    catalog.subscribe_to_all_sites([weak = std::weak_ptr(sites_changed_),
+                                    last = catalog.sites()](const auto& publication) mutable {
+        if (publication->sites == last) return;
+        last = publication->sites;
+        if (const auto changed = weak.lock()) changed->notify();
+    });
 }
 
 // ---- rules and drains
@@ -104,26 +111,21 @@ coord::Task<bool> SiteStore::catch_up() {
     co_return read.has_value();
 }
 
-coord::Task<void> SiteStore::end_drains() {
-    while (!is_stopped_) {
-        if (const auto known = catalog_.sites(); known && options_.is_master()) {
-            for (const auto& site : known->all)
-                if (has_run_out(site.drain, options_.clock_ms())) co_await end_drain(site.name);
-        }
-        if (is_stopped_) break;
-        next_look_.expires_after(std::chrono::seconds(1));
-        co_await next_look_.async_wait(coord::use_tuple);
+// After a failure, the next step tries again.
+coord::Task<void> SiteStore::end_drains(coord::Loop::Run run) {
+    const auto known = catalog_.sites();
+    if (!known) co_return;
+    for (const auto& site : known->all) {
+        if (run.has_ended() || !has_run_out(site.drain, options_.clock_ms())) continue;
+        // An operator may have extended it meanwhile.
+        const auto path = sites::site_path(site.name, sites::drain_child);
+        const auto read = co_await client_.get_data(path);
+        if (run.has_ended() || !read ||
+            !has_run_out(sites::decode_drain(read->data).value, options_.clock_ms()))
+            continue;
+        coord::Op remove = coord::RemoveOp{path, read->stat.version};
+        static_cast<void>(co_await commit_one(client_, remove, options_.note_end(site.name)));
     }
-}
-
-// An operator may have extended it meanwhile. After a failure, the next look tries again.
-coord::Task<void> SiteStore::end_drain(std::string site) {
-    const auto path = sites::site_path(site, sites::drain_child);
-    const auto read = co_await client_.get_data(path);
-    if (!read || !has_run_out(sites::decode_drain(read->data).value, options_.clock_ms()))
-        co_return;
-    coord::Op remove = coord::RemoveOp{path, read->stat.version};
-    static_cast<void>(co_await commit_one(client_, remove, options_.note_end(site)));
 }
 
 // ---- confirmation
@@ -131,41 +133,25 @@ coord::Task<void> SiteStore::end_drain(std::string site) {
 coord::Task<coord::Result<Confirmation>> SiteStore::confirm(std::chrono::milliseconds patience) {
     if (!has_other_sites(catalog_.sites().get())) co_return Confirmation();
     const auto deadline = SteadyClock::now() + patience;
-    const auto asked = co_await share_request();
+    // Any write that begins after this call will do.
+    if (!next_request_) next_request_ = std::make_shared<Request>(client_.io());
+    const auto request = next_request_;
+    asking_.wake();
+    const auto written = co_await request->wait();
+    const auto asked = written.value();
     if (!asked) co_return asked.error();
     for (;;) {
         auto found = sort_sites(catalog_.sites().get(), *asked);
         if (found.waiting.empty() || SteadyClock::now() >= deadline) co_return found;
-        co_await pause_briefly(client_.io());
+        co_await sites_changed_->wait(deadline);
     }
 }
 
-// Any write that begins after the call will do.
-coord::Task<coord::Result<coord::Zxid>> SiteStore::share_request() {
-    const auto wanted = begun_ + 1;
-    while (done_ < wanted) {
-        if (begun_ > done_ || SteadyClock::now() < not_before_) {
-            co_await pause_briefly(client_.io());
-            continue;
-        }
-        ++begun_;
-        not_before_ = SteadyClock::now() + between_requests;
-        last_ = co_await write_request();
-        ++done_;
-    }
-    co_return last_;
-}
-
-coord::Task<coord::Result<coord::Zxid>> SiteStore::write_request() {
-    const auto known = catalog_.sites();
-    const auto* const own = known ? known->own() : nullptr;
-    if (own == nullptr) co_return coord::Errc::no_node;
-    const auto path = sites::site_path(own->name, sites::confirm_child);
-    const auto error = co_await put_child(client_, path, std::string(), std::nullopt);
-    if (error) co_return error;
-    const auto written = co_await client_.exists(path);
-    if (!written) co_return written.error();
-    co_return written->mzxid;
+coord::Task<void> SiteStore::answer_request() {
+    const auto request = std::exchange(next_request_, nullptr);
+    asking_.rest(between_requests);
+    const auto written = co_await write_request(client_, catalog_.sites());
+    request->set(written);
 }
 
 }  // namespace agent::failover

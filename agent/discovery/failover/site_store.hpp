@@ -1,7 +1,7 @@
 #pragma once
 // Writes what operators decide about sites: rules and drains. Asks other sites to confirm a drain.
 //
-// Fed by:  http; ShutdownDrain.
+// Fed by:  http; ShutdownDrain; the catalog, to which it subscribes.
 // Read by: the catalog, through the tree.
 // Thread:  agent.
 // Holds:   only a server's agent may write. The master removes a drain whose time has run out. Any
@@ -10,13 +10,15 @@
 
 #include "agent/cluster/sites/site.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "coord/base/awaited.hpp"
+#include "coord/base/condition.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/recipe/note.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,7 +39,6 @@ struct Confirmation {
 bool has_other_sites(const sites::Sites* sites);
 
 struct SiteStoreOptions {
-    std::function<bool()> is_master = [] { return false; };
     std::function<std::int64_t()> clock_ms = {};  // the core's; 0: it is not known yet
     std::function<coord::Note(const std::string& site)> note_end = {};  // of a drain
 };
@@ -48,8 +49,9 @@ public:
 
     SiteStore(coord::Client& client, catalog::Catalog& catalog, SiteStoreOptions options = {});
 
-    void start();
-    void stop();
+    // A duty of the master.
+    void begin() { ending_.start(); }
+    void end() { ending_.stop(); }
 
     // These remove the rule or the drain if they get none.
     coord::Task<coord::Error> set_rule(const std::string& service,
@@ -64,22 +66,22 @@ public:
     coord::Task<coord::Result<Confirmation>> confirm(std::chrono::milliseconds patience);
 
 private:
-    coord::Task<coord::Result<coord::Zxid>> share_request();
-    coord::Task<coord::Result<coord::Zxid>> write_request();
-    coord::Task<void> end_drains();
-    coord::Task<void> end_drain(std::string site);
+    using Request = coord::Awaited<coord::Result<coord::Zxid>>;
+
+    coord::Task<void> answer_request();
+    coord::Task<void> end_drains(coord::Loop::Run run);
 
     coord::Client& client_;
     catalog::Catalog& catalog_;
     const SiteStoreOptions options_;
-    boost::asio::steady_timer next_look_;
-    bool is_stopped_ = false;
-
-    // The writes that ask for confirmation.
-    std::uint64_t begun_ = 0;
-    std::uint64_t done_ = 0;
-    coord::Result<coord::Zxid> last_ = coord::Zxid();
-    std::chrono::steady_clock::time_point not_before_;
+    std::shared_ptr<Request> next_request_;  // for confirmation; its write has not begun
+    const std::shared_ptr<coord::Condition> sites_changed_ = std::make_shared<coord::Condition>();
+    coord::Loop asking_{
+        client_.io(), "site confirmation", {}, [this](const auto&) { return answer_request(); }};
+    coord::Loop ending_{client_.io(),
+                        "site drains",
+                        {.every = std::chrono::seconds(1)},
+                        [this](const auto& run) { return end_drains(run); }};
 };
 
 }  // namespace agent::failover

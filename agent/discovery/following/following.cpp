@@ -8,8 +8,7 @@
 #include "coord/base/awaited.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
-
-#include <boost/asio/steady_timer.hpp>
+#include "coord/base/loop.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -53,9 +52,9 @@ struct Following::State : std::enable_shared_from_this<State> {
           catalog(part),
           chosen(*part.chosen()),
           options(std::move(given)),
-          interest(options.config.keep, options.config.follow_max),
-          expiry_timer(io),
-          sweep_timer(io) {}
+          interest(options.config.keep, options.config.follow_max) {
+        expiring.start_asleep();
+    }
 
     // ---- questions
 
@@ -136,10 +135,11 @@ struct Following::State : std::enable_shared_from_this<State> {
         request.silence_max = server_silence_max;
         request.body_bytes_max = excerpt_bytes_max;
         const auto asked_at = Clock::now();
+        const auto run = self->expiring.run();
         self->asked.add();
         const auto answer = co_await self->options.ask(std::move(request), self->server_addresses);
         --self->requests;
-        if (self->is_stopped) co_return;
+        if (run.has_ended()) co_return;
         const auto* const reply = std::get_if<net::HttpReply>(&answer);
         auto excerpt =
             reply != nullptr
@@ -158,7 +158,7 @@ struct Following::State : std::enable_shared_from_this<State> {
         if (cache.size() >= excerpts_max) expire_excerpts(excerpt_fresh);
         show_changes(cache.put(subject, excerpt, at));
         answer(subject, true);
-        expire_excerpts_later();
+        expiring.wake_after(excerpt_fresh);
     }
 
     // Servers of an earlier release give no excerpts, but the core may answer in time.
@@ -201,15 +201,9 @@ struct Following::State : std::enable_shared_from_this<State> {
         }));
     }
 
-    void expire_excerpts_later() {
-        if (cache.size() == 0 || std::exchange(is_expiring, true)) return;
-        expiry_timer.expires_after(excerpt_fresh);
-        expiry_timer.async_wait([self = shared_from_this()](const auto& cancelled) {
-            if (cancelled || self->is_stopped) return;
-            self->is_expiring = false;
-            self->expire_excerpts(excerpt_shown);
-            self->expire_excerpts_later();
-        });
+    void expire_shown() {
+        expire_excerpts(excerpt_shown);
+        if (cache.size() > 0) expiring.wake_after(excerpt_fresh);
     }
 
     // ---- what is followed
@@ -253,26 +247,18 @@ struct Following::State : std::enable_shared_from_this<State> {
     }
 
     void give_up_unused() {
+        if (!is_connected) return;
         const auto now = Clock::now();
         // A service of this host stays after its deregistration if clients ask for it.
         for (const auto& name : own)
             if (coverage.is_in_demand(name)) interest.want({Kind::service, name}, now);
         const auto is_used = [this](const auto& one) {
             return coverage.is_in_demand(one.name) ||
-                   (one.kind == Kind::service && options.is_kept && options.is_kept(one.name));
+                   (one.kind == Kind::service && is_kept(one.name));
         };
         for (const auto& subject : interest.expire(now, is_used)) choose(subject);
         coverage.forget_demand();
-        follow_own(options.own_services());
-    }
-
-    void sweep_later() {
-        sweep_timer.expires_after(options.config.keep / sweeps_in_keep);
-        sweep_timer.async_wait([self = shared_from_this()](const auto& cancelled) {
-            if (cancelled || self->is_stopped) return;
-            if (self->is_connected) self->give_up_unused();
-            self->sweep_later();
-        });
+        follow_own(own_services());
     }
 
     void note_servers(const catalog::Publication& publication) {
@@ -292,6 +278,8 @@ struct Following::State : std::enable_shared_from_this<State> {
     catalog::Catalog& catalog;
     catalog::ChosenPart& chosen;
     const FollowingOptions options;
+    std::function<std::set<std::string>()> own_services = [] { return std::set<std::string>(); };
+    std::function<bool(const std::string&)> is_kept = [](const auto&) { return false; };
     std::vector<catalog::CatalogSubscriber> faces;
     Coverage coverage;
     Interest interest;
@@ -306,10 +294,6 @@ struct Following::State : std::enable_shared_from_this<State> {
     bool is_synced = false;
     bool is_connected = false;
     bool has_failed = false;  // the last request to the servers
-    bool is_expiring = false;
-    bool is_stopped = false;
-    boost::asio::steady_timer expiry_timer;
-    boost::asio::steady_timer sweep_timer;
 
     coord::MetricSet metrics;
     coord::Gauge wanted{metrics,
@@ -327,6 +311,10 @@ struct Following::State : std::enable_shared_from_this<State> {
         metrics,
         "roster_following_over_limit_total",
         "Questions for a name that catalog.follow_max kept from being followed."};
+
+    const Clock::duration sweep_every = options.config.keep / sweeps_in_keep;
+    coord::Loop sweeping{io, "sweep", {.every = sweep_every}, [this] { give_up_unused(); }};
+    coord::Loop expiring{io, "excerpts", {}, [this] { expire_shown(); }};
 };
 
 Following::Following(boost::asio::io_context& io,
@@ -356,15 +344,21 @@ void Following::save(catalog::SavedCatalog& to) const {
     to.asked = state_->interest.save(Clock::now());
 }
 
+void Following::keep(std::function<std::set<std::string>()> own_services,
+                     std::function<bool(const std::string& service)> is_kept) {
+    state_->own_services = std::move(own_services);
+    state_->is_kept = std::move(is_kept);
+}
+
 void Following::start() {
     state_->chosen.want_node(state_->options.node, true);
-    state_->sweep_later();
+    state_->sweeping.start_asleep();
+    state_->sweeping.wake_after(state_->sweep_every);
 }
 
 void Following::stop() {
-    state_->is_stopped = true;
-    state_->expiry_timer.cancel();
-    state_->sweep_timer.cancel();
+    state_->expiring.stop();
+    state_->sweeping.stop();
     for (const auto& [subject, question] : std::exchange(state_->questions, {}))
         question->set(false);
 }

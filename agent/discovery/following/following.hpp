@@ -54,13 +54,10 @@ enum class Known : std::uint8_t {
 struct FollowingOptions {
     config::CatalogConfig config;
     std::string node;
-    std::function<std::set<std::string>()> own_services;
     // Sends a request to a server's agent. `present`: see ServerLink.
     std::function<coord::Task<std::variant<net::HttpReply, net::HttpFailure>>(
         net::HttpRequest request, std::vector<std::string> present)>
         ask;
-    // Whether a service that was asked for must stay, though nobody asks any more.
-    std::function<bool(const std::string& service)> is_kept = {};
 };
 
 class Following {
@@ -77,6 +74,10 @@ public:
     // `restored` is what the catalog has made of `saved`. The faces do not get it from here.
     void restore(const catalog::SavedCatalog& saved, const catalog::Publication& restored);
     void save(catalog::SavedCatalog& to) const;
+    // Call it before start(). `is_kept`: whether a service that was asked for must stay, though nobody
+    // asks any more.
+    void keep(std::function<std::set<std::string>()> own_services,
+              std::function<bool(const std::string& service)> is_kept);
     void start();
     void stop();
     void publish(const catalog::Publication& publication);

@@ -5,6 +5,7 @@
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/waiters.hpp"
 #include "coord/base/backoff.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/update_znode.hpp"
 
@@ -24,7 +25,7 @@ constexpr std::size_t permit_text_bytes_max = 200;
 constexpr int take_attempts_max = 8;
 constexpr coord::Backoff conflict_backoff{std::chrono::milliseconds(5), std::chrono::seconds(1)};
 constexpr std::chrono::milliseconds ask_again_after{500};
-constexpr std::chrono::milliseconds look_again_after{50};
+constexpr std::chrono::milliseconds release_pace{50};
 constexpr std::chrono::seconds catalog_patience{5};
 
 Verdict without_core() { return {Answer::unknown, "the core does not answer"}; }
@@ -55,6 +56,7 @@ struct Gate::State {
         mirror.subscribe([this](const auto& step) {
             if (!step->changes.empty() || !planned) publish();
         });
+        releasing.start_asleep();
     }
 
     [[nodiscard]] bool follows_all() const { return catalog.chosen() == nullptr; }
@@ -65,6 +67,7 @@ struct Gate::State {
         planned = std::make_shared<const PlannedWork>(std::move(now));
         for (const auto& subscriber : subscribers) subscriber(planned);
         wake();
+        review_leaving();
     }
 
     void wake() const {
@@ -284,20 +287,21 @@ struct Gate::State {
         co_return Verdict{Answer::wait, "other work is just beginning"};
     }
 
-    static coord::Task<void> release_when_out(std::shared_ptr<State> self, std::string holder) {
-        boost::asio::steady_timer pause(self->client.io());
-        while (!self->is_stopped) {
-            const auto& held = self->own->held().permits;
-            const auto found = std::ranges::find(held, holder, &Permit::holder);
-            if (found == held.end()) co_return;
-            auto listed = *found;
-            listed.is_whole_host = false;  // Spares a search of the whole catalog.
-            const auto now = self->complete(std::move(listed));
-            if (std::ranges::none_of(now.instances, &Instance::served))
-                co_return self->own->remove(holder);
-            pause.expires_after(look_again_after);
-            co_await pause.async_wait(coord::use_tuple);
-        }
+    void review_leaving() {
+        if (!leaving.empty()) releasing.wake();
+    }
+
+    // Returns false if the permit is still needed.
+    [[nodiscard]] bool release_if_out(const std::string& holder) const {
+        const auto& held = own->held().permits;
+        const auto found = std::ranges::find(held, holder, &Permit::holder);
+        if (found == held.end()) return true;
+        auto listed = *found;
+        listed.is_whole_host = false;  // Spares a search of the whole catalog.
+        const auto now = complete(std::move(listed));
+        if (std::ranges::any_of(now.instances, &Instance::served)) return false;
+        own->remove(holder);
+        return true;
     }
 
     // Ends early when permits change, so that who has waited comes before a job's next host.
@@ -318,6 +322,7 @@ struct Gate::State {
     std::vector<Subscriber> subscribers;
     std::shared_ptr<const PlannedWork> planned;  // null until the cache has read
     Waiters waiters;
+    std::set<std::string> leaving;  // holders whose permits end when their instances are out
     bool is_stopped = false;
     coord::MetricSet metrics;
     coord::SkippedZnodes malformed{"agent.gate",
@@ -326,10 +331,18 @@ struct Gate::State {
                                    "Znodes with permits that were skipped."};
     coord::Mirror<HostPermits> mirror;
     coord::TreeCache cache;
+    coord::Loop releasing{
+        client.io(), "gate", {.pace = release_pace}, [this] {
+            std::erase_if(leaving, [this](const auto& holder) { return release_if_out(holder); });
+        }};
 };
 
 Gate::Gate(coord::Client& client, catalog::Catalog& catalog, GateOptions options)
-    : state_(std::make_shared<State>(client, catalog, std::move(options))) {}
+    : state_(std::make_shared<State>(client, catalog, std::move(options))) {
+    catalog.subscribe([weak = std::weak_ptr(state_)](const auto&) {
+        if (const auto state = weak.lock()) state->review_leaving();
+    });
+}
 
 Gate::~Gate() { stop(); }
 
@@ -345,6 +358,7 @@ void Gate::start() {
 void Gate::stop() {
     state_->is_stopped = true;
     state_->cache.stop();
+    state_->releasing.stop();
     state_->own->stop();
     state_->wake();
 }
@@ -388,11 +402,13 @@ bool Gate::renew(const std::string& holder, std::chrono::milliseconds lasts) {
 
 void Gate::release(const std::string& holder) {
     state_->waiters.forget(holder);
+    state_->leaving.erase(holder);
     state_->own->remove(holder);
 }
 
 void Gate::release_when_out(std::string holder) {
-    coord::spawn(state_->client.io(), "gate", State::release_when_out(state_, std::move(holder)));
+    state_->leaving.insert(std::move(holder));
+    state_->releasing.wake();
 }
 
 void Gate::set_unmended(std::vector<std::string> services) {

@@ -57,6 +57,7 @@ public:
     using Waiting = std::function<bool(const std::string& why)>;
     using Subscriber = std::function<void(const std::shared_ptr<const PlannedWork>&)>;
 
+    // It subscribes to the catalog.
     Gate(coord::Client& client, catalog::Catalog& catalog, GateOptions options);
     ~Gate();
     Gate(const Gate&) = delete;
@@ -81,7 +82,8 @@ public:
     bool renew(const std::string& holder, std::chrono::milliseconds lasts);
     // Call it when the instances serve again, or the tree says that they do not.
     void release(const std::string& holder);
-    // Releases the permit as soon as the catalog shows that none of its instances serves.
+    // Releases the permit as soon as the catalog shows that none of its instances serves. They must
+    // be those of another host.
     void release_when_out(std::string holder);
     void set_unmended(std::vector<std::string> services);  // see HostPermits
 

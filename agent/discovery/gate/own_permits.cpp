@@ -43,8 +43,9 @@ OwnPermits::OwnPermits(coord::Client& client,
       clock_ms_(std::move(clock_ms)),
       held_{std::move(node)},
       mutex_(client.io()),
-      retry_(client.io()),
-      deadline_(client.io()) {}
+      retry_(client.io()) {
+    expiring_.start_asleep();
+}
 
 coord::Task<coord::Error> OwnPermits::add_if(Permit permit, std::int32_t parent_version) {
     const auto lock = co_await mutex_.lock();
@@ -105,7 +106,7 @@ void OwnPermits::refresh() {
 void OwnPermits::stop() {
     is_stopped_ = true;
     retry_.cancel();
-    deadline_.cancel();
+    expiring_.stop();
 }
 
 // Half of the znode is left for what is unmended.
@@ -189,20 +190,14 @@ coord::Task<coord::Error> OwnPermits::write(HostPermits next,
 }
 
 void OwnPermits::await_deadline() {
-    deadline_.cancel();
-    if (held_.permits.empty() || is_stopped_) return;
-    auto first_ms = held_.permits.front().until_ms;
-    for (const auto& permit : held_.permits) first_ms = std::min(first_ms, permit.until_ms);
-    deadline_.expires_after(std::chrono::milliseconds(first_ms - clock_ms_()));
-    deadline_.async_wait([weak = weak_from_this()](const auto& cancelled) {
-        const auto self = weak.lock();
-        if (!self || cancelled || self->is_stopped_) return;
-        const auto is_over = [now_ms = self->clock_ms_()](const auto& permit) {
-            return permit.until_ms <= now_ms;
-        };
-        if (std::erase_if(self->held_.permits, is_over) > 0) return self->write_soon();
-        self->await_deadline();
-    });
+    for (const auto& permit : held_.permits)
+        expiring_.wake_after(std::chrono::milliseconds(permit.until_ms - clock_ms_()));
+}
+
+void OwnPermits::expire() {
+    const auto is_over = [now_ms = clock_ms_()](const auto& one) { return one.until_ms <= now_ms; };
+    if (std::erase_if(held_.permits, is_over) > 0) return write_soon();
+    await_deadline();
 }
 
 }  // namespace agent::gate

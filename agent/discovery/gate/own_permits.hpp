@@ -9,6 +9,7 @@
 
 #include "agent/base/host/async_mutex.hpp"
 #include "agent/discovery/gate/permit.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -50,6 +51,7 @@ private:
     void inherit(std::string_view znode);
     coord::Task<coord::Error> write(HostPermits next, std::optional<std::int32_t> parent_version);
     void await_deadline();
+    void expire();
 
     coord::Client& client_;
     const std::string path_;
@@ -57,13 +59,13 @@ private:
     HostPermits held_;
     host::AsyncMutex mutex_;  // one write at a time
     boost::asio::steady_timer retry_;
-    boost::asio::steady_timer deadline_;
     std::optional<coord::SessionId> owner_;  // of the znode; 0: persistent; nothing: there is none
     bool knows_owner_ = false;
     bool has_inherited_ = false;
     bool is_dirty_ = false;
     bool is_writing_ = false;
     bool is_stopped_ = false;
+    coord::Loop expiring_{client_.io(), "permits", {}, [this] { expire(); }};
 };
 
 }  // namespace agent::gate

@@ -1,13 +1,12 @@
 #include "agent/discovery/nss/name_links.hpp"
 
+#include "coord/base/async.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <filesystem>
 #include <glob.h>
 #include <utility>
@@ -26,13 +25,6 @@ constexpr auto pause_min = 100ms;
 constexpr auto pause_max = 1s;
 constexpr auto silence = 3600s;  // after a failure was logged
 
-// libnss-roster compares it with the expiry of a link.
-std::chrono::seconds seconds_since_boot() {
-    ::timespec now{};
-    ::clock_gettime(CLOCK_BOOTTIME, &now);
-    return std::chrono::seconds(now.tv_sec);
-}
-
 bool is_installed(const std::string& module) {
     ::glob_t found{};
     const bool is_there = ::glob(module.c_str(), GLOB_NOSORT, nullptr, &found) == 0;
@@ -43,11 +35,13 @@ bool is_installed(const std::string& module) {
 }  // namespace
 
 NameLinks::NameLinks(boost::asio::io_context& io,
+                     const host::Clocks& clocks,
+                     host::Threads& threads,
                      NameLinkOptions options,
-                     std::function<void()> publish_all)
-    : io_(io),
+                     std::function<catalog::Publication()> everything)
+    : clocks_(clocks),
       options_(std::move(options)),
-      publish_all_(std::move(publish_all)),
+      everything_(std::move(everything)),
       folder_(options_.folder),
       links_(metrics_, "roster_name_links", "Links for libnss-roster."),
       left_out_(metrics_,
@@ -56,12 +50,19 @@ NameLinks::NameLinks(boost::asio::io_context& io,
       written_(metrics_, "roster_name_links_written_total", "Links written for libnss-roster."),
       failures_(metrics_,
                 "roster_name_links_failures_total",
-                "Links for libnss-roster that could not be written.") {}
+                "Links for libnss-roster that could not be written."),
+      thread_(threads.make_executor(1)),
+      looking_(io,
+               "look for libnss",
+               {.every = looks_every},
+               [this](const auto& run) { return look(run); }),
+      writing_(io, "name links", {}, [this](const auto& run) { return write_changes(run); }) {}
 
 NameLinks::~NameLinks() { stop(host::Ending::restarts); }
 
 void NameLinks::start() {
-    boost::asio::post(thread_, [this] { look_for_module(); });
+    writing_.start_asleep();
+    looking_.start();
 }
 
 void NameLinks::publish(const catalog::Publication& publication) {
@@ -107,9 +108,7 @@ void NameLinks::send(Changes more) {
     const bool knows_all = is_complete_ && (!options_.find_virtual || virtual_services_);
     more.completes = knows_all && !std::exchange(has_removed_leftovers_, true);
     if (more.services.empty() && more.virtuals.empty() && !more.completes) return;
-    const std::lock_guard lock(mutex_);
-    if (!std::exchange(changes_.are_awaited, true))
-        boost::asio::post(thread_, [this] { take_changes(); });
+    writing_.wake();
     for (auto& [name, view] : more.services) changes_.services[name] = std::move(view);
     for (const auto& [name, address] : more.virtuals) changes_.virtuals[name] = address;
     changes_.completes |= more.completes;
@@ -117,25 +116,51 @@ void NameLinks::send(Changes more) {
 
 void NameLinks::stop(host::Ending ending) {
     is_on_ = false;
-    boost::asio::post(thread_, [this, ending] {
+    looking_.stop();
+    writing_.stop();
+    thread_->post([this, ending] {
         if (table_ && ending == host::Ending::leaves) remove_all();
-        thread_.stop();
+        table_.reset();
     });
-    thread_.join();
+    thread_->join();
+}
+
+coord::Task<void> NameLinks::look(coord::Loop::Run run) {
+    const auto work = [this] { return look_for_module(); };
+    const bool is_on = co_await coord::on_disk(*thread_, work);
+    if (run.has_ended() || std::exchange(is_on_, is_on) || !is_on) co_return;
+    is_complete_ = has_removed_leftovers_ = false;
+    if (virtual_services_) send_virtual(*virtual_services_);
+    publish(everything_());
+}
+
+// It rests afterwards: waking the thread for each of many changes costs more than writing them.
+coord::Task<void> NameLinks::write_changes(coord::Loop::Run run) {
+    auto changes = std::exchange(changes_, {});
+    const auto work = [this, &changes] {
+        const auto begun = std::chrono::steady_clock::now();
+        if (table_) write(std::exchange(changes, {}));
+        return std::chrono::steady_clock::now() - begun;
+    };
+    const auto took = co_await coord::on_disk(*thread_, work);
+    if (run.has_ended()) co_return;
+    writing_.rest(std::clamp<coord::Loop::Duration>(rest_share * took, pause_min, pause_max));
 }
 
 // ---- on the thread
 
-void NameLinks::look_for_module() {
+// libnss-roster compares it with the expiry of a link.
+std::chrono::seconds NameLinks::seconds_since_boot() const {
+    return std::chrono::floor<std::chrono::seconds>(clocks_.since_boot());
+}
+
+bool NameLinks::look_for_module() {
     const bool is_wanted = options_.wanted ? *options_.wanted : is_installed(options_.module);
     const bool is_news = std::exchange(is_wanted_, is_wanted) != is_wanted;
     if (is_wanted && !table_) switch_on();
     if (!is_wanted && is_news) switch_off();
     renew();
-    look_.expires_after(looks_every);
-    look_.async_wait([this](const auto& cancelled) {
-        if (!cancelled) look_for_module();
-    });
+    return table_.has_value();
 }
 
 void NameLinks::switch_on() {
@@ -143,19 +168,12 @@ void NameLinks::switch_on() {
     tell(failure);
     if (!failure.empty()) return;
     table_.emplace(options_.rules);
-    boost::asio::post(io_, [this] {
-        is_on_ = true;
-        is_complete_ = has_removed_leftovers_ = false;
-        if (virtual_services_) send_virtual(*virtual_services_);
-        publish_all_();
-    });
     coord::logger("agent.names")
         .info("keeping links for libnss-roster folder={}", options_.folder.string());
 }
 
 // Also removes the links of an earlier run.
 void NameLinks::switch_off() {
-    boost::asio::post(io_, [this] { is_on_ = false; });
     if (std::exchange(table_, std::nullopt))
         coord::logger("agent.names").info("links removed: libnss-roster is not installed");
     std::error_code unknown;
@@ -168,27 +186,6 @@ void NameLinks::remove_all() {
     for (const auto& name : folder_.list()) folder_.remove(name);
     links_.set(0);
     left_out_.set(0);
-}
-
-// After a pause, it looks for more changes: waking up for each of many changes costs more than
-// writing them.
-void NameLinks::take_changes() {
-    Changes changes;
-    {
-        const std::lock_guard lock(mutex_);
-        std::swap(changes, changes_);
-        changes_.are_awaited =
-            !changes.services.empty() || !changes.virtuals.empty() || changes.completes;
-        if (!changes_.are_awaited) return;
-    }
-    const auto begun = std::chrono::steady_clock::now();
-    if (table_) write(changes);
-    const auto rest = rest_share * (std::chrono::steady_clock::now() - begun);
-    pause_.expires_after(
-        std::clamp<std::chrono::steady_clock::duration>(rest, pause_min, pause_max));
-    pause_.async_wait([this](const auto& cancelled) {
-        if (!cancelled) take_changes();
-    });
 }
 
 void NameLinks::write(const Changes& changes) {
@@ -218,7 +215,7 @@ void NameLinks::renew() {
         if (!link) return count_links();
         write(*link);
     }
-    boost::asio::post(thread_, [this] { renew(); });
+    thread_->post([this] { renew(); });
 }
 
 void NameLinks::write(const NameLink& link) {

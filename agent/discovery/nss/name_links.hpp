@@ -6,29 +6,30 @@
 // Read by: libnss-roster, through NameLinkFolder.
 // Thread:  agent. The files are written on a separate thread, and nothing waits for it.
 // Holds:   without the module there are no links. Links of an earlier run stay until the catalog is
-//          complete. `mutex_` guards only the changes on their way to the thread.
+//          complete.
 // Fails:   a link that cannot be written is counted, and its name is left to DNS. The log says so
 //          at most once an hour.
 
+#include "agent/base/host/clocks.hpp"
 #include "agent/base/host/ending.hpp"
+#include "agent/base/host/threads.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/connections/virtual_names.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/nss/name_link_folder.hpp"
 #include "agent/discovery/nss/name_link_table.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fault.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <chrono>
 #include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -50,10 +51,12 @@ class NameLinks {
 public:
     static constexpr bool raises_faults = true;
 
-    // `publish_all` is called whenever links are switched on. It must publish the whole catalog.
+    // `everything` returns the whole catalog. It is called whenever links are switched on.
     NameLinks(boost::asio::io_context& io,
+              const host::Clocks& clocks,
+              host::Threads& threads,
               NameLinkOptions options,
-              std::function<void()> publish_all);
+              std::function<catalog::Publication()> everything);
     ~NameLinks();
     NameLinks(const NameLinks&) = delete;
     NameLinks& operator=(const NameLinks&) = delete;
@@ -73,19 +76,20 @@ private:
         std::map<std::string, std::shared_ptr<const catalog::ServiceView>>
             services;                                              // null: it was removed
         std::map<std::string, std::optional<net::Ipv4>> virtuals;  // by service
-        bool completes = false;    // the catalog is complete: other links are leftovers
-        bool are_awaited = false;  // the thread will fetch them
+        bool completes = false;  // the catalog is complete: other links are leftovers
     };
 
     void send(Changes more);
     void send_virtual(const std::set<std::string>& services);
+    coord::Task<void> look(coord::Loop::Run run);
+    coord::Task<void> write_changes(coord::Loop::Run run);
 
     // These run on the thread.
-    void look_for_module();
+    [[nodiscard]] std::chrono::seconds seconds_since_boot() const;
+    bool look_for_module();  // Returns whether links are on.
     void switch_on();
     void switch_off();
     void remove_all();
-    void take_changes();
     void write(const Changes& changes);
     void remove_leftovers();
     void renew();
@@ -93,15 +97,14 @@ private:
     void tell(const std::string& failure);
     void count_links();
 
-    boost::asio::io_context& io_;
+    const host::Clocks& clocks_;
     const NameLinkOptions options_;
-    const std::function<void()> publish_all_;
+    const std::function<catalog::Publication()> everything_;
     bool is_on_ = false;
     bool is_complete_ = false;  // the catalog was complete since links were switched on
     bool has_removed_leftovers_ = false;
     std::optional<std::set<std::string>> virtual_services_;  // none before the first publication
-    std::mutex mutex_;
-    Changes changes_;
+    Changes changes_;                                        // They wait for the thread.
 
     // Used on the thread only.
 
@@ -115,9 +118,10 @@ private:
     coord::Gauge left_out_;
     coord::Counter written_;
     coord::Counter failures_;
-    boost::asio::thread_pool thread_{1};
-    boost::asio::steady_timer look_{thread_};
-    boost::asio::steady_timer pause_{thread_};
+
+    const std::unique_ptr<coord::Executor> thread_;
+    coord::Loop looking_;
+    coord::Loop writing_;
 };
 
 }  // namespace agent::nss

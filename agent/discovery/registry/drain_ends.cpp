@@ -19,8 +19,10 @@ milliseconds left_until(std::int64_t until_ms, std::int64_t now_ms) {
 
 }  // namespace
 
-DrainEnds::DrainEnds(coord::Client& client, std::function<std::int64_t()> own_ms)
-    : client_(client), clock_(client, "/roster/clock", std::move(own_ms)) {}
+DrainEnds::DrainEnds(coord::Client& client,
+                     std::function<std::int64_t()> own_ms,
+                     std::function<std::chrono::nanoseconds()> since_boot)
+    : client_(client), clock_(client, "/roster/clock", std::move(own_ms), std::move(since_boot)) {}
 
 // A change that we see live was written just now. So the time of its write tells how long the drain
 // lasts, even if the servers' clocks differ.

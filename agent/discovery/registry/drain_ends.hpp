@@ -21,8 +21,10 @@ class DrainEnds {
 public:
     using TimePoint = std::chrono::steady_clock::time_point;
 
-    // `own_ms`: this host's clock, in milliseconds since 1970 like all times here.
-    DrainEnds(coord::Client& client, std::function<std::int64_t()> own_ms);
+    // The clocks are those of EnsembleClock. All times here are milliseconds since 1970.
+    DrainEnds(coord::Client& client,
+              std::function<std::int64_t()> own_ms,
+              std::function<std::chrono::nanoseconds()> since_boot);
 
     // Call it for each drain in a znode that has just been read, written at `written_ms`.
     void note(std::int64_t until_ms, std::int64_t written_ms);

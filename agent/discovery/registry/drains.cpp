@@ -8,6 +8,7 @@
 #include "agent/discovery/registry/retired_host.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/mirror.hpp"
 
@@ -73,6 +74,7 @@ struct Drains::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent,
           std::string name,
           std::function<std::int64_t()> own_clock,
+          std::function<std::chrono::nanoseconds()> since_boot,
           Listener listener)
         : client(of_agent),
           path(drained_path(name)),
@@ -83,8 +85,11 @@ struct Drains::State : std::enable_shared_from_this<State> {
                   .malformed = skipped,
                   .root = std::string(drained_root)}),
           cache(client, std::string(drained_root), 2, znodes.callbacks()),
-          ends(client, std::move(own_clock)),
-          due(client.io()) {
+          ends(client, std::move(own_clock), std::move(since_boot)),
+          renewing(client.io(), "end of drains", {}, [this](const auto& run) {
+              return renew_due(run);
+          }) {
+        renewing.start_asleep();
         znodes.subscribe([this](const auto& step) {
             for (const auto& change : step->changes) take(change);
             settled();
@@ -109,7 +114,7 @@ struct Drains::State : std::enable_shared_from_this<State> {
     [[nodiscard]] std::optional<Due> next_due();
     void await_due(milliseconds least = milliseconds(0));
     coord::Task<void> renew(std::string list);
-    coord::Task<void> renew_due();
+    coord::Task<void> renew_due(coord::Loop::Run run);
 
     [[nodiscard]] bool has(std::string_view znode) const {
         return znodes.find(znode.substr(drained_root.size() + 1)) != nullptr;
@@ -127,7 +132,6 @@ struct Drains::State : std::enable_shared_from_this<State> {
     coord::Mirror<DrainsZnode> znodes;
     coord::TreeCache cache;
     DrainEnds ends;
-    boost::asio::steady_timer due;
     HostDrains here;
     std::int64_t written_ms = 0;       // the last write that `here` has
     std::set<std::int64_t> ends_here;  // `until` of this host's drains, and of some past ones
@@ -137,6 +141,7 @@ struct Drains::State : std::enable_shared_from_this<State> {
     bool is_amending = false;
     bool is_told = false;
     bool stopped = false;
+    coord::Loop renewing;
 };
 
 // ---- reading
@@ -246,27 +251,16 @@ std::optional<Drains::State::Due> Drains::State::next_due() {
 }
 
 void Drains::State::await_due(milliseconds least) {
-    due.cancel();
-    const auto next = stopped ? std::nullopt : next_due();
-    if (!next) return;
-    due.expires_at(std::max(next->at, Steady::now() + least));
-    due.async_wait([weak = weak_from_this()](const coord::Error& cancelled) {
-        const auto state = weak.lock();
-        if (cancelled || !state || state->stopped) return;
-        coord::spawn(state->client.io(), "end of drains", [state]() -> coord::Task<void> {
-            co_await state->renew_due();
-        });
-    });
+    if (stopped) return;
+    if (const auto next = next_due()) renewing.wake_at(std::max(next->at, Steady::now() + least));
 }
 
-coord::Task<void> Drains::State::renew_due() {
+coord::Task<void> Drains::State::renew_due(coord::Loop::Run run) {
     const auto next = next_due();
-    if (!next || next->at > Steady::now()) {
-        await_due();
-        co_return;
-    }
+    if (!next || next->at > Steady::now()) co_return await_due();
     co_await renew(next->path);
-    await_due(retry_pause);  // The watch reports the change and resets the timer.
+    if (!run.has_ended())
+        await_due(retry_pause);  // After a change, the watch wakes the loop sooner.
 }
 
 // Writes the list without the drains that have ended, and with the newest changes.
@@ -322,9 +316,10 @@ coord::Task<bool> Drains::State::add_recent(std::string id, std::optional<Drain>
 Drains::Drains(coord::Client& client,
                std::string node,
                std::function<std::int64_t()> clock_ms,
+               std::function<std::chrono::nanoseconds()> since_boot,
                Listener told)
-    : state_(
-          std::make_shared<State>(client, std::move(node), std::move(clock_ms), std::move(told))) {}
+    : state_(std::make_shared<State>(
+          client, std::move(node), std::move(clock_ms), std::move(since_boot), std::move(told))) {}
 
 Drains::~Drains() { stop(); }
 
@@ -333,7 +328,7 @@ void Drains::start() { state_->cache.start(); }
 void Drains::stop() {
     state_->stopped = true;
     state_->ends.stop();
-    state_->due.cancel();
+    state_->renewing.stop();
     state_->cache.stop();
 }
 

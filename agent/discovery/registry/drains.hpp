@@ -42,6 +42,7 @@ public:
     Drains(coord::Client& client,
            std::string node,
            std::function<std::int64_t()> clock_ms,  // milliseconds since 1970
+           std::function<std::chrono::nanoseconds()> since_boot,
            Listener told);
     ~Drains();
     Drains(const Drains&) = delete;

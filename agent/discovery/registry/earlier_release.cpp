@@ -63,12 +63,17 @@ std::optional<Drained> read_maintenance(const std::map<std::string, std::string>
     return drained;
 }
 
-EarlierRelease::EarlierRelease(boost::asio::io_context& io, const fs::path& data_dir)
+EarlierRelease::EarlierRelease(boost::asio::io_context& io,
+                               host::Threads& threads,
+                               const fs::path& data_dir)
     : data_dir_(data_dir),
-      file_(io, data_dir.empty() ? data_dir : data_dir / "drains.json", [this](const auto& write) {
-          write(known_key, encode(known_));
-          if (wanted_) write(wanted_key, encode(*wanted_));
-      }) {}
+      file_(io,
+            threads,
+            data_dir.empty() ? data_dir : data_dir / "drains.json",
+            [this](const auto& write) {
+                write(known_key, encode(known_));
+                if (wanted_) write(wanted_key, encode(*wanted_));
+            }) {}
 
 void EarlierRelease::read_file() {
     try {

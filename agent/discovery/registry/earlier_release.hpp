@@ -27,7 +27,9 @@ std::optional<Drained> read_maintenance(const std::map<std::string, std::string>
 
 class EarlierRelease {
 public:
-    EarlierRelease(boost::asio::io_context& io, const std::filesystem::path& data_dir);
+    EarlierRelease(boost::asio::io_context& io,
+                   host::Threads& threads,
+                   const std::filesystem::path& data_dir);
 
     // Returns the drains before and after the first release ran. Returns nothing unless it ran
     // last, or its changes are not confirmed yet. Call it once, at the start.

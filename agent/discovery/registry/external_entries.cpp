@@ -134,8 +134,10 @@ coord::Task<Verdict> put_node(coord::Client& client, NodeRecord node, std::vecto
     co_return co_await update(client, node_path(node.name), change);
 }
 
-coord::Task<Verdict>
-put_instance(coord::Client& client, InstanceRecord instance, std::vector<Check> checks) {
+coord::Task<Verdict> put_instance(coord::Client& client,
+                                  coord::Changes& tag_answers,
+                                  InstanceRecord instance,
+                                  std::vector<Check> checks) {
     bool allows_tags = false;
     const Change<InstanceRecord> change = [&](const InstanceRecord* before) {
         allows_tags = before != nullptr && !before->external && before->service.enable_tag_override;
@@ -152,7 +154,7 @@ put_instance(coord::Client& client, InstanceRecord instance, std::vector<Check> 
     const auto path = instance_path(instance.service.name, instance.service.id, instance.node);
     auto refused = co_await update(client, path, change);
     if (!refused || refused->kind != Rejection::Kind::invalid || !allows_tags) co_return refused;
-    co_return co_await ask_for_tags(client, std::move(instance));
+    co_return co_await ask_for_tags(client, tag_answers, std::move(instance));
 }
 
 // Changes the checks of an existing entry.
@@ -254,6 +256,7 @@ coord::CreateMode parent_mode(std::string_view path) {
 }
 
 coord::Task<Verdict> put_external(coord::Client& client,
+                                  coord::Changes& tag_answers,
                                   std::optional<NodeRecord> node,
                                   std::optional<InstanceRecord> instance,
                                   std::vector<Check> checks) {
@@ -273,7 +276,8 @@ coord::Task<Verdict> put_external(coord::Client& client,
     if (instance) {
         auto own = std::exchange(by_service[instance->service.id], {});
         by_service.erase(instance->service.id);
-        if (auto refused = co_await put_instance(client, std::move(*instance), std::move(own)))
+        if (auto refused =
+                co_await put_instance(client, tag_answers, std::move(*instance), std::move(own)))
             co_return refused;
     }
     for (auto& [service_id, of_service] : by_service) {

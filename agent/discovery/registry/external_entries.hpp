@@ -11,6 +11,7 @@
 #include "agent/discovery/registry/local_services.hpp"
 #include "coord/base/async.hpp"
 #include "coord/client/client.hpp"
+#include "coord/recipe/changes.hpp"
 
 #include <optional>
 #include <string>
@@ -25,8 +26,9 @@ coord::CreateMode parent_mode(std::string_view path);
 // Adds checks with a service id to that instance, and the others to the node. The instance is
 // `instance`, or exists already. An existing entry keeps its other checks. A node without an
 // address is not updated (SkipNodeUpdate). Of an agent's instance with EnableTagOverride, only the
-// tags change.
+// tags change: see ask_for_tags().
 coord::Task<Verdict> put_external(coord::Client& client,
+                                  coord::Changes& tag_answers,
                                   std::optional<NodeRecord> node,
                                   std::optional<InstanceRecord> instance,
                                   std::vector<Check> checks);

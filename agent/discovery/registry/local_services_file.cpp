@@ -2,11 +2,11 @@
 
 #include "agent/base/model/json_writer.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/thread_pool.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
@@ -83,8 +83,14 @@ void add_line(std::string& to, std::string_view key, std::string_view value) {
 }  // namespace
 
 struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile::State> {
-    State(asio::io_context& loop, std::filesystem::path where, Everything all)
-        : io(loop), path(std::move(where)), everything(std::move(all)) {}
+    State(asio::io_context& loop,
+          host::Threads& threads,
+          std::filesystem::path where,
+          Everything all)
+        : io(loop),
+          path(std::move(where)),
+          everything(std::move(all)),
+          syncer(threads.make_executor(1)) {}
 
     [[noreturn]] void refuse(std::size_t line, const std::string& why) const;
     void take(std::string_view line, std::size_t number, std::map<std::string, std::string>& into);
@@ -113,7 +119,7 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     bool syncing = false;
     bool is_wasteful = false;          // most lines are out of date
     std::optional<std::string> added;  // lines put during a rewrite
-    asio::thread_pool syncer{1};
+    const std::unique_ptr<coord::Executor> syncer;
 };
 
 void RegistrationsFile::State::refuse(std::size_t line, const std::string& why) const {
@@ -194,7 +200,7 @@ coord::Task<void> RegistrationsFile::State::rewrite() {
     added.emplace();
     // g++ 12 destroys a lambda's captures twice if the lambda is created within a co_await.
     auto write = [to = path, all = text()] { return write_next(to, all); };
-    auto next = co_await coord::on_disk(syncer, std::move(write));
+    auto next = co_await coord::on_disk(*syncer, std::move(write));
     const auto late = *std::exchange(added, std::nullopt);
     if (!next.error) next.error = attempt([&] { next.file->write_at(next.bytes, late); });
     next.bytes += late.size();
@@ -202,7 +208,7 @@ coord::Task<void> RegistrationsFile::State::rewrite() {
     auto sync_folder = [to = path] { return sync_folder_of(to); };
     if (failed) co_return;
     // A line may fail meanwhile, and that error must stay.
-    const auto error = co_await coord::on_disk(syncer, std::move(sync_folder));
+    const auto error = co_await coord::on_disk(*syncer, std::move(sync_folder));
     if (error) failed = error;
 }
 
@@ -221,7 +227,7 @@ coord::Task<void> RegistrationsFile::State::sync_loop() {
         if (!outcome) {
             // If the file is replaced during the sync, its lines are durable too.
             auto sync_same = [same = file] { return sync(*same); };
-            outcome = co_await coord::on_disk(syncer, std::move(sync_same));
+            outcome = co_await coord::on_disk(*syncer, std::move(sync_same));
         }
         if (outcome) failed = outcome;
         for (const auto& each : served) each->set(outcome);
@@ -230,12 +236,13 @@ coord::Task<void> RegistrationsFile::State::sync_loop() {
 }
 
 RegistrationsFile::RegistrationsFile(asio::io_context& io,
+                                     host::Threads& threads,
                                      std::filesystem::path path,
                                      Everything everything)
-    : state_(std::make_shared<State>(io, std::move(path), std::move(everything))) {}
+    : state_(std::make_shared<State>(io, threads, std::move(path), std::move(everything))) {}
 
 // A pending fdatasync completes on `io`, which still exists.
-RegistrationsFile::~RegistrationsFile() { state_->syncer.join(); }
+RegistrationsFile::~RegistrationsFile() { state_->syncer->join(); }
 
 std::map<std::string, std::string> RegistrationsFile::load() {
     std::map<std::string, std::string> found;

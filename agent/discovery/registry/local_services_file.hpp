@@ -12,6 +12,7 @@
 // Fails:   load() throws std::runtime_error, which names the file, and changes nothing. durable()
 //          returns later errors. The next line after at least a second rewrites the whole file.
 
+#include "agent/base/host/threads.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/result.hpp"
 
@@ -47,6 +48,7 @@ public:
 
     // With an empty path nothing is stored, and everything succeeds.
     RegistrationsFile(boost::asio::io_context& io,
+                      host::Threads& threads,
                       std::filesystem::path path,
                       Everything everything);
     ~RegistrationsFile();

@@ -11,8 +11,11 @@
 
 namespace agent::registry {
 
-Registrar::Registrar(boost::asio::io_context& io, coord::Client& client, RegistrarOptions options)
-    : state_(std::make_shared<State>(io, client, std::move(options))) {
+Registrar::Registrar(boost::asio::io_context& io,
+                     host::Threads& threads,
+                     coord::Client& client,
+                     RegistrarOptions options)
+    : state_(std::make_shared<State>(io, threads, client, std::move(options))) {
     assert(state_->options.clock_ms);
 }
 
@@ -50,7 +53,7 @@ void Registrar::start() {
             .info("registrations restored services={} checks={}",
                   state.registrations.services().size(),
                   state.registrations.checks().size());
-    state.sync_outputs_later();
+    state.syncing_outputs.wake_after(state.options.output_sync_interval);
     state.drains.start();
 }
 
@@ -60,9 +63,9 @@ coord::Task<void> Registrar::stop(host::Ending) {
 }
 
 void Registrar::stop() {
-    state_->stopped = true;
-    state_->outputs_timer.cancel();
-    state_->drains_timer.cancel();
+    state_->telling_checks.stop();
+    state_->syncing_outputs.stop();
+    state_->confirming_drains.stop();
     state_->confirm_drains();
     state_->drains.stop();
     state_->failures.stop();
@@ -238,7 +241,7 @@ coord::Task<Verdict> Registrar::register_external(std::optional<NodeRecord> node
     if (instance && instance->registered_ms == 0)
         instance->registered_ms = state->options.clock_ms();
     auto verdict = co_await put_external(
-        state->client, std::move(node), std::move(instance), std::move(checks));
+        state->client, state->tag_answers, std::move(node), std::move(instance), std::move(checks));
     if (verdict) state->rejected.add();
     co_return verdict;
 }
@@ -379,6 +382,10 @@ std::optional<InstanceRecord> Registrar::find_instance(const std::string& id) co
 }
 
 bool Registrar::settled() const { return state_->reconciler.settled(); }
+
+coord::Task<bool> Registrar::await_settled(std::chrono::milliseconds patience) {
+    return state_->reconciler.await_settled(patience);
+}
 
 Problems Registrar::problems() const {
     if (const auto& other = state_->namesake)

@@ -13,6 +13,7 @@
 // Fails:   a Rejection, whose kind http/json maps to an HTTP status.
 
 #include "agent/base/host/ending.hpp"
+#include "agent/base/host/threads.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/registry/drains.hpp"
 #include "agent/discovery/registry/local_services.hpp"
@@ -48,11 +49,18 @@ struct RegistrarOptions {
     std::chrono::milliseconds patience{5'000};  // for the ensemble to take a write
     std::function<std::int64_t()> clock_ms;     // milliseconds since 1970
     std::string moved_from = {};  // the host's address before this start, if it has lost that
+    // The steady clock will do for a host that is never suspended.
+    std::function<std::chrono::nanoseconds()> since_boot = [] {
+        return std::chrono::steady_clock::now().time_since_epoch();
+    };
 };
 
 class Registrar {
 public:
-    Registrar(boost::asio::io_context& io, coord::Client& client, RegistrarOptions options);
+    Registrar(boost::asio::io_context& io,
+              host::Threads& threads,
+              coord::Client& client,
+              RegistrarOptions options);
     ~Registrar();
     Registrar(const Registrar&) = delete;
     Registrar& operator=(const Registrar&) = delete;
@@ -163,6 +171,8 @@ public:
     [[nodiscard]] std::optional<InstanceRecord> find_instance(const std::string& id) const;
     // Whether everything registered here is in the ensemble.
     [[nodiscard]] bool settled() const;
+    // Returns false if that has not happened within `patience`.
+    coord::Task<bool> await_settled(std::chrono::milliseconds patience);
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
     [[nodiscard]] Problems problems() const;

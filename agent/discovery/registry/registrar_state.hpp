@@ -9,15 +9,18 @@
 #include "agent/discovery/registry/local_services_file.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/fault.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/base/owner.hpp"
+#include "coord/recipe/changes.hpp"
 #include "coord/recipe/reconciler.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 namespace agent::registry {
 
 struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
-    State(boost::asio::io_context& io, coord::Client& of_agent, RegistrarOptions given);
+    State(boost::asio::io_context& io,
+          host::Threads& threads,
+          coord::Client& of_agent,
+          RegistrarOptions given);
 
     [[nodiscard]] std::filesystem::path file_path() const;
     [[nodiscard]] Rejection not_committed(const std::string& what) const;
@@ -34,9 +37,8 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     coord::Task<Verdict> commit(Verdict refused, std::string path, std::string what);
     coord::Task<Verdict> keep();
     void tell_checks_soon(std::set<std::string> ids);
-    void confirm_drains_soon();
     void confirm_drains();
-    void sync_outputs_later();
+    void sync_outputs();
 
     RegistrarOptions options;
     coord::Client& client;
@@ -48,9 +50,8 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     std::optional<NodeRecord> namesake;  // another live agent that holds our node's name
     Drains drains;
     expectations::FailureReports failures;
+    coord::Changes tag_answers;
     bool is_shutting_down = false;
-    boost::asio::steady_timer outputs_timer;
-    boost::asio::steady_timer drains_timer;
     std::chrono::steady_clock::time_point saved_at;
     bool drains_confirmed = true;
     coord::SessionState session = coord::SessionState::connecting;
@@ -59,7 +60,6 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     std::set<std::string> late_reports;   // ids of checks whose reported health is not committed
     std::set<std::string> unwritten;      // keys of the file, during apply()
     std::set<std::string> untold_checks;  // ids
-    bool stopped = false;
     std::function<void(const std::set<std::string>&)> checks_changed;
     std::function<void(std::string_view path)> writes;
     std::function<bool(std::string_view name)> is_new_service;
@@ -82,6 +82,9 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     coord::Gauge name_taken{metrics,
                             "roster_registrar_name_taken",
                             "1 while another agent uses this node's name: nothing is registered."};
+    coord::Loop telling_checks;
+    coord::Loop syncing_outputs;
+    coord::Loop confirming_drains;
 };
 
 }  // namespace agent::registry

@@ -2,10 +2,9 @@
 // Writes the changes of the registrations to their file and to the ensemble.
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/registrar_state.hpp"
+#include "agent/discovery/registry/tag_request.hpp"
 #include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
-
-#include <boost/asio/post.hpp>
 
 #include <algorithm>
 #include <cassert>
@@ -14,13 +13,14 @@
 namespace agent::registry {
 
 Registrar::State::State(boost::asio::io_context& io,
+                        host::Threads& threads,
                         coord::Client& of_agent,
                         RegistrarOptions given)
     : options(std::move(given)),
       client(of_agent),
       registrations(options.node, options.services_max, options.checks_max, options.outputs),
-      file(io, file_path(), [this](const auto& write) { registrations.each_line(write); }),
-      earlier(io, options.data_dir),
+      file(io, threads, file_path(), [this](const auto& write) { registrations.each_line(write); }),
+      earlier(io, threads, options.data_dir),
       reconciler(
           io,
           client,
@@ -40,15 +40,22 @@ Registrar::State::State(boost::asio::io_context& io,
       drains(client,
              options.node.name,
              options.clock_ms,
+             options.since_boot,
              [this](const auto& drained, const auto* changed) {
                  set_drained(drained, changed);
                  apply();
-                 if (!drains.is_amending()) confirm_drains_soon();
+                 if (!drains.is_amending() && std::exchange(drains_confirmed, false))
+                     confirming_drains.wake_after(std::chrono::seconds(1));
                  if (!std::exchange(drained_known, true)) reconciler.on_session_state(session);
              }),
       failures(client, options.node.name),
-      outputs_timer(io),
-      drains_timer(io) {
+      tag_answers(client, tags_root),
+      telling_checks(
+          io, "tell checks", {}, [this] { checks_changed(std::exchange(untold_checks, {})); }),
+      syncing_outputs(
+          io, "sync outputs", {.every = options.output_sync_interval}, [this] { sync_outputs(); }),
+      confirming_drains(io, "confirm drains", {}, [this] { confirm_drains(); }) {
+    for (auto* loop : {&telling_checks, &syncing_outputs, &confirming_drains}) loop->start_asleep();
     add_write_metrics();
 }
 
@@ -221,37 +228,16 @@ coord::Task<Verdict> Registrar::State::keep() {
 // In the next turn of the event loop: the receiver may call the registrar.
 void Registrar::State::tell_checks_soon(std::set<std::string> ids) {
     if (!checks_changed || ids.empty()) return;
-    const bool is_posted = !untold_checks.empty();
     untold_checks.merge(ids);
-    if (is_posted) return;
-    boost::asio::post(client.io(), [weak = weak_from_this()] {
-        const auto self = weak.lock();
-        if (self && !self->stopped) self->checks_changed(std::exchange(self->untold_checks, {}));
-    });
+    telling_checks.wake();
 }
 
-void Registrar::State::sync_outputs_later() {
-    outputs_timer.expires_after(options.output_sync_interval);
-    outputs_timer.async_wait([weak = weak_from_this()](const coord::Error& cancelled) {
-        const auto self = weak.lock();
-        if (cancelled || !self || self->stopped) return;
-        for (const auto& path : self->registrations.take_stale_outputs())
-            self->reconciler.changed(path);
-        self->reconciler.compare();
-        self->sync_outputs_later();
-    });
+void Registrar::State::sync_outputs() {
+    for (const auto& path : registrations.take_stale_outputs()) reconciler.changed(path);
+    reconciler.compare();
 }
 
 // These lines have the whole list, so they are written at most once a second.
-void Registrar::State::confirm_drains_soon() {
-    if (!std::exchange(drains_confirmed, false)) return;
-    drains_timer.expires_after(std::chrono::seconds(1));
-    drains_timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
-        const auto state = weak.lock();
-        if (!cancelled && state) state->confirm_drains();
-    });
-}
-
 void Registrar::State::confirm_drains() {
     if (std::exchange(drains_confirmed, true)) return;
     earlier.confirm(registrations.drained());

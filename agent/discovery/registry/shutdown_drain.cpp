@@ -11,6 +11,7 @@
 namespace agent::registry {
 
 ShutdownDrain::ShutdownDrain(boost::asio::io_context& io,
+                             host::Systemd& systemd,
                              Registrar& registrar,
                              LongestTtl longest_ttl,
                              Confirm confirm)
@@ -18,10 +19,10 @@ ShutdownDrain::ShutdownDrain(boost::asio::io_context& io,
       registrar_(registrar),
       longest_ttl_(std::move(longest_ttl)),
       confirm_(std::move(confirm)),
-      delay_(
+      delay_(systemd.make_shutdown_delay(
           io,
           {.begins = [this](auto lock) { coord::spawn(io_, "shutdown", drain(std::move(lock))); },
-           .failed = [this] { coord::spawn(io_, "no shutdown", undrain()); }}) {}
+           .failed = [this] { coord::spawn(io_, "no shutdown", undrain()); }})) {}
 
 coord::Task<void> ShutdownDrain::drain(host::ShutdownLock lock) {
     coord::logger("agent").info("draining the host: it is shutting down");

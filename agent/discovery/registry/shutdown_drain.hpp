@@ -7,7 +7,7 @@
 // Holds:   the shutdown waits until all DNS answers with this host's services have expired.
 // Fails:   a rejected drain does not delay the shutdown.
 
-#include "agent/base/host/shutdown_delay.hpp"
+#include "agent/base/host/systemd.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/async.hpp"
 
@@ -15,6 +15,7 @@
 
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <string>
 
 namespace agent::registry {
@@ -29,12 +30,13 @@ public:
     using Confirm = std::function<coord::Task<void>()>;
 
     ShutdownDrain(boost::asio::io_context& io,
+                  host::Systemd& systemd,
                   Registrar& registrar,
                   LongestTtl longest_ttl,
                   Confirm confirm = {});
 
-    void start() { delay_.start(); }
-    void stop() { delay_.stop(); }
+    void start() { delay_->start(); }
+    void stop() { delay_->stop(); }
 
     // Releases the lock when the host may shut down.
     coord::Task<void> drain(host::ShutdownLock lock);
@@ -45,7 +47,7 @@ private:
     Registrar& registrar_;
     const LongestTtl longest_ttl_;
     const Confirm confirm_;
-    host::ShutdownDelay delay_;
+    const std::unique_ptr<host::ShutdownDelay> delay_;
 };
 
 }  // namespace agent::registry

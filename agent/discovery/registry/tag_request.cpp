@@ -6,9 +6,10 @@
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/registry/local_services.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
+#include "coord/recipe/changes.hpp"
 
-#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
 #include <chrono>
@@ -21,11 +22,11 @@ namespace agent::registry {
 namespace {
 
 constexpr std::chrono::seconds tags_patience{4};
-constexpr std::chrono::milliseconds look_for_tags_every{10};
 
 }  // namespace
 
-coord::Task<Verdict> ask_for_tags(coord::Client& client, InstanceRecord instance) {
+coord::Task<Verdict>
+ask_for_tags(coord::Client& client, coord::Changes& answers, InstanceRecord instance) {
     JsonWriter request;
     request.put("node", instance.node);
     request.put("id", instance.service.id);
@@ -40,13 +41,16 @@ coord::Task<Verdict> ask_for_tags(coord::Client& client, InstanceRecord instance
         co_return Rejection{Rejection::Kind::unavailable,
                             "the coordination core refused the write: " + made.error().message()};
     const auto end = std::chrono::steady_clock::now() + tags_patience;
+    coord::Loop deadline(client.io(), "tags", {}, [&answers] { answers.add(); });
+    deadline.start_asleep();
+    deadline.wake_at(end);
     bool is_done = false;
-    for (boost::asio::steady_timer pause(client.io());
-         !is_done && std::chrono::steady_clock::now() < end;) {
-        pause.expires_after(look_for_tags_every);
-        co_await pause.async_wait(coord::use_tuple);
-        const auto answer = co_await client.get_data(made->path);
+    for (;;) {
+        const auto seen = answers.count();
+        const auto answer = co_await client.get_data(made->path, true);
         is_done = answer && answer->data.empty();
+        if (is_done || std::chrono::steady_clock::now() >= end) break;
+        co_await answers.since(seen);
     }
     co_await client.remove(made->path);
     if (is_done) co_return Verdict();

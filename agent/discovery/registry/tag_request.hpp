@@ -14,6 +14,7 @@
 #include "agent/discovery/registry/local_services.hpp"
 #include "coord/base/async.hpp"
 #include "coord/client/client.hpp"
+#include "coord/recipe/changes.hpp"
 
 #include <optional>
 #include <string>
@@ -30,8 +31,9 @@ struct TagRequest {
     std::vector<std::string> tags;
 };
 
-// Asks the agent of this instance to take its tags.
-coord::Task<Verdict> ask_for_tags(coord::Client& client, InstanceRecord instance);
+// Asks the agent of this instance to take its tags. `answers` counts the changes below `tags_root`.
+coord::Task<Verdict>
+ask_for_tags(coord::Client& client, coord::Changes& answers, InstanceRecord instance);
 // Returns nothing for one that is answered, or malformed.
 std::optional<TagRequest> read_tag_request(std::string_view data);
 

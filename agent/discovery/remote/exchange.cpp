@@ -10,25 +10,27 @@
 
 namespace agent::remote {
 
-Exchange::Exchange(coord::Client& client, catalog::Catalog& catalog, ExchangeOptions options)
-    : is_master_(std::move(options.is_master)),
-      parts_(
-          new KeeperParts{client, catalog, std::move(options.node), std::move(options.clock_ms)}),
-      timer_(client.io()) {
+Exchange::Exchange(coord::Client& client,
+                   host::Prober& prober,
+                   catalog::Catalog& catalog,
+                   ExchangeOptions options)
+    : parts_(new KeeperParts{
+          client, prober, catalog, std::move(options.node), std::move(options.clock_ms)}),
+      loop_(client.io(),
+            "sites",
+            {.pace = std::chrono::milliseconds(500)},
+            [this](const auto& run) { return look(run); }) {
     parts_->is_due = [this](const auto& record) { return is_due(record); };
 }
 
-void Exchange::start() { is_started_ = true; }
-
 void Exchange::stop() {
-    is_started_ = false;
-    timer_.cancel();
+    loop_.stop();
     for (const auto& [site, keeper] : std::exchange(keepers_, {})) keeper->stop();
 }
 
 coord::Task<void>
 Exchange::use(std::string site, sites::ExportTerms terms, std::shared_ptr<sites::Link> link) {
-    if (!is_started_) co_return link->close();
+    if (!loop_.is_started()) co_return link->close();
     const auto keeper = keeper_of(site);
     co_await keeper->use(std::move(terms), std::move(link));
 }
@@ -39,9 +41,7 @@ void Exchange::publish(const std::shared_ptr<const catalog::Publication>& public
         const auto here = narrow(publication, catalog::Scope::home);
         for (const auto& [site, keeper] : keepers_) keeper->publish(*here);
     }
-    const bool has_sites = publication->sites || parts_->catalog.remote().size() > 0;
-    if (is_started_ && has_sites && !std::exchange(is_running_, true))
-        coord::spawn(parts_->client.io(), "sites", run());
+    if (publication->sites || parts_->catalog.remote().size() > 0) loop_.wake();
 }
 
 std::shared_ptr<SiteKeeper> Exchange::keeper_of(const std::string& site) {
@@ -55,31 +55,28 @@ std::shared_ptr<SiteKeeper> Exchange::keeper_of(const std::string& site) {
 // A keeper that is no longer a server, or runs a release without sites, keeps nothing.
 bool Exchange::is_due(const sites::SiteRecord& record) const {
     if (record.is_own || record.keeper == parts_->node) return !record.is_own;
-    if (!is_master_()) return false;
+    if (!is_master_) return false;
     const auto keeper = parts_->catalog.find_node(record.keeper);
     if (!keeper) return true;
     const auto& node = keeper->record;
     return !node.external && (node.raft_id.empty() || node.version.starts_with("0.3."));
 }
 
-coord::Task<void> Exchange::run() {
-    while (is_started_) {
+coord::Task<void> Exchange::look(coord::Loop::Run run) {
+    for (bool has_more = true; has_more && !run.has_ended();) {
         const auto sites = parts_->catalog.sites();
         if (!sites && parts_->catalog.remote().size() == 0) break;
+        loop_.wake();  // It repeats for as long as there are sites.
         std::erase_if(keepers_, [](const auto& one) { return one.second->has_stopped(); });
         if (sites && parts_->is_current)
             for (const auto& site : sites->all)
                 if (is_due(site.record)) keeper_of(site.name);
-        const bool has_removed = co_await remove_orphans();
-        if (!is_started_) break;
-        timer_.expires_after(std::chrono::milliseconds(has_removed ? 0 : 500));
-        co_await timer_.async_wait(coord::use_tuple);
+        has_more = co_await remove_orphans(run);
     }
-    is_running_ = false;
 }
 
-coord::Task<bool> Exchange::remove_orphans() {
-    if (!parts_->is_current || !is_master_()) co_return false;
+coord::Task<bool> Exchange::remove_orphans(coord::Loop::Run run) {
+    if (!parts_->is_current || !is_master_) co_return false;
     auto& catalog = parts_->catalog;
     const auto sites = catalog.sites();
     const auto& sizes = catalog.remote().sizes();
@@ -87,7 +84,7 @@ coord::Task<bool> Exchange::remove_orphans() {
         sizes, [&](const auto& one) { return !sites || sites->find(one.first) == nullptr; });
     if (orphan == sizes.end()) co_return false;
     const auto error = co_await remove_remote(parts_->client, catalog.remote(), orphan->first);
-    if (error || !is_started_) co_return false;
+    if (error || run.has_ended()) co_return false;
     const auto reached =
         co_await catalog.reached_with_sites(parts_->client.last_zxid(), std::chrono::seconds(5));
     co_return reached.has_value();

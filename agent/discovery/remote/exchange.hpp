@@ -8,12 +8,12 @@
 //          master. The master also removes the instances of sites that were removed.
 // Fails:   the record of a site says what is wrong with it.
 
+#include "agent/base/host/prober.hpp"
 #include "agent/cluster/sites/link.hpp"
 #include "agent/cluster/sites/site.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -30,17 +30,22 @@ class SiteKeeper;
 struct ExchangeOptions {
     std::string node;
     std::function<std::int64_t()> clock_ms;  // since 1970
-    std::function<bool()> is_master;
 };
 
 class Exchange {
 public:
     static constexpr bool has_no_problems = true;
 
-    Exchange(coord::Client& client, catalog::Catalog& catalog, ExchangeOptions options);
+    Exchange(coord::Client& client,
+             host::Prober& prober,
+             catalog::Catalog& catalog,
+             ExchangeOptions options);
 
-    void start();
+    void start() { loop_.start_asleep(); }
     void stop();
+    // While this agent is the master.
+    void begin() { is_master_ = true; }
+    void end() { is_master_ = false; }
     // A sites::LinkUser.
     coord::Task<void>
     use(std::string site, sites::ExportTerms terms, std::shared_ptr<sites::Link> link);
@@ -51,15 +56,13 @@ public:
 private:
     [[nodiscard]] bool is_due(const sites::SiteRecord& record) const;
     std::shared_ptr<SiteKeeper> keeper_of(const std::string& site);
-    coord::Task<void> run();
-    coord::Task<bool> remove_orphans();
+    coord::Task<void> look(coord::Loop::Run run);
+    coord::Task<bool> remove_orphans(coord::Loop::Run run);
 
-    const std::function<bool()> is_master_;
     const std::shared_ptr<KeeperParts> parts_;
     std::map<std::string, std::shared_ptr<SiteKeeper>> keepers_;
-    boost::asio::steady_timer timer_;
-    bool is_running_ = false;  // run()
-    bool is_started_ = false;
+    bool is_master_ = false;
+    coord::Loop loop_;
 };
 
 }  // namespace agent::remote

@@ -4,6 +4,7 @@
 // Fed by:  Exchange.
 // Thread:  agent.
 
+#include "agent/base/host/prober.hpp"
 #include "agent/cluster/sites/site.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/remote/conversation.hpp"
@@ -24,6 +25,7 @@ inline constexpr const char* has_no_majority = "its server has lost the majority
 
 struct KeeperParts {
     coord::Client& client;
+    host::Prober& prober;
     catalog::Catalog& catalog;
     std::string node;
     std::function<std::int64_t()> clock_ms;  // since 1970

@@ -1,8 +1,9 @@
 #include "agent/discovery/remote/port_probe.hpp"
 
-#include "agent/base/net/connect.hpp"
 #include "agent/discovery/catalog/guard.hpp"
 #include "coord/base/awaited.hpp"
+
+#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -27,17 +28,19 @@ std::optional<net::HostPort> draw_port(const catalog::Instances& instances,
 }
 
 struct ProbeRound {
-    explicit ProbeRound(boost::asio::io_context& io)
-        : accepted(io, std::chrono::steady_clock::now() + catalog::Guard::probe_timeout) {}
+    ProbeRound(boost::asio::io_context& io, std::size_t tests) : over(io), running(tests) {}
 
-    coord::Awaited<net::HostPort> accepted;
-    std::vector<boost::asio::ip::tcp::socket> sockets;
+    coord::Awaited<bool> over;
+    std::size_t running;
+    std::optional<net::HostPort> accepted;
 };
 
 coord::Task<void>
-try_port(std::shared_ptr<ProbeRound> round, std::size_t number, net::HostPort to) {
-    const auto tried = co_await net::connect(round->sockets[number], to, net::Reach::outsiders);
-    if (!tried.failed()) round->accepted.set(std::move(to));
+try_port(std::shared_ptr<ProbeRound> round, host::Prober& prober, net::HostPort to) {
+    const host::PortTest test{std::move(to), catalog::Guard::probe_timeout};
+    const auto result = co_await prober.test(test);
+    if (result.answer == host::PortAnswer::open && !round->accepted) round->accepted = test.to;
+    if (--round->running == 0 || round->accepted) round->over.set(true);
 }
 
 }  // namespace
@@ -62,16 +65,16 @@ std::vector<net::HostPort> choose_ports(const catalog::RemoteTree::Services& rem
     return ports;
 }
 
-coord::Task<std::optional<net::HostPort>> try_ports(boost::asio::io_context& io,
-                                                    std::vector<net::HostPort> ports) {
-    const auto round = std::make_shared<ProbeRound>(io);
-    for (std::size_t i = 0; i < ports.size(); ++i) round->sockets.emplace_back(io);
-    for (std::size_t i = 0; i < ports.size(); ++i)
-        coord::spawn(io, "site probe", try_port(round, i, ports[i]));
-    auto accepted = co_await round->accepted.wait();
-    boost::system::error_code ignored;
-    for (auto& socket : round->sockets) socket.close(ignored);
-    co_return accepted;
+coord::Task<std::optional<net::HostPort>>
+try_ports(boost::asio::io_context& io, host::Prober& prober, std::vector<net::HostPort> ports) {
+    boost::asio::steady_timer timeout(io, catalog::Guard::probe_timeout);
+    const auto round = std::make_shared<ProbeRound>(io, ports.size());
+    for (auto& port : ports)
+        coord::spawn(io, "site probe", try_port(round, prober, std::move(port)));
+    // The prober's budget may delay the tests. That must not count against the site.
+    if (round->running > 0) co_await round->over.wait();
+    if (!round->accepted) co_await timeout.async_wait(coord::use_tuple);
+    co_return round->accepted;
 }
 
 }  // namespace agent::remote

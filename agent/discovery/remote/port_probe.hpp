@@ -5,6 +5,7 @@
 // Thread:  agent.
 // Holds:   it only connects, and only to IP addresses of instances that were in service.
 
+#include "agent/base/host/prober.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/remote_tree.hpp"
 #include "coord/base/async.hpp"
@@ -24,7 +25,7 @@ std::vector<net::HostPort> choose_ports(const catalog::RemoteTree::Services& rem
                                         std::minstd_rand& random);
 
 // Returns the first that accepts a connection; nothing if none does in time.
-coord::Task<std::optional<net::HostPort>> try_ports(boost::asio::io_context& io,
-                                                    std::vector<net::HostPort> ports);
+coord::Task<std::optional<net::HostPort>>
+try_ports(boost::asio::io_context& io, host::Prober& prober, std::vector<net::HostPort> ports);
 
 }  // namespace agent::remote

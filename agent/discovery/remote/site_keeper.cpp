@@ -20,15 +20,14 @@ bool is_full(const coord::Error& error) {
 }  // namespace
 
 SiteKeeper::SiteKeeper(std::shared_ptr<KeeperParts> parts, std::string site)
-    : parts_(std::move(parts)), site_(std::move(site)), wake_(parts_->client.io()) {}
-
-void SiteKeeper::start() {
-    coord::spawn(parts_->client.io(), "site", [self = shared_from_this()] { return self->run(); });
-}
+    : parts_(std::move(parts)),
+      site_(std::move(site)),
+      loop_(parts_->client.io(), "site", {.every = keeper_looks_every}, [this](const auto&) {
+          return look();
+      }) {}
 
 void SiteKeeper::stop() {
-    is_stopped_ = true;
-    wake_.cancel();
+    loop_.stop();
     const auto link = link_;
     if (!link) return;
     link->end({});
@@ -38,10 +37,7 @@ void SiteKeeper::stop() {
 coord::Task<void> SiteKeeper::use(sites::ExportTerms terms, std::shared_ptr<sites::Link> link) {
     const auto self = shared_from_this();
     OpenLink::Callbacks callbacks;
-    callbacks.heard = [this] {
-        has_news_ = true;
-        wake_.cancel();
-    };
+    callbacks.heard = [this] { loop_.wake(); };
     callbacks.ended = [this](const Ending& ending) { note_end(ending); };
     const auto open = std::make_shared<OpenLink>(
         parts_, site_, std::move(terms), std::move(link), std::move(callbacks));
@@ -67,16 +63,11 @@ void SiteKeeper::publish(const catalog::Publication& publication) {
     if (link_) link_->publish(publication, written_.confirmed);
 }
 
-coord::Task<void> SiteKeeper::run() {
-    while (!is_stopped_) {
-        has_news_ = false;
-        if (link_) link_->review();
-        const bool has_more = co_await step();
-        if (is_stopped_) break;
-        wake_.expires_after(has_more || has_news_ ? std::chrono::milliseconds(0)
-                                                  : keeper_looks_every);
-        co_await wake_.async_wait(coord::use_tuple);
-    }
+coord::Task<void> SiteKeeper::look() {
+    const auto self = shared_from_this();
+    if (link_) link_->review();
+    const bool has_more = co_await step();
+    if (has_more) loop_.wake();
 }
 
 // Returns whether there is more to do at once.
@@ -122,20 +113,20 @@ coord::Task<bool> SiteKeeper::claim(bool has_link) {
     const auto path = sites::site_path(site_);
     co_await client.sync(path);
     const auto read = co_await client.get_data(path);
-    if (is_stopped_ || (!read && read.error() != coord::Errc::no_node)) co_return false;
+    if (has_stopped() || (!read && read.error() != coord::Errc::no_node)) co_return false;
     auto record = sites::decode_site(read ? read->data : "").value.value_or(sites::SiteRecord());
     if (!read || record.is_own || (!has_link && !parts_->is_due(record))) {
-        if (!link_) is_stopped_ = true;
+        if (!link_) loop_.stop();
         co_return false;
     }
     if (!watch_ || record.keeper != parts_->node)
         watch_.emplace(std::move(record), parts_->node, KeeperClock::now());
     written_ = watch_->decide(KeeperClock::now(), parts_->clock_ms());
     const auto stat = co_await client.set_data(path, encode(written_), read->stat.version);
-    if (!stat || is_stopped_) co_return false;
+    if (!stat || has_stopped()) co_return false;
     const auto reached = co_await parts_->catalog.reached_with_sites(stat->mzxid, keeper_patience);
     if (reached) version_ = stat->version;
-    co_return reached.has_value() && !is_stopped_;
+    co_return reached.has_value() && !has_stopped();
 }
 
 coord::Task<void> SiteKeeper::begin(Open link) {
@@ -207,10 +198,10 @@ coord::Task<coord::Error> SiteKeeper::store(sites::SiteRecord record,
 }
 
 coord::Task<void> SiteKeeper::probe(std::vector<net::HostPort> ports) {
-    const auto accepted = co_await try_ports(parts_->client.io(), std::move(ports));
+    const auto accepted = co_await try_ports(parts_->client.io(), parts_->prober, std::move(ports));
     if (accepted) proven_port_ = accepted;
     watch_->report_round(accepted.has_value());
-    wake_.cancel();
+    loop_.wake();
 }
 
 }  // namespace agent::remote

@@ -15,9 +15,8 @@
 #include "agent/discovery/remote/keeper_parts.hpp"
 #include "agent/discovery/remote/open_link.hpp"
 #include "agent/discovery/remote/site_watch.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <cstdint>
 #include <memory>
@@ -31,10 +30,10 @@ class SiteKeeper : public std::enable_shared_from_this<SiteKeeper> {
 public:
     SiteKeeper(std::shared_ptr<KeeperParts> parts, std::string site);
 
-    void start();
+    void start() { loop_.start(); }
     void stop();
     // It has stopped, because it has no link and another server keeps the site.
-    [[nodiscard]] bool has_stopped() const { return is_stopped_; }
+    [[nodiscard]] bool has_stopped() const { return !loop_.is_started(); }
     // Replaces an earlier link. Completes when this one has ended.
     coord::Task<void> use(sites::ExportTerms terms, std::shared_ptr<sites::Link> link);
     // Call it with each publication, narrowed to this site.
@@ -45,7 +44,7 @@ private:
 
     void note_end(const Ending& ending);
     void refuse_links(std::chrono::steady_clock::duration time, std::string why);
-    coord::Task<void> run();
+    coord::Task<void> look();
     coord::Task<bool> step();
     coord::Task<bool> claim(bool has_link);
     coord::Task<void> begin(Open link);
@@ -56,8 +55,7 @@ private:
 
     const std::shared_ptr<KeeperParts> parts_;
     const std::string site_;
-    boost::asio::steady_timer wake_;  // of run()
-    Open link_;                       // null once it has ended
+    Open link_;  // null once it has ended
     std::optional<SiteWatch> watch_;
     std::optional<std::int32_t> version_;  // of the record, while this server is known to keep it
     sites::SiteRecord written_;
@@ -66,8 +64,7 @@ private:
     TimePoint retries_at_;  // a write that the core has refused
     std::optional<net::HostPort> proven_port_;
     std::minstd_rand random_{std::random_device{}()};
-    bool has_news_ = false;  // for run()
-    bool is_stopped_ = false;
+    coord::Loop loop_;
 };
 
 }  // namespace agent::remote

@@ -9,9 +9,10 @@
 namespace agent::sinks {
 
 ExecSink::ExecSink(boost::asio::io_context& io,
-                   boost::asio::thread_pool& disk,
+                   host::Programs& programs,
+                   coord::Executor& disk,
                    const config::SinkConfig& config)
-    : io_(io), disk_(disk), command_{config.command, config.timeout} {}
+    : io_(io), programs_(programs), disk_(disk), command_{config.command, config.timeout} {}
 
 coord::Task<Parsed<std::string>> ExecSink::render(DesiredSet set) {
     co_return co_await on_disk(disk_, [&set] {
@@ -25,7 +26,7 @@ coord::Task<Outcome> ExecSink::apply(DesiredSet set) {
     const auto rendered = co_await render(set);
     command.input = *rendered.value;
     Outcome outcome{.is_confirmed = true};
-    outcome.result = co_await host::run_command(io_, std::move(command));
+    outcome.result = co_await host::run_command(io_, programs_, std::move(command));
     if (!outcome.result.failed()) told_ = std::move(set);
     co_return outcome;
 }

@@ -19,7 +19,8 @@ namespace agent::sinks {
 class ExecSink : public Sink {
 public:
     ExecSink(boost::asio::io_context& io,
-             boost::asio::thread_pool& disk,
+             host::Programs& programs,
+             coord::Executor& disk,
              const config::SinkConfig& config);
 
     coord::Task<Parsed<std::string>> render(DesiredSet set) override;
@@ -27,7 +28,8 @@ public:
 
 private:
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
+    host::Programs& programs_;
+    coord::Executor& disk_;
     host::Command command_;
     std::optional<DesiredSet> told_;  // the last set that the program has accepted
 };

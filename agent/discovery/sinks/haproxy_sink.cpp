@@ -92,11 +92,12 @@ struct HaproxySink::File {
 };
 
 HaproxyFile::HaproxyFile(asio::io_context& io,
-                         asio::thread_pool& disk,
+                         host::Programs& programs,
+                         coord::Executor& disk,
                          const config::SinkConfig& config)
     : disk_(disk),
       config_(config),
-      placing_(io, disk, {config.into, config.validate, {{}, config.timeout}}) {}
+      placing_(io, programs, disk, {config.into, config.validate, {{}, config.timeout}}) {}
 
 coord::Task<Parsed<std::string>> HaproxyFile::render(DesiredSet set) {
     co_return co_await on_disk(disk_, [this, &set] {
@@ -110,16 +111,18 @@ coord::Task<Outcome> HaproxyFile::apply(DesiredSet set) {
 }
 
 HaproxySink::HaproxySink(asio::io_context& io,
-                         asio::thread_pool& disk,
+                         host::Programs& programs,
+                         coord::Executor& disk,
                          const config::SinkConfig& config,
                          std::function<Clock::time_point()> now)
     : io_(io),
+      programs_(programs),
       disk_(disk),
       config_(config),
       now_(std::move(now)),
       socket_{config.socket, std::min<std::chrono::milliseconds>(config.timeout, haproxy_patience)},
-      file_(std::make_shared<File>(
-          File{with_rights(io, config, std::make_unique<HaproxyFile>(io, disk, config))})),
+      file_(std::make_shared<File>(File{
+          with_rights(io, config, std::make_unique<HaproxyFile>(io, programs, disk, config))})),
       keywords_(dynamic_keywords({}, config)) {}
 
 coord::Task<Parsed<std::string>> HaproxySink::render(DesiredSet set) {
@@ -256,7 +259,7 @@ coord::Task<bool> HaproxySink::remove(HaproxyPlace server) {
 
 coord::Task<coord::Fallible> HaproxySink::reload() {
     if (config_.as_root) return reload_as_root(io_, config_);
-    return host::run_command(io_, host::Command{config_.reload, config_.timeout});
+    return host::run_command(io_, programs_, host::Command{config_.reload, config_.timeout});
 }
 
 coord::Task<void>

@@ -39,14 +39,15 @@ ask_haproxy(boost::asio::io_context& io, host::LocalSocket to, std::vector<std::
 class HaproxyFile : public Sink {
 public:
     HaproxyFile(boost::asio::io_context& io,
-                boost::asio::thread_pool& disk,
+                host::Programs& programs,
+                coord::Executor& disk,
                 const config::SinkConfig& config);
 
     coord::Task<Parsed<std::string>> render(DesiredSet set) override;
     coord::Task<Outcome> apply(DesiredSet set) override;
 
 private:
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     config::SinkConfig config_;
     Placing placing_;
 };
@@ -56,7 +57,8 @@ public:
     using Clock = std::chrono::steady_clock;
 
     HaproxySink(boost::asio::io_context& io,
-                boost::asio::thread_pool& disk,
+                host::Programs& programs,
+                coord::Executor& disk,
                 const config::SinkConfig& config,
                 std::function<Clock::time_point()> now = Clock::now);
 
@@ -81,7 +83,8 @@ private:
     coord::Task<bool> has_new_process();
 
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
+    host::Programs& programs_;
+    coord::Executor& disk_;
     config::SinkConfig config_;
     std::function<Clock::time_point()> now_;
     host::LocalSocket socket_;

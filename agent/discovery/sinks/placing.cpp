@@ -21,8 +21,15 @@ bool is_older(const host::Worker& worker, const std::filesystem::path& file) {
 
 }  // namespace
 
-Placing::Placing(boost::asio::io_context& io, boost::asio::thread_pool& disk, Placement placement)
-    : io_(io), disk_(disk), placement_(std::move(placement)), file_(placement_.into) {}
+Placing::Placing(boost::asio::io_context& io,
+                 host::Programs& programs,
+                 coord::Executor& disk,
+                 Placement placement)
+    : io_(io),
+      programs_(programs),
+      disk_(disk),
+      placement_(std::move(placement)),
+      file_(placement_.into) {}
 
 coord::Task<Outcome> Placing::place(std::string content) {
     if (content.size() > placed_bytes_max)
@@ -102,7 +109,7 @@ coord::Task<coord::Fallible> Placing::replace(const std::string& content) {
 }
 
 coord::Task<coord::Fallible> Placing::reload(const std::string& content, bool was_kept) {
-    auto reloaded = co_await host::reload(io_, disk_, placement_.reload, *before_);
+    auto reloaded = co_await host::reload(io_, programs_, disk_, placement_.reload, *before_);
     bool may_stay = false;
     bool stays = false;
     auto settled = co_await on_disk(disk_, [&] {
@@ -128,7 +135,7 @@ coord::Task<coord::Fallible> Placing::reload(const std::string& content, bool wa
 
 coord::Task<coord::Fallible> Placing::run(std::vector<std::string> args) {
     host::Command command{std::move(args), placement_.reload.timeout};
-    co_return co_await host::run_command(io_, std::move(command));
+    co_return co_await host::run_command(io_, programs_, std::move(command));
 }
 
 }  // namespace agent::sinks

@@ -16,9 +16,9 @@
 #include "agent/base/host/reload.hpp"
 #include "agent/discovery/sinks/placed_file.hpp"
 #include "agent/discovery/sinks/sink.hpp"
+#include "coord/base/executor.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <optional>
 #include <string>
@@ -34,7 +34,10 @@ struct Placement {
 
 class Placing {
 public:
-    Placing(boost::asio::io_context& io, boost::asio::thread_pool& disk, Placement placement);
+    Placing(boost::asio::io_context& io,
+            host::Programs& programs,
+            coord::Executor& disk,
+            Placement placement);
 
     // Does nothing if the file has this content and the program has read it.
     coord::Task<Outcome> place(std::string content);
@@ -64,7 +67,8 @@ private:
     [[nodiscard]] Reading find_reading();
 
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
+    host::Programs& programs_;
+    coord::Executor& disk_;
     Placement placement_;
     PlacedFile file_;
     std::optional<std::size_t> placed_;    // the hash of what we placed last

@@ -7,9 +7,9 @@
 #include "agent/discovery/sinks/root_request.hpp"
 #include "agent/discovery/sinks/sink_kinds.hpp"
 #include "agent/discovery/sinks/template_text.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/log.hpp"
 
-#include <boost/asio/thread_pool.hpp>
 #include <boost/pfr/ops.hpp>
 
 #include <algorithm>
@@ -84,7 +84,9 @@ private:
         if (!known.sink || !boost::pfr::eq(known.config, *config.value)) {
             known = Known();
             known.config = std::move(*config.value);
-            known.sink = find_row(known.config.kind).make_for_root_helper(io_, disk_, known.config);
+            known.sink =
+                find_row(known.config.kind)
+                    .make_for_root_helper(io_, host::linux_programs(), disk_, known.config);
         }
         known.is_busy = true;
         auto outcome = co_await apply(known, std::move(*request), std::move(line));
@@ -97,7 +99,8 @@ private:
         if (!request.set) {
             log.info("reload sink={}", request.sink);
             host::Command reload{known.config.reload, known.config.timeout};
-            auto reloaded = co_await host::run_command(io_, std::move(reload));
+            auto reloaded =
+                co_await host::run_command(io_, host::linux_programs(), std::move(reload));
             co_return Outcome{std::move(reloaded)};
         }
         if (line != known.line) {
@@ -110,7 +113,7 @@ private:
 
     boost::asio::io_context& io_;
     std::filesystem::path config_;
-    boost::asio::thread_pool disk_{host::root_helper_clients_max};
+    coord::ThreadPool disk_{host::root_helper_clients_max};
     std::map<std::string, Known> sinks_;
 };
 

@@ -10,9 +10,8 @@
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fallible.hpp"
-
-#include <boost/asio/thread_pool.hpp>
 
 #include <cstddef>
 #include <map>

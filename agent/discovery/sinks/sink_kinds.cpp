@@ -13,17 +13,19 @@ namespace {
 
 template <class Kind>
 std::unique_ptr<Sink> make_sink(boost::asio::io_context& io,
-                                boost::asio::thread_pool& disk,
+                                host::Programs& programs,
+                                coord::Executor& disk,
                                 const config::SinkConfig& config) {
-    return std::make_unique<Kind>(io, disk, config);
+    return std::make_unique<Kind>(io, programs, disk, config);
 }
 
 // For kinds whose whole work the root helper does if the sink has `as_root`.
 template <class Kind>
 std::unique_ptr<Sink> make_with_rights(boost::asio::io_context& io,
-                                       boost::asio::thread_pool& disk,
+                                       host::Programs& programs,
+                                       coord::Executor& disk,
                                        const config::SinkConfig& config) {
-    return with_rights(io, config, make_sink<Kind>(io, disk, config));
+    return with_rights(io, config, make_sink<Kind>(io, programs, disk, config));
 }
 
 }  // namespace

@@ -7,9 +7,10 @@
 // Thread:  any; constants.
 
 #include "agent/base/config/settings/sinks.hpp"
+#include "agent/base/host/programs.hpp"
+#include "coord/base/executor.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <memory>
 #include <string_view>
@@ -19,7 +20,8 @@ namespace agent::sinks {
 class Sink;
 
 using MakeSink = std::unique_ptr<Sink> (*)(boost::asio::io_context& io,
-                                           boost::asio::thread_pool& disk,
+                                           host::Programs& programs,
+                                           coord::Executor& disk,
                                            const config::SinkConfig& config);
 
 struct SinkKindRow {

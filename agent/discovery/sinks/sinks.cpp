@@ -13,15 +13,20 @@ constexpr std::size_t threads_min = 2;  // a reload may add sinks
 }  // namespace
 
 Sinks::Sinks(boost::asio::io_context& io,
+             host::Threads& threads,
+             host::Programs& programs,
              const std::vector<config::SinkConfig>& configs,
              SinkOptions options)
-    : io_(io), options_(std::move(options)), disk_(std::max(configs.size(), threads_min)) {
+    : io_(io),
+      programs_(programs),
+      options_(std::move(options)),
+      disk_(threads.make_executor(std::max(configs.size(), threads_min))) {
     start(configs);
 }
 
 Sinks::~Sinks() {
     stop();
-    disk_.join();
+    disk_->join();
 }
 
 void Sinks::start(const std::vector<config::SinkConfig>& configs) {
@@ -33,7 +38,7 @@ void Sinks::start(const std::vector<config::SinkConfig>& configs) {
     }
     all_.clear();
     for (const auto& config : configs) {
-        auto sink = find_row(config.kind).make_for_agent(io_, disk_, config);
+        auto sink = find_row(config.kind).make_for_agent(io_, programs_, *disk_, config);
         all_.push_back(
             std::make_shared<Follower>(io_, config, std::move(sink), options_, *metrics_));
         all_.back()->start();

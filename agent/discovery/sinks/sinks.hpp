@@ -8,11 +8,13 @@
 //          reload has added many.
 // Fails:   see Follower.
 
+#include "agent/base/host/programs.hpp"
+#include "agent/base/host/threads.hpp"
 #include "agent/discovery/sinks/follower.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <memory>
 #include <mutex>
@@ -24,6 +26,8 @@ namespace agent::sinks {
 class Sinks {
 public:
     Sinks(boost::asio::io_context& io,
+          host::Threads& threads,
+          host::Programs& programs,
           const std::vector<config::SinkConfig>& configs,
           SinkOptions options);
     ~Sinks();
@@ -45,10 +49,11 @@ private:
     void start(const std::vector<config::SinkConfig>& configs);
 
     boost::asio::io_context& io_;
+    host::Programs& programs_;
     SinkOptions options_;
     mutable std::mutex mutex_;  // guards `metrics_`
     std::unique_ptr<coord::MetricSet> metrics_;
-    boost::asio::thread_pool disk_;
+    const std::unique_ptr<coord::Executor> disk_;
     std::vector<std::shared_ptr<Follower>> all_;
 };
 

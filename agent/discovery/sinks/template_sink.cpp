@@ -64,11 +64,13 @@ std::optional<TemplateFault> find_template_fault(const config::SinkConfig& sink)
 }
 
 TemplateSink::TemplateSink(boost::asio::io_context& io,
-                           boost::asio::thread_pool& disk,
+                           host::Programs& programs,
+                           coord::Executor& disk,
                            const config::SinkConfig& config)
     : disk_(disk),
       source_(config.source),
       placing_(io,
+               programs,
                disk,
                {config.into, config.validate, {config.reload, config.timeout, config.pid_file}}) {}
 

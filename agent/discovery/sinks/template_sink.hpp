@@ -29,14 +29,15 @@ struct TemplateFault {
 class TemplateSink : public Sink {
 public:
     TemplateSink(boost::asio::io_context& io,
-                 boost::asio::thread_pool& disk,
+                 host::Programs& programs,
+                 coord::Executor& disk,
                  const config::SinkConfig& config);
 
     coord::Task<Parsed<std::string>> render(DesiredSet set) override;
     coord::Task<Outcome> apply(DesiredSet set) override;
 
 private:
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     std::filesystem::path source_;
     Placing placing_;
 };

@@ -25,6 +25,8 @@ std::string find_action_fault(const std::string& action,
 }  // namespace
 
 DeclaredServices::DeclaredServices(boost::asio::io_context& io,
+                                   host::Systemd& systemd,
+                                   const host::Network& network,
                                    registry::Registrar& registrar,
                                    DeclaredServicesOptions options)
     : io_(io),
@@ -37,7 +39,7 @@ DeclaredServices::DeclaredServices(boost::asio::io_context& io,
               coord::spawn(io_, "apply files", [this]() -> coord::Task<void> { co_await apply(); });
           },
           options_.scripts),
-      units_(io, [this](const auto& orders) { carry_out(orders); }) {}
+      units_(io, systemd, network, [this](const auto& orders) { carry_out(orders); }) {}
 
 void DeclaredServices::configure(config::ServicesFile configured,
                                  std::vector<config::RepairCommand> commands) {

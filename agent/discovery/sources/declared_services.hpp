@@ -39,6 +39,8 @@ struct DeclaredServicesOptions {
 class DeclaredServices {
 public:
     DeclaredServices(boost::asio::io_context& io,
+                     host::Systemd& systemd,
+                     const host::Network& network,
                      registry::Registrar& registrar,
                      DeclaredServicesOptions options);
 

@@ -2,7 +2,6 @@
 
 #include "agent/discovery/sources/systemd_units.hpp"
 
-#include "agent/base/host/sockets.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
@@ -27,27 +26,32 @@ std::string read_file(const std::string& path) {
 
 }  // namespace
 
-SystemdUnits::SystemdUnits(asio::io_context& io, Carry carry)
-    : carry_(std::move(carry)),
-      units_(io,
-             {.loaded = [this](const auto& unit) { load(unit); },
-              .changed = [this](const auto& unit) { followed_.change(unit); },
-              .unloaded = [this](const auto& name) { followed_.unload(name); },
-              .listed = [this] { followed_.listed(); },
-              .settled = [this] { carry_out(); }}),
-      timer_(io) {}
+SystemdUnits::SystemdUnits(asio::io_context& io,
+                           host::Systemd& systemd,
+                           const host::Network& network,
+                           Carry carry)
+    : network_(network),
+      carry_(std::move(carry)),
+      units_(systemd.make_units(io,
+                                {.loaded = [this](const auto& unit) { load(unit); },
+                                 .changed = [this](const auto& unit) { followed_.change(unit); },
+                                 .unloaded = [this](const auto& name) { followed_.unload(name); },
+                                 .listed = [this] { followed_.listed(); },
+                                 .settled = [this] { carry_out(); }})),
+      looking_(io, "ports of units", {}, [this] { look_for_ports(); }) {}
 
 void SystemdUnits::start(const std::vector<ServiceDefinition>& registered,
                          std::chrono::steady_clock::time_point saved) {
     const std::int64_t saved_us = saved.time_since_epoch() / std::chrono::microseconds(1);
     followed_.set_followed_until(static_cast<std::uint64_t>(std::max<std::int64_t>(saved_us, 0)));
     for (const auto& service : registered) followed_.restore(service);
-    units_.start();
+    looking_.start_asleep();
+    units_->start();
 }
 
 void SystemdUnits::stop() {
-    units_.stop();
-    timer_.cancel();
+    units_->stop();
+    looking_.stop();
 }
 
 void SystemdUnits::set_rules(std::vector<ServiceDefinition> rules) {
@@ -84,34 +88,30 @@ void SystemdUnits::carry_out() {
         coord::logger("agent.units").warn("{}", complaint);
     for (const auto& unit : orders.without_port) {
         if (!without_port_.emplace(unit, std::string()).second) continue;
-        units_.look_at(unit);  // Reports do not include the control group.
+        units_->look_at(unit);  // Reports do not include the control group.
         backoff_.reset();
-        look_for_ports();
+        looking_.wake_after(backoff_.next());
     }
     for (const auto& unit : orders.without_container) {
         if (!without_container_.insert(unit).second) continue;
         backoff_.reset();
-        look_for_ports();
+        looking_.wake_after(backoff_.next());
     }
     carry_(orders);
 }
 
 void SystemdUnits::look_for_ports() {
-    timer_.expires_after(backoff_.next());
-    timer_.async_wait([this](const auto& cancelled) {
-        if (cancelled) return;
-        std::erase_if(without_port_, [this](const auto& unit) {
-            return !unit.second.empty() &&
-                   followed_.take_ports(unit.first, host::listening_ports(unit.second));
-        });
-        if (!without_container_.empty()) {
-            std::erase_if(without_container_, [this, ports = host::open_ports()](const auto& unit) {
-                return ports && followed_.take_open_ports(unit, *ports);
-            });
-        }
-        if (!without_port_.empty() || !without_container_.empty()) look_for_ports();
-        carry_out();
+    std::erase_if(without_port_, [this](const auto& unit) {
+        return !unit.second.empty() &&
+               followed_.take_ports(unit.first, network_.listening_ports(unit.second));
     });
+    if (!without_container_.empty()) {
+        std::erase_if(without_container_, [this, ports = network_.open_ports()](const auto& unit) {
+            return ports && followed_.take_open_ports(unit, *ports);
+        });
+    }
+    if (!without_port_.empty() || !without_container_.empty()) looking_.wake_after(backoff_.next());
+    carry_out();
 }
 
 }  // namespace agent::sources

@@ -6,15 +6,17 @@
 // Thread:  agent.
 // Holds:   all decisions are made in FollowedUnits.
 
-#include "agent/base/host/units.hpp"
+#include "agent/base/host/network.hpp"
+#include "agent/base/host/systemd.hpp"
 #include "agent/discovery/sources/followed_units.hpp"
 #include "coord/base/backoff.hpp"
+#include "coord/base/loop.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,7 +27,10 @@ class SystemdUnits {
 public:
     using Carry = std::function<void(const UnitOrders& orders)>;
 
-    SystemdUnits(boost::asio::io_context& io, Carry carry);
+    SystemdUnits(boost::asio::io_context& io,
+                 host::Systemd& systemd,
+                 const host::Network& network,
+                 Carry carry);
 
     // `registered`: the services that a previous process has registered for units, until `saved`.
     void start(const std::vector<ServiceDefinition>& registered,
@@ -39,22 +44,22 @@ public:
         return followed_.find(name);
     }
     [[nodiscard]] const FollowedUnits& followed() const { return followed_; }
-    [[nodiscard]] bool is_shutting_down() const { return units_.is_shutting_down(); }
+    [[nodiscard]] bool is_shutting_down() const { return units_->is_shutting_down(); }
 
 private:
     void load(const host::Unit& unit);
     void carry_out();
     void look_for_ports();
-    [[nodiscard]] bool find_port(const std::string& unit);
 
+    const host::Network& network_;
     Carry carry_;
     FollowedUnits followed_;
-    host::Units units_;
-    boost::asio::steady_timer timer_;
+    const std::unique_ptr<host::Units> units_;
     std::map<std::string, std::string> without_port_;  // units, and their control groups
     std::set<std::string> without_container_;          // units whose container opens no port yet
     // Between looks for ports.
     coord::Backoff backoff_{std::chrono::milliseconds(25), std::chrono::seconds(1)};
+    coord::Loop looking_;
 };
 
 }  // namespace agent::sources

@@ -1,10 +1,8 @@
 #include "agent/status/alerts/alerter.hpp"
 
 #include "agent/status/alerts/open_alerts.hpp"
+#include "coord/base/loop.hpp"
 
-#include <boost/asio/steady_timer.hpp>
-
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -16,20 +14,18 @@ struct Alerter::State : std::enable_shared_from_this<State> {
           bulletins::BulletinStore& store,
           Alerts& its_alerts,
           AlerterOptions given)
-        : bulletins(store), alerts(its_alerts), options(std::move(given)), timer(io) {}
+        : bulletins(store),
+          alerts(its_alerts),
+          options(std::move(given)),
+          loop(io, "alerter", {}, [this] { review_and_rest(); }) {}
 
     // Reviews take a fifth of the thread's time at most, however many problems there are.
-    void review_later(std::chrono::steady_clock::duration spent = {}) {
+    void review_and_rest() {
         constexpr int rest = 4;
-        timer.expires_after(
-            std::max<std::chrono::steady_clock::duration>(options.pause, rest * spent));
-        timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
-            const auto self = weak.lock();
-            if (!self || cancelled || self->fence == 0) return;
-            const auto begun = std::chrono::steady_clock::now();
-            self->review();
-            self->review_later(std::chrono::steady_clock::now() - begun);
-        });
+        const auto begun = std::chrono::steady_clock::now();
+        review();
+        loop.rest(rest * (std::chrono::steady_clock::now() - begun));
+        loop.wake_after(options.pause);
     }
 
     void review() {
@@ -77,7 +73,7 @@ struct Alerter::State : std::enable_shared_from_this<State> {
     std::optional<OpenAlerts> open;
     std::int64_t open_fence = 0;  // under which this agent has last reviewed them
     std::vector<bulletins::Alert> published;
-    boost::asio::steady_timer timer;
+    coord::Loop loop;
 };
 
 Alerter::Alerter(boost::asio::io_context& io,
@@ -89,12 +85,13 @@ Alerter::~Alerter() { end(); }
 
 void Alerter::begin(coord::Zxid fence) {
     state_->fence = static_cast<std::int64_t>(fence);
-    state_->review_later();
+    state_->loop.start_asleep();
+    state_->loop.wake_after(state_->options.pause);
 }
 
 void Alerter::end() {
     state_->fence = 0;
-    state_->timer.cancel();
+    state_->loop.stop();
 }
 
 // Investigation may replace the findings before the first review.

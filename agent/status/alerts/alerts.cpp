@@ -30,8 +30,10 @@ std::string encode_alert(const bulletins::Alert& alert) {
 }
 
 struct Alerts::State : std::enable_shared_from_this<State> {
-    State(boost::asio::io_context& context, config::AlertsConfig given)
-        : io(context), config(std::move(given)) {}
+    State(boost::asio::io_context& context,
+          host::Programs& its_programs,
+          config::AlertsConfig given)
+        : io(context), programs(its_programs), config(std::move(given)) {}
 
     void tell(const bulletins::Alert& alert, std::function<void()> told) {
         const auto key = (alert.ended_ms == 0 ? "found " : "ended ") + alert.id;
@@ -53,7 +55,7 @@ struct Alerts::State : std::enable_shared_from_this<State> {
         command.args = self->config.command;
         command.timeout = self->config.timeout;
         command.input = encode_alert(alert);
-        const auto ran = co_await host::run_command(self->io, std::move(command));
+        const auto ran = co_await host::run_command(self->io, self->programs, std::move(command));
         --self->running;
         self->not_before.erase(key);
         if (self->is_stopped) co_return;
@@ -71,6 +73,7 @@ struct Alerts::State : std::enable_shared_from_this<State> {
     }
 
     boost::asio::io_context& io;
+    host::Programs& programs;
     config::AlertsConfig config;
     bool has_found_command = false;  // so that it does not look at the disk every second
     std::map<std::string, Clock::time_point> not_before;  // by alert and state
@@ -84,8 +87,8 @@ struct Alerts::State : std::enable_shared_from_this<State> {
         metrics, "roster_alerts_failed_total", "Failed runs of the command of [alerts]."};
 };
 
-Alerts::Alerts(boost::asio::io_context& io, config::AlertsConfig config)
-    : state_(std::make_shared<State>(io, std::move(config))) {}
+Alerts::Alerts(boost::asio::io_context& io, host::Programs& programs, config::AlertsConfig config)
+    : state_(std::make_shared<State>(io, programs, std::move(config))) {}
 Alerts::~Alerts() { stop(); }
 
 void Alerts::configure(config::AlertsConfig config) {

@@ -8,6 +8,7 @@
 // Fails:   a failure is counted and logged, and the command is tried again after a minute.
 
 #include "agent/base/config/settings/alerts.hpp"
+#include "agent/base/host/programs.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "coord/base/metrics.hpp"
@@ -26,7 +27,7 @@ std::string encode_alert(const bulletins::Alert& alert);
 
 class Alerts {
 public:
-    Alerts(boost::asio::io_context& io, config::AlertsConfig config);
+    Alerts(boost::asio::io_context& io, host::Programs& programs, config::AlertsConfig config);
     ~Alerts();
     Alerts(const Alerts&) = delete;
     Alerts& operator=(const Alerts&) = delete;

@@ -3,9 +3,8 @@
 #include "agent/base/net/duration.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 
-#include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -99,7 +98,7 @@ bool is_chosen_to_tell(const std::string& node,
            }) < chosen_max;
 }
 
-struct MajorityWatch::State : std::enable_shared_from_this<State> {
+struct MajorityWatch::State {
     using Time = std::chrono::steady_clock::time_point;
 
     struct Loss {
@@ -111,31 +110,35 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         bool is_decided = false;  // whether it tells
     };
 
-    State(boost::asio::io_context& context,
-          boost::asio::thread_pool& its_disk,
+    State(boost::asio::io_context& io,
+          coord::Executor& its_disk,
           Alerts& its_alerts,
           MajorityWatchOptions given)
-        : io(context), disk(its_disk), alerts(its_alerts), options(std::move(given)), pause(io) {}
+        : disk(its_disk),
+          alerts(its_alerts),
+          options(std::move(given)),
+          loop(io, "majority watch", {.every = options.pause}, [this](const auto& run) {
+              return look(run);
+          }) {}
 
-    static coord::Task<void> watch(std::shared_ptr<State> self) {
-        const auto load = [&file = self->options.file] { return load_told(file); };
-        auto told = co_await coord::on_disk(self->disk, load);
-        self->resume(std::move(told));
-        while (!self->is_stopped) {
-            coord::MembershipAnswer answer;
-            const bool has_server = self->options.list_servers != nullptr;
-            if (has_server) answer = co_await self->options.list_servers();
-            if (self->is_stopped) co_return;
-            const auto voters = count_voters(answer, self->options.member);
-            const bool has_leader = self->options.has_leader();
-            if (has_majority(voters, has_leader))
-                self->see_majority();
-            else if (has_leader || voters.all > 1 || !has_server)  // Otherwise its server starts.
-                self->miss_majority(voters, has_leader);
-            self->tell();
-            self->pause.expires_after(self->options.pause);
-            co_await self->pause.async_wait(coord::use_tuple);
+    coord::Task<void> look(coord::Loop::Run run) {
+        if (!std::exchange(has_resumed, true)) {
+            auto loading = coord::on_disk(disk, [file = options.file] { return load_told(file); });
+            auto loaded = co_await std::move(loading);
+            if (run.has_ended()) co_return;
+            resume(std::move(loaded));
         }
+        coord::MembershipAnswer answer;
+        const bool has_server = options.list_servers != nullptr;
+        if (has_server) answer = co_await options.list_servers();
+        if (run.has_ended()) co_return;
+        const auto voters = count_voters(answer, options.member);
+        const bool has_leader = options.has_leader();
+        if (has_majority(voters, has_leader))
+            see_majority();
+        else if (has_leader || voters.all > 1 || !has_server)  // Otherwise its server starts.
+            miss_majority(voters, has_leader);
+        tell();
     }
 
     void resume(std::optional<bulletins::Alert> told) {
@@ -188,18 +191,17 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
         if (!alert || (alert->is_told && alert->ended_ms == 0)) return;
         auto news = *alert;
         if (!news.is_told) news.ended_ms = 0;
-        alerts.tell(news, [weak = weak_from_this(), is_end = news.is_told] {
-            if (const auto self = weak.lock()) self->told(is_end);
+        alerts.tell(news, [this, run = loop.run(), is_end = news.is_told] {
+            if (!run.has_ended()) told(is_end);
         });
     }
 
     void told(bool is_end) {
-        if (!alert || is_stopped) return;
+        if (!alert) return;
         alert->is_told = !is_end;
         if (is_end && alert->ended_ms != 0) alert.reset();
-        boost::asio::post(disk, [file = options.file, kept = is_end ? std::nullopt : alert] {
-            save_told(file, kept);
-        });
+        disk.post(
+            [file = options.file, kept = is_end ? std::nullopt : alert] { save_told(file, kept); });
     }
 
     static journal::Entry entry(std::string what, std::int64_t time_ms, std::string why) {
@@ -210,28 +212,23 @@ struct MajorityWatch::State : std::enable_shared_from_this<State> {
                 .why = std::move(why)};
     }
 
-    boost::asio::io_context& io;
-    boost::asio::thread_pool& disk;
+    coord::Executor& disk;
     Alerts& alerts;
     const MajorityWatchOptions options;
     std::optional<Loss> loss;
     std::optional<bulletins::Alert> alert;  // until its end is told
-    boost::asio::steady_timer pause;
-    bool is_stopped = false;
+    bool has_resumed = false;
+    coord::Loop loop;
 };
 
 MajorityWatch::MajorityWatch(boost::asio::io_context& io,
-                             boost::asio::thread_pool& disk,
+                             coord::Executor& disk,
                              Alerts& alerts,
                              MajorityWatchOptions options)
-    : state_(std::make_shared<State>(io, disk, alerts, std::move(options))) {}
-MajorityWatch::~MajorityWatch() { stop(); }
+    : state_(std::make_unique<State>(io, disk, alerts, std::move(options))) {}
+MajorityWatch::~MajorityWatch() = default;
 
-void MajorityWatch::start() { coord::spawn(state_->io, "majority watch", State::watch(state_)); }
-
-void MajorityWatch::stop() {
-    state_->is_stopped = true;
-    state_->pause.cancel();
-}
+void MajorityWatch::start() { state_->loop.start(); }
+void MajorityWatch::stop() { state_->loop.stop(); }
 
 }  // namespace agent::alerts

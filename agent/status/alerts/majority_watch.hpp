@@ -14,10 +14,10 @@
 #include "agent/status/alerts/alerts.hpp"
 #include "agent/status/journal/entry.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/membership.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -57,7 +57,7 @@ public:
     static constexpr std::chrono::seconds election_max{5};
 
     MajorityWatch(boost::asio::io_context& io,
-                  boost::asio::thread_pool& disk,
+                  coord::Executor& disk,
                   Alerts& alerts,
                   MajorityWatchOptions options);
     ~MajorityWatch();
@@ -69,7 +69,7 @@ public:
 
 private:
     struct State;
-    std::shared_ptr<State> state_;
+    std::unique_ptr<State> state_;
 };
 
 }  // namespace agent::alerts

@@ -1,11 +1,10 @@
 #include "agent/status/diagnosis/investigation.hpp"
 
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/skipped_znodes.hpp"
 #include "coord/recipe/tree_cache.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -21,20 +20,15 @@ constexpr std::chrono::milliseconds review_within{250};
 // Witnesses that write together are heard together.
 constexpr std::chrono::milliseconds heard_within{50};
 constexpr std::chrono::minutes tenure{10};  // before an ill master hands over again
-constexpr auto never = Clock::time_point::max();
 
 }  // namespace
 
-struct Investigation::State : std::enable_shared_from_this<State> {
+struct Investigation::State {
     State(coord::Client& its_client,
           const IllList& all_ill,
           bulletins::BulletinStore& store,
           InvestigationOptions given)
-        : client(its_client),
-          ill(all_ill),
-          bulletins(store),
-          options(std::move(given)),
-          timer(client.io()) {}
+        : client(its_client), ill(all_ill), bulletins(store), options(std::move(given)) {}
 
     // The reports are read only while this agent is the master.
     struct Hearing {
@@ -51,33 +45,18 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         coord::TreeCache cache;
     };
 
-    void begin(coord::Zxid its_fence) {
-        fence = static_cast<std::int64_t>(its_fence);
+    void begin() {
         findings = {};
         is_restored = false;
         last.reset();
-        hearing.emplace(client, malformed, [this] { review_soon(heard_within); });
-        review_soon();
+        loop.start_asleep();
+        hearing.emplace(client, malformed, [this] { loop.wake_after(heard_within); });
+        loop.wake_after(review_within);
     }
 
     void end() {
-        fence = 0;
-        timer.cancel();
+        loop.stop();
         hearing.reset();
-        next_review = never;
-    }
-
-    void review_soon(std::chrono::milliseconds pause = review_within) {
-        const auto at = Clock::now() + pause;
-        if (fence == 0 || at >= next_review) return;
-        next_review = at;
-        timer.expires_at(at);
-        timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
-            const auto self = weak.lock();
-            if (!self || cancelled || self->fence == 0) return;
-            self->next_review = never;
-            self->review();
-        });
     }
 
     // Nothing is known before both the catalog and the bulletins have been read.
@@ -88,7 +67,7 @@ struct Investigation::State : std::enable_shared_from_this<State> {
         if (hand_over_if_ill(reports)) return;
         findings.conclude({ill, reports, *hosts, options.clock_ms(), Clock::now(), servers});
         publish();
-        if (findings.is_waiting()) review_soon();
+        if (findings.is_waiting()) loop.wake_after(review_within);
     }
 
     void publish() {
@@ -125,7 +104,6 @@ struct Investigation::State : std::enable_shared_from_this<State> {
     const IllList& ill;
     bulletins::BulletinStore& bulletins;
     const InvestigationOptions options;
-    std::int64_t fence = 0;  // 0: this agent is not the master
     Findings findings;
     std::optional<std::vector<bulletins::Finding>> last;  // as published
     std::optional<bulletins::HostsBulletin> hosts;
@@ -133,25 +111,24 @@ struct Investigation::State : std::enable_shared_from_this<State> {
     std::uint64_t revision = 0;  // of `ill`
     bool is_in_touch = false;    // with the core, and the catalog is complete
     bool is_restored = false;    // what an earlier master has found
-    Clock::time_point next_review = never;
     std::optional<Clock::time_point> handed_over;
-    boost::asio::steady_timer timer;
     coord::MetricSet metrics;
     coord::SkippedZnodes malformed{"agent.overview",
                                    metrics,
                                    "roster_witness_reports_malformed_total",
                                    "Reports of witnesses skipped because they are malformed."};
     std::optional<Hearing> hearing;
+    coord::Loop loop{client.io(), "investigation", {}, [this] { review(); }};
 };
 
 Investigation::Investigation(coord::Client& client,
                              const IllList& ill,
                              bulletins::BulletinStore& bulletins,
                              InvestigationOptions options)
-    : state_(std::make_shared<State>(client, ill, bulletins, std::move(options))) {}
+    : state_(std::make_unique<State>(client, ill, bulletins, std::move(options))) {}
 Investigation::~Investigation() { end(); }
 
-void Investigation::begin(coord::Zxid fence) { state_->begin(fence); }
+void Investigation::begin() { state_->begin(); }
 void Investigation::end() { state_->end(); }
 
 void Investigation::publish(const catalog::Publication& publication) {
@@ -159,7 +136,7 @@ void Investigation::publish(const catalog::Publication& publication) {
     if (is_in_touch == state_->is_in_touch && state_->ill.revision() == state_->revision) return;
     state_->is_in_touch = is_in_touch;
     state_->revision = state_->ill.revision();
-    state_->review_soon();
+    state_->loop.wake_after(review_within);
 }
 
 void Investigation::publish(const bulletins::Bulletins& bulletins) {
@@ -167,7 +144,7 @@ void Investigation::publish(const bulletins::Bulletins& bulletins) {
                          state_->servers != bulletins.core.servers;
     state_->servers = bulletins.core.servers;
     state_->hosts = bulletins.hosts;
-    if (is_news) state_->review_soon();
+    if (is_news) state_->loop.wake_after(review_within);
 }
 
 std::vector<coord::Metric> Investigation::metrics() const { return state_->metrics.read(); }

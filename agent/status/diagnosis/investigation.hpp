@@ -38,7 +38,7 @@ public:
     Investigation& operator=(const Investigation&) = delete;
 
     // A duty of the master.
-    void begin(coord::Zxid fence);
+    void begin();
     void end();
     // `ill` must have had the same publication before.
     void publish(const catalog::Publication& publication);
@@ -49,7 +49,7 @@ public:
 
 private:
     struct State;
-    std::shared_ptr<State> state_;
+    std::unique_ptr<State> state_;
 };
 
 }  // namespace agent::diagnosis

@@ -1,23 +1,21 @@
 #include "agent/status/diagnosis/witness.hpp"
 
-#include "agent/base/host/sockets.hpp"
-#include "agent/base/net/connect.hpp"
-#include "agent/base/net/within.hpp"
 #include "coord/base/awaited.hpp"
-#include "coord/base/fallible.hpp"
+#include "coord/base/loop.hpp"
+
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <optional>
 #include <set>
-#include <system_error>
 #include <utility>
 
 namespace agent::diagnosis {
 namespace {
 
 namespace asio = boost::asio;
-using asio::ip::tcp;
 using Clock = std::chrono::steady_clock;
 
 // For a port. The kernel would repeat a lost packet only after a second.
@@ -34,36 +32,17 @@ bool is_loopback(const std::string& host) {
     return is_name ? host == "localhost" : address.is_loopback();
 }
 
-// Owns what it uses: the resolver may take longer than the caller waits.
-coord::Task<coord::Fallible> open(std::shared_ptr<tcp::socket> socket, net::HostPort to) {
-    co_return co_await net::connect(*socket, std::move(to), net::Reach::outsiders);
-}
-
-Port judge_connection(const coord::Fallible& opened) {
-    if (!opened.failed()) return Port::open;
-    switch (opened.code()) {
-        case std::errc::connection_refused: return Port::refused;
-        case std::errc::network_unreachable:
-        case std::errc::host_unreachable:
-        case std::errc::timed_out: return Port::silent;
-        default: return Port::untried;
+coord::Task<Port> test_port(host::Prober& prober, net::HostPort to) {
+    const host::PortTest test{std::move(to), patience};
+    const auto result = co_await prober.test(test);
+    switch (result.answer) {
+        case host::PortAnswer::untried: break;
+        case host::PortAnswer::no_route:
+        case host::PortAnswer::silent: co_return Port::silent;
+        case host::PortAnswer::refused: co_return Port::refused;
+        case host::PortAnswer::open: co_return Port::open;
     }
-}
-
-struct Tried {
-    Port port{};
-    std::shared_ptr<tcp::socket> socket;  // open if the port is
-};
-
-coord::Task<Tried> connect(asio::io_context& io, net::HostPort to) {
-    if (to.port == 0 || to.host.empty()) co_return Tried{};
-    auto socket = std::make_shared<tcp::socket>(io);
-    const auto opened = co_await net::within(io, patience, "witness", open(socket, to));
-    const auto port = opened ? judge_connection(*opened) : Port::silent;
-    if (port == Port::open) co_return Tried{port, std::move(socket)};
-    boost::system::error_code ignored;
-    socket->close(ignored);
-    co_return Tried{port, {}};
+    co_return Port::untried;
 }
 
 coord::Task<void> deliver(std::shared_ptr<coord::Awaited<Port>> to, coord::Task<Port> trying) {
@@ -72,9 +51,9 @@ coord::Task<void> deliver(std::shared_ptr<coord::Awaited<Port>> to, coord::Task<
 
 }  // namespace
 
-coord::Task<Port> try_port(asio::io_context& io, net::HostPort to, std::string near) {
+coord::Task<Port> try_port(host::Prober& prober, net::HostPort to, std::string near) {
     if (is_loopback(to.host) && !is_loopback(near)) co_return Port::untried;
-    co_return (co_await connect(io, std::move(to))).port;
+    co_return co_await test_port(prober, std::move(to));
 }
 
 struct Witness::State : std::enable_shared_from_this<State> {
@@ -87,17 +66,21 @@ struct Witness::State : std::enable_shared_from_this<State> {
         Complaint check;  // about a patient of this host
     };
 
-    State(coord::Client& client, const IllList& all_ill, WitnessOptions given)
+    State(coord::Client& client,
+          const host::Network& its_network,
+          host::Prober& its_prober,
+          const IllList& all_ill,
+          WitnessOptions given)
         : io(client.io()),
+          network(its_network),
+          prober(its_prober),
           ill(all_ill),
           options(std::move(given)),
           path(std::string(witnesses_root) + "/" + escape_component(options.node)),
-          timer(io),
-          write_timer(io),
-          review_timer(io),
           writer(
               io, client, {}, [this](const auto&) { return report(); }, [](const auto&) {}) {
         writer.restored(path);
+        for (auto* const loop : {&writing, &looking, &reviewing}) loop->start_asleep();
     }
 
     [[nodiscard]] std::optional<std::string> report() const {
@@ -107,32 +90,8 @@ struct Witness::State : std::enable_shared_from_this<State> {
         return all.saw.empty() ? std::nullopt : std::optional(encode(all));
     }
 
-    void write_soon() {
-        if (std::exchange(is_writing_soon, true)) return;
-        write_timer.expires_at(std::max(Clock::now(), written + written_every));
-        write_timer.async_wait([self = shared_from_this()](const auto& cancelled) {
-            if (cancelled || self->is_stopped) return;
-            self->is_writing_soon = false;
-            self->written = Clock::now();
-            self->writer.changed(self->path);
-        });
-    }
-
-    void review_soon() {
-        if (is_reviewing_soon) return;
-        if (Clock::now() >= reviewed + reviewed_every) return review();
-        is_reviewing_soon = true;
-        review_timer.expires_at(reviewed + reviewed_every);
-        review_timer.async_wait([self = shared_from_this()](const auto& cancelled) {
-            if (cancelled || self->is_stopped) return;
-            self->is_reviewing_soon = false;
-            self->review();
-        });
-    }
-
     // Begins to look at new patients, and forgets those that are well.
     void review() {
-        reviewed = Clock::now();
         std::map<Patient, std::vector<net::HostPort>> wanted;
         for (const auto& [patient, illness] : ill.all()) wanted[patient] = {illness.at};
         for (const auto& host : lost) {
@@ -142,7 +101,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
         }
         const auto gone =
             std::erase_if(looks, [&](const auto& look) { return !wanted.contains(look.first); });
-        if (gone > 0) write_soon();
+        if (gone > 0) writing.wake();
         for (auto& [patient, at] : wanted) looks[patient].at = std::move(at);
         // A new complaint outdates the sighting: a process that had ended may run again.
         for (const auto& [patient, illness] : ill.all()) {
@@ -163,7 +122,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
     }
 
     void look_at_due() {
-        if (looks.empty() || is_stopped) return;
+        if (looks.empty() || !looking.is_started()) return;
         const auto now = Clock::now();
         for (auto& [patient, look] : looks) {
             if (running >= looks_max) break;
@@ -171,17 +130,14 @@ struct Witness::State : std::enable_shared_from_this<State> {
             look.last = now;
             look.next = now + examine_every;
             if (!is_mine(patient, look.at)) {
-                if (std::exchange(look.saw, std::nullopt)) write_soon();
+                if (std::exchange(look.saw, std::nullopt)) writing.wake();
                 continue;
             }
             look.is_running = true;
             ++running;
             coord::spawn(io, "witness", examine(shared_from_this(), patient, look.at));
         }
-        timer.expires_after(written_every);
-        timer.async_wait([self = shared_from_this()](const auto& cancelled) {
-            if (!cancelled) self->look_at_due();
-        });
+        looking.wake_after(written_every);
     }
 
     static coord::Task<void>
@@ -195,11 +151,11 @@ struct Witness::State : std::enable_shared_from_this<State> {
         }
         --self->running;
         const auto look = self->looks.find(patient);
-        if (look == self->looks.end() || self->is_stopped) co_return;
+        if (look == self->looks.end()) co_return;
         look->second.is_running = false;
         if (look->second.saw == saw) co_return;
         look->second.saw = std::move(saw);
-        self->write_soon();
+        self->writing.wake();
     }
 
     // Tries all ports at once. Any that answers proves that the host is up.
@@ -208,7 +164,7 @@ struct Witness::State : std::enable_shared_from_this<State> {
         for (const auto& place : at) {
             tries.push_back(std::make_shared<coord::Awaited<Port>>(io));
             coord::spawn(
-                io, "witness", deliver(tries.back(), try_port(io, place, options.address)));
+                io, "witness", deliver(tries.back(), try_port(prober, place, options.address)));
         }
         for (std::size_t i = 0; i < at.size(); ++i) {
             const auto tried = co_await tries[i]->wait();
@@ -226,49 +182,51 @@ struct Witness::State : std::enable_shared_from_this<State> {
         if (options.find_full_disk) saw.full_disk = co_await options.find_full_disk();
         if (options.look_at_process && !patient.id.empty())
             options.look_at_process(patient.id, saw);
-        const auto tried = co_await connect(io, at);
-        if (tried.port == Port::untried) co_return;
-        if (tried.port == Port::open) {
+        const auto port = co_await test_port(prober, at);
+        if (port == Port::untried) co_return;
+        if (port == Port::open) {
+            // The closed connection stays in the port's queue until it is accepted.
             asio::steady_timer moment(io, accepted_within);
             co_await moment.async_wait(coord::use_tuple);
         }
-        if (tried.port != Port::refused)
-            saw.has_queue = host::waiting_connections(at.port) > 0;
-        else if (const auto ports = host::open_ports())
+        if (port != Port::refused)
+            saw.has_queue = network.waiting_connections(at.port) > 0;
+        else if (const auto ports = network.open_ports())
             saw.is_port_unused = !ports->contains(at.port);
         // The service may use UDP. So a closed TCP port counts only if a failed check uses it.
-        if (tried.port != Port::open && !saw.has_queue && !saw.is_port_checked) co_return;
-        saw.port = tried.port;
+        if (port != Port::open && !saw.has_queue && !saw.is_port_checked) co_return;
+        saw.port = port;
         saw.asked = at.port;
     }
 
     asio::io_context& io;
+    const host::Network& network;
+    host::Prober& prober;
     const IllList& ill;
     const WitnessOptions options;
     const std::string path;
     std::set<std::string> lost;  // hosts
     std::map<Patient, Look> looks;
     std::size_t running = 0;
-    bool is_stopped = false;
-    bool is_writing_soon = false;
-    bool is_reviewing_soon = false;
     std::optional<std::uint64_t> revision;  // of `ill`; empty: it has not come from the core yet
-    Clock::time_point written{};
-    Clock::time_point reviewed{};
-    asio::steady_timer timer;
-    asio::steady_timer write_timer;
-    asio::steady_timer review_timer;
     coord::Reconciler writer;
+    coord::Loop writing{io, "witness", {.pace = written_every}, [this] { writer.changed(path); }};
+    coord::Loop looking{io, "witness", {}, [this] { look_at_due(); }};
+    coord::Loop reviewing{io, "witness", {.pace = reviewed_every}, [this] { review(); }};
 };
 
-Witness::Witness(coord::Client& client, const IllList& ill, WitnessOptions options)
-    : state_(std::make_shared<State>(client, ill, std::move(options))) {}
+Witness::Witness(coord::Client& client,
+                 const host::Network& network,
+                 host::Prober& prober,
+                 const IllList& ill,
+                 WitnessOptions options)
+    : state_(std::make_shared<State>(client, network, prober, ill, std::move(options))) {}
 Witness::~Witness() { stop(); }
 
 void Witness::publish(const catalog::Publication& publication) {
     if (!publication.synced || !publication.connected) return;
     const auto revision = state_->ill.revision();
-    if (std::exchange(state_->revision, revision) != revision) state_->review_soon();
+    if (std::exchange(state_->revision, revision) != revision) state_->reviewing.wake();
 }
 
 void Witness::publish(const bulletins::Bulletins& bulletins) {
@@ -293,10 +251,9 @@ coord::Task<Sighting> Witness::examine(std::string id, net::HostPort at) {
 }
 
 void Witness::stop() {
-    state_->is_stopped = true;
-    state_->timer.cancel();
-    state_->write_timer.cancel();
-    state_->review_timer.cancel();
+    state_->reviewing.stop();
+    state_->looking.stop();
+    state_->writing.stop();
     state_->writer.stop();
 }
 

@@ -11,14 +11,14 @@
 //          something to say.
 // Fails:   what cannot be tried is "untried".
 
+#include "agent/base/host/network.hpp"
+#include "agent/base/host/prober.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/status/diagnosis/diagnosis.hpp"
 #include "agent/status/diagnosis/ill_list.hpp"
 #include "coord/base/async.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/reconciler.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <functional>
 #include <map>
@@ -40,7 +40,11 @@ struct WitnessOptions {
 
 class Witness {
 public:
-    Witness(coord::Client& client, const IllList& ill, WitnessOptions options);
+    Witness(coord::Client& client,
+            const host::Network& network,
+            host::Prober& prober,
+            const IllList& ill,
+            WitnessOptions options);
     ~Witness();
     Witness(const Witness&) = delete;
     Witness& operator=(const Witness&) = delete;
@@ -61,6 +65,6 @@ private:
 
 // Tries a port, for half a second at most. `near`: this host's address. The loopback of another host
 // cannot be tried.
-coord::Task<Port> try_port(boost::asio::io_context& io, net::HostPort to, std::string near);
+coord::Task<Port> try_port(host::Prober& prober, net::HostPort to, std::string near);
 
 }  // namespace agent::diagnosis

@@ -23,12 +23,14 @@ constexpr auto retry_pause = 10s;
 }  // namespace
 
 Journal::Journal(boost::asio::io_context& io,
-                 boost::asio::thread_pool& disk,
+                 host::Threads& threads,
+                 coord::Executor& disk,
                  JournalOptions options)
     : io_(io),
       disk_(disk),
       options_(std::move(options)),
       segments_(options_.folder, options_.limits),
+      reading_(threads.make_executor(1)),
       timer_(io),
       loaded_(io) {
     assert(options_.clock_ms);
@@ -36,11 +38,11 @@ Journal::Journal(boost::asio::io_context& io,
     since_ms_ = options_.clock_ms();
 }
 
-Journal::~Journal() { reading_.join(); }
+Journal::~Journal() { reading_->join(); }
 
 void Journal::start() {
     if (options_.folder.empty()) return;
-    boost::asio::post(disk_, [this] {
+    disk_.post([this] {
         auto earlier = segments_.open(options_.recent_max);
         damaged_.add(segments_.damaged());
         size_.set(segments_.size());
@@ -172,26 +174,25 @@ void Journal::write_soon(std::chrono::milliseconds pause) {
 void Journal::write() {
     if (options_.folder.empty() || !is_loaded_) return;
     const auto waiting = static_cast<std::ptrdiff_t>(unwritten_ - in_flight_);
-    std::vector<Packed<Entry>> entries;
+    // An executor takes only work that can be copied.
+    const auto entries = std::make_shared<std::vector<Packed<Entry>>>();
     for (auto packed = recent_.end() - waiting; packed != recent_.end(); ++packed)
-        entries.emplace_back(packed->unpack());
+        entries->emplace_back(packed->unpack());
     in_flight_ = unwritten_;
     deregistering_.clear();
-    boost::asio::post(
-        disk_,
-        [this, entries = std::move(entries), now_ms = options_.clock_ms(), begun_ms = since_ms_] {
-            // The first file tells since when the journal knows everything.
-            auto failure = segments_.append(entries, segments_.since_ms() == 0 ? begun_ms : now_ms);
-            size_.set(segments_.size());
-            boost::asio::post(io_,
-                              [this,
-                               size = entries.size(),
-                               failure = std::move(failure),
-                               since_ms = segments_.since_ms()] {
-                                  if (since_ms != 0) since_ms_ = since_ms;
-                                  written(size, failure);
-                              });
-        });
+    disk_.post([this, entries, now_ms = options_.clock_ms(), begun_ms = since_ms_] {
+        // The first file tells since when the journal knows everything.
+        auto failure = segments_.append(*entries, segments_.since_ms() == 0 ? begun_ms : now_ms);
+        size_.set(segments_.size());
+        boost::asio::post(io_,
+                          [this,
+                           size = entries->size(),
+                           failure = std::move(failure),
+                           since_ms = segments_.since_ms()] {
+                              if (since_ms != 0) since_ms_ = since_ms;
+                              written(size, failure);
+                          });
+    });
 }
 
 void Journal::written(std::size_t entries, const std::string& failure) {
@@ -246,7 +247,7 @@ coord::Task<FoundEntries> Journal::find(EntryQuestion question) {
                         matches = std::move(question.matches)](const Entry& entry) {
         return (!matches || matches(entry)) && !ids.contains(id_of(entry));
     };
-    boost::asio::post(reading_, [this, answer, question = std::move(question)] {
+    reading_->post([this, answer, question = std::move(question)] {
         auto older = read_entries(options_.folder, question);
         boost::asio::post(
             io_, [answer, older = std::move(older)]() mutable { answer->set(std::move(older)); });

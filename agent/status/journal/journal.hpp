@@ -9,6 +9,7 @@
 // Fails:   if the disk refuses the entries, they stay in memory as long as there is room, and are
 //          written later. Nothing else is affected. It is counted, and logged once.
 
+#include "agent/base/host/threads.hpp"
 #include "agent/base/model/packed.hpp"
 #include "agent/status/journal/changes.hpp"
 #include "agent/status/journal/segments.hpp"
@@ -16,12 +17,12 @@
 #include "coord/base/async.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/compact_map.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -54,7 +55,10 @@ class Journal {
 public:
     static constexpr bool raises_faults = true;
 
-    Journal(boost::asio::io_context& io, boost::asio::thread_pool& disk, JournalOptions options);
+    Journal(boost::asio::io_context& io,
+            host::Threads& threads,
+            coord::Executor& disk,
+            JournalOptions options);
     ~Journal();
     Journal(const Journal&) = delete;
     Journal& operator=(const Journal&) = delete;
@@ -89,13 +93,13 @@ private:
     void written(std::size_t entries, const std::string& failure);
 
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     const JournalOptions options_;
     std::vector<NewsSubscriber> subscribers_;
     Changes changes_;
     SiteChanges site_changes_;
     Segments segments_;  // used on the disk thread only
-    boost::asio::thread_pool reading_{1};
+    std::unique_ptr<coord::Executor> reading_;
     boost::asio::steady_timer timer_;
 
     std::deque<Packed<Entry>> recent_;

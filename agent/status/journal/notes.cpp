@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/recipe/tree_cache.hpp"
 
 #include <algorithm>
@@ -58,13 +59,12 @@ Parsed<Entry> read_note(const std::string& name, const coord::CachedZnode& znode
 
 }  // namespace
 
-struct Notes::State : std::enable_shared_from_this<Notes::State> {
+struct Notes::State {
     State(coord::Client& of_agent, Journal& to, NotesOptions of)
         : client(of_agent),
           journal(to),
           options(std::move(of)),
-          cache(client, std::string(notes_root), 1, notes.callbacks()),
-          next(client.io()) {
+          cache(client, std::string(notes_root), 1, notes.callbacks()) {
         notes.subscribe([this](const auto& step) { take(*step); });
     }
 
@@ -90,27 +90,17 @@ struct Notes::State : std::enable_shared_from_this<Notes::State> {
         journal.add({std::move(entry)});
     }
 
-    // Random, so that the servers' agents do not all remove the same notes.
     void clean_after(std::chrono::milliseconds pause) {
-        const auto now = std::chrono::steady_clock::now();
-        if (is_cleaning || (next.expiry() > now && next.expiry() < now + 2 * pause)) return;
-        const auto more = static_cast<std::int64_t>(random() % 1000) * pause / 1000;
-        next.expires_after(pause + more);
-        next.async_wait([weak = weak_from_this()](const auto& cancelled) {
-            const auto self = weak.lock();
-            if (cancelled || !self || std::exchange(self->is_cleaning, true)) return;
-            coord::spawn(self->client.io(), "notes", clean(self));
-        });
+        cleaning.wake_after(pause + later_per_mille * pause / 1000);
     }
-    static coord::Task<void> clean(std::shared_ptr<State> self) {
-        for (const auto& name : self->find_old()) {
-            if (self->is_stopped) co_return;
+    coord::Task<void> clean(coord::Loop::Run run) {
+        for (const auto& name : find_old()) {
             const auto path = std::string(notes_root) + "/" + coord::escape_component(name);
-            const auto removed = co_await self->client.remove(path);
+            const auto removed = co_await client.remove(path);
+            if (run.has_ended()) co_return;
             if (!removed && removed.error() != coord::Errc::no_node) break;
         }
-        self->is_cleaning = false;
-        if (!self->is_stopped) self->clean_after(cleaning_pause);
+        clean_after(cleaning_pause);
     }
     // Returns the names of the notes that this agent should remove.
     [[nodiscard]] std::vector<std::string> find_old() const {
@@ -146,14 +136,13 @@ struct Notes::State : std::enable_shared_from_this<Notes::State> {
     coord::Mirror<Entry> notes{
         {.read = read_note, .malformed = malformed, .entries_max = followed_max}};
     coord::TreeCache cache;
-    boost::asio::steady_timer next;
-    std::minstd_rand random{std::random_device{}()};
-    bool is_cleaning = false;
-    bool is_stopped = false;
+    // Random, so that the servers' agents do not all remove the same notes.
+    const std::int64_t later_per_mille = std::random_device{}() % 1000;
     // Programs may write keys all the time. That must not keep out other notes.
     Allowance of_keys;
     Allowance of_others;
     std::uint64_t kept_here = 0;
+    coord::Loop cleaning{client.io(), "notes", {}, [this](const auto& run) { return clean(run); }};
 };
 
 Notes::Notes(coord::Client& client, Journal& journal, NotesOptions options)
@@ -162,12 +151,12 @@ Notes::~Notes() { stop(); }
 
 void Notes::start() {
     state_->cache.start();
+    state_->cleaning.start_asleep();
     state_->clean_after(cleaning_pause);
 }
 
 void Notes::stop() {
-    state_->is_stopped = true;
-    state_->next.cancel();
+    state_->cleaning.stop();
     state_->cache.stop();
 }
 

@@ -15,8 +15,6 @@
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/note.hpp"
 
-#include <boost/asio/steady_timer.hpp>
-
 #include <chrono>
 #include <cstddef>
 #include <functional>

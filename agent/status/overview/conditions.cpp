@@ -22,7 +22,7 @@ constexpr const char* backup_is_late = "backup_overdue";
 // Free space must grow by as much before a disk no longer counts as nearly full.
 constexpr std::uint64_t spare_percent = 2;
 
-Disk with_spare(Disk disk) {
+host::Disk with_spare(host::Disk disk) {
     const auto less = [](std::uint64_t free, std::uint64_t all) {
         return free - std::min(free, all / 100 * spare_percent);
     };
@@ -40,8 +40,8 @@ void note_disks(const HostNotes& notes, const Conditions& before, Conditions& to
         auto text = "the disk of " + disk.path + " is nearly full";
         const auto known = before.find(disk_fills);
         const bool was_so = known != before.end() && known->second == text;
-        if (room_on(disk) == Room::none) continue;
-        if (room_on(was_so ? with_spare(disk) : disk) == Room::enough) continue;
+        if (room_on(disk) == host::Room::none) continue;
+        if (room_on(was_so ? with_spare(disk) : disk) == host::Room::enough) continue;
         to.emplace(disk_fills, std::move(text));
     }
 }

@@ -25,7 +25,7 @@ using agent::disk_is_full;
 using agent::repair_has_failed;
 
 struct HostNotes {
-    std::vector<Disk> disks = {};
+    std::vector<host::Disk> disks = {};
     std::int64_t clock_ahead_ms = 0;          // of the core's clock; negative: behind
     std::vector<coord::Metric> metrics = {};  // for certificates, backups and the core's disk
     std::int64_t now_ms = 0;                  // since 1970

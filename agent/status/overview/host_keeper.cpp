@@ -5,11 +5,10 @@
 #include "agent/status/overview/host_book.hpp"
 #include "agent/status/overview/host_sightings.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/base/path_component.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/update_znode.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <optional>
 #include <set>
@@ -47,8 +46,7 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
     // Exists only while this agent is the master.
     struct Term {
         explicit Term(State& state)
-            : pause(state.client.io()),
-              cache(state.client, std::string(hosts_root), 1, written.callbacks()) {
+            : cache(state.client, std::string(hosts_root), 1, written.callbacks()) {
             written.subscribe([this](const auto& step) { take(*step); });
         }
 
@@ -68,7 +66,6 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
         bool is_changed = false;
         Clock::time_point review_at;   // if nothing changes: hosts are forgotten after some time
         Clock::time_point next_early;  // not looked at again before that, even if a host vanishes
-        boost::asio::steady_timer pause;
         coord::TreeCache cache;
     };
     using TermPtr = std::shared_ptr<Term>;
@@ -87,6 +84,9 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
     HostKeeperOptions options;
     HostSightings sightings;
     TermPtr term;  // null: this agent is not the master
+    coord::Loop loop{client.io(), "host keeper", {.every = look_every}, [this](const auto&) {
+                         return work(term);
+                     }};
 };
 
 // ---- the records
@@ -130,18 +130,12 @@ std::vector<coord::Op> HostKeeper::State::Term::next_writes(std::vector<std::str
 // ---- the master's work
 
 coord::Task<void> HostKeeper::State::work(TermPtr now) {
-    while (term == now) {
-        co_await tell_core(now);
-        if (term != now) co_return;
-        if (now->cache.synced() && sightings.is_synced()) {
-            tell_hosts(*now);
-            if (!now->unwritten.empty()) co_await write(now);
-            co_await remove_permits(now);
-            if (term != now) co_return;
-        }
-        now->pause.expires_after(look_every);
-        co_await now->pause.async_wait(coord::use_tuple);
-    }
+    const auto self = shared_from_this();
+    co_await tell_core(now);
+    if (term != now || !now->cache.synced() || !sightings.is_synced()) co_return;
+    tell_hosts(*now);
+    if (!now->unwritten.empty()) co_await write(now);
+    co_await remove_permits(now);
 }
 
 coord::Task<void> HostKeeper::State::tell_core(TermPtr now) {
@@ -229,23 +223,18 @@ void HostKeeper::publish(const catalog::Publication& publication) {
     now.is_changed = true;
     if (Clock::now() < now.next_early) return;
     now.next_early = Clock::now() + look_every;
-    now.pause.cancel();
+    state.loop.wake();
 }
 
 void HostKeeper::begin() {
-    const auto term = std::make_shared<State::Term>(*state_);
-    state_->term = term;
-    term->cache.start();
-    coord::spawn(state_->client.io(), "host keeper", [state = state_, term]() -> coord::Task<void> {
-        co_await state->work(term);
-    });
+    state_->term = std::make_shared<State::Term>(*state_);
+    state_->term->cache.start();
+    state_->loop.start();
 }
 
 void HostKeeper::end() {
-    const auto term = std::exchange(state_->term, nullptr);
-    if (!term) return;
-    term->cache.stop();
-    term->pause.cancel();
+    state_->loop.stop();
+    if (const auto term = std::exchange(state_->term, nullptr)) term->cache.stop();
 }
 
 coord::Task<HostKeeper::Forgotten> HostKeeper::forget(std::string node) {

@@ -1,12 +1,12 @@
 #include "agent/status/overview/host_watch.hpp"
 
 #include "agent/base/net/within.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/proto/error.hpp"
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -33,14 +33,17 @@ void log_problems(std::string_view event, const Problems& problems, const Proble
 }  // namespace
 
 struct HostWatch::State : std::enable_shared_from_this<State> {
-    State(boost::asio::io_context& context, HostWatchOptions given)
-        : io(context), options(std::move(given)), timer(io), parts_timer(io) {}
+    State(boost::asio::io_context& context,
+          host::Threads& threads,
+          host::Disks& its_disks,
+          HostWatchOptions given)
+        : io(context),
+          disks(its_disks),
+          options(std::move(given)),
+          disk(threads.make_executor(1)) {}
 
     coord::Task<HostFacts> read() {
-        const auto work = [](State* self) -> coord::Task<HostFacts> {
-            co_return read_host(self->options.data_dir, self->mounts);
-        };
-        auto reading = boost::asio::co_spawn(disk, work(this), boost::asio::use_awaitable);
+        auto reading = coord::on_disk(*disk, [this] { return read_host(disks, options.data_dir); });
         auto read = co_await net::within(io, disks_answer_within, "host", std::move(reading));
         auto facts = std::move(read).value_or(HostFacts());
         facts.node = options.node;
@@ -52,11 +55,9 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     }
 
     coord::Task<Clients> read_clients(std::vector<InstanceAddress> instances) {
-        const auto work = [](State* self, std::vector<InstanceAddress> of) -> coord::Task<Clients> {
-            co_return find_clients(of, self->options.node);
-        };
-        auto reading = boost::asio::co_spawn(
-            disk, work(this, std::move(instances)), boost::asio::use_awaitable);
+        auto reading = coord::on_disk(*disk, [this, of = std::move(instances)] {
+            return options.find_clients(of, options.node);
+        });
         auto read = co_await net::within(io, disks_answer_within, "clients", std::move(reading));
         co_return std::move(read).value_or(Clients{.why = "its agent waits for a file system"});
     }
@@ -67,20 +68,11 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
         self->note(facts);
         if (self->was_write_refused || self->options.doubts_writes())
             coord::spawn(self->io, "try write", try_write(self));
-        self->timer.expires_after(look_at_host_every);
-        self->timer.async_wait([self](const auto& cancelled) {
-            if (!cancelled) coord::spawn(self->io, "host", look(self));
-        });
     }
 
-    static void ask_parts(const std::shared_ptr<State>& self) {
-        self->parts_timer.expires_after(ask_parts_every);
-        self->parts_timer.async_wait([self](const auto& cancelled) {
-            if (cancelled || self->is_stopped) return;
-            self->collect();
-            if (self->own.stalled_since_ms) coord::spawn(self->io, "try write", try_write(self));
-            ask_parts(self);
-        });
+    void ask_parts() {
+        collect();
+        if (own.stalled_since_ms) coord::spawn(io, "try write", try_write(shared_from_this()));
     }
 
     // One at a time: without a majority, the core may never answer.
@@ -143,6 +135,7 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     }
 
     boost::asio::io_context& io;
+    host::Disks& disks;
     const HostWatchOptions options;
     OwnState own{.node = options.node};
     Conditions of_host;
@@ -152,27 +145,32 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     bool was_write_refused = false;   // the last one that was tried
     bool is_trying = false;
     std::chrono::steady_clock::time_point next_asked_look;
-    boost::asio::steady_timer timer;
-    boost::asio::steady_timer parts_timer;
-    Mounts mounts;  // belongs to the thread below, which ends first
-    boost::asio::thread_pool disk{1};
+    std::unique_ptr<coord::Executor> disk;  // Its thread ends before the members above.
+    coord::Loop looking{io, "host", {.every = look_at_host_every}, [this](const auto&) {
+                            return look(shared_from_this());
+                        }};
+    coord::Loop asking{io, "problems", {.every = ask_parts_every}, [this] { ask_parts(); }};
     bool is_stopped = false;
 };
 
-HostWatch::HostWatch(boost::asio::io_context& io, HostWatchOptions options)
-    : state_(std::make_shared<State>(io, std::move(options))) {}
+HostWatch::HostWatch(boost::asio::io_context& io,
+                     host::Threads& threads,
+                     host::Disks& disks,
+                     HostWatchOptions options)
+    : state_(std::make_shared<State>(io, threads, disks, std::move(options))) {}
 HostWatch::~HostWatch() { stop(); }
 
 void HostWatch::start() {
     state_->options.show(state_->own);
-    coord::spawn(state_->io, "host", State::look(state_));
-    State::ask_parts(state_);
+    state_->looking.start();
+    state_->asking.start_asleep();
+    state_->asking.wake_after(ask_parts_every);
 }
 
 void HostWatch::stop() {
     state_->is_stopped = true;
-    state_->timer.cancel();
-    state_->parts_timer.cancel();
+    state_->looking.stop();
+    state_->asking.stop();
 }
 
 coord::Task<HostFacts> HostWatch::ask(std::vector<InstanceAddress> instances) {

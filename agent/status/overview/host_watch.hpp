@@ -7,8 +7,10 @@
 //          of a full disk; http, for `roster members NODE`, and for the overview, because on a
 //          full disk the problems may never reach the tree.
 // Thread:  agent. A thread of its own reads the file systems, because they may hang.
-// Fails:   see host_facts. A file system that does not answer within two seconds is left out.
+// Fails:   see host::Disks. A file system that does not answer within two seconds is left out.
 
+#include "agent/base/host/disks.hpp"
+#include "agent/base/host/threads.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/host_facts.hpp"
 #include "agent/status/overview/overview.hpp"
@@ -31,6 +33,9 @@ struct HostWatchOptions {
     std::string node;
     std::string version;
     std::filesystem::path data_dir;
+    // See clients.hpp. It is called on the thread that reads the file systems.
+    std::function<Clients(const std::vector<InstanceAddress>&, const std::string& node)>
+        find_clients;
     std::function<std::int64_t()> clock_ms;        // milliseconds since 1970
     std::function<std::int64_t()> clock_ahead_ms;  // of the core's clock; negative: behind
     std::function<std::vector<coord::Metric>()> metrics;
@@ -48,7 +53,10 @@ struct HostWatchOptions {
 
 class HostWatch {
 public:
-    HostWatch(boost::asio::io_context& io, HostWatchOptions options);
+    HostWatch(boost::asio::io_context& io,
+              host::Threads& threads,
+              host::Disks& disks,
+              HostWatchOptions options);
     ~HostWatch();
     HostWatch(const HostWatch&) = delete;
     HostWatch& operator=(const HostWatch&) = delete;

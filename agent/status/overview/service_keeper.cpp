@@ -4,6 +4,7 @@
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/status/overview/service_sightings.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/update_znode.hpp"
 
@@ -36,7 +37,7 @@ Parsed<sinks::HostReport> read_sinks(const std::string&, const coord::CachedZnod
 
 }  // namespace
 
-struct ServiceKeeper::State {
+struct ServiceKeeper::State : std::enable_shared_from_this<State> {
     using Clock = std::chrono::steady_clock;
 
     struct Followers {
@@ -48,7 +49,7 @@ struct ServiceKeeper::State {
     struct Term {
         explicit Term(State& state)
             : reports({read_sinks, state.skipped}),
-              pause(state.client.io()),
+              loop(state.loop),
               done(state.client.io()),
               cache(state.client, std::string(sinks::sinks_root), 1, reports.callbacks()) {
             reports.subscribe([this](const auto& step) {
@@ -56,15 +57,12 @@ struct ServiceKeeper::State {
                     if (after) count_sinks(*after, true);
                     if (before) count_sinks(*before, false);
                 }
-                wake();
+                loop.wake();
             });
         }
 
         void count_sinks(const sinks::HostReport& report, bool is_there);
         void touch(const std::string& service);
-        void wake() {
-            if (is_idle) pause.cancel();
-        }
 
         coord::Mirror<sinks::HostReport> reports;
         // The sinks of all hosts, by the names of their services.
@@ -75,9 +73,8 @@ struct ServiceKeeper::State {
         std::optional<Clock::time_point> judges_all_from;
         Clock::time_point ages_at;  // when records that change with time are next reviewed
         std::string refusal;        // of the last write
-        bool is_idle = false;
         bool is_stopping = false;
-        boost::asio::steady_timer pause;
+        coord::Loop& loop;
         boost::asio::steady_timer done;  // with the last writes
         coord::TreeCache cache;
     };
@@ -104,6 +101,11 @@ struct ServiceKeeper::State {
     coord::TreeCache cache{
         client, std::string(expectations::failures_root), 1, failures.callbacks()};
     TermPtr term;  // null: this agent is not the master
+    // Changes that come in a row are written together.
+    coord::Loop loop{client.io(),
+                     "service keeper",
+                     {.every = std::chrono::seconds(1), .pace = std::chrono::milliseconds(250)},
+                     [this](const auto&) { return work(term); }};
 };
 
 // ---- what must be reviewed
@@ -129,7 +131,7 @@ void ServiceKeeper::State::Term::touch(const std::string& service) {
     changed.insert(service);
     const auto [first, last] = sinks_of.equal_range(catalog::AnyCase{service});
     for (auto sink = first; sink != last; ++sink) changed.insert(sink->first);
-    wake();
+    loop.wake();
 }
 
 void ServiceKeeper::State::touch_due(Term& now) const {
@@ -232,24 +234,12 @@ bool ServiceKeeper::State::is_ready(const Term& now) const {
 }
 
 coord::Task<void> ServiceKeeper::State::work(TermPtr now) {
-    while (term == now) {
-        const bool is_last = now->is_stopping;
-        if (is_ready(*now)) touch_due(*now);
-        now->reviewing.merge(std::exchange(now->changed, {}));
-        while (term == now && is_ready(*now) && !now->reviewing.empty()) co_await write(now);
-        if (term != now) co_return;
-        if (is_last) break;
-        if (now->is_stopping) continue;
-        // Changes that come in a row are written together.
-        now->pause.expires_after(std::chrono::milliseconds(250));
-        co_await now->pause.async_wait(coord::use_tuple);
-        if (term != now || now->is_stopping || !now->changed.empty()) continue;
-        now->is_idle = true;
-        now->pause.expires_after(std::chrono::milliseconds(750));
-        co_await now->pause.async_wait(coord::use_tuple);
-        now->is_idle = false;
-    }
-    now->done.cancel();
+    const auto self = shared_from_this();
+    const bool is_last = now->is_stopping;
+    if (is_ready(*now)) touch_due(*now);
+    now->reviewing.merge(std::exchange(now->changed, {}));
+    while (term == now && is_ready(*now) && !now->reviewing.empty()) co_await write(now);
+    if (is_last && term == now) now->done.cancel();
 }
 
 // ---- ServiceKeeper
@@ -282,7 +272,8 @@ coord::Task<void> ServiceKeeper::stop(host::Ending) {
     }
     if (now && state->term == now) {
         now->is_stopping = true;
-        now->pause.cancel();
+        state->loop.stop();  // The last step keeps no pace.
+        state->loop.start();
         now->done.expires_after(std::chrono::seconds(1));
         co_await now->done.async_wait(coord::use_tuple);
     }
@@ -318,19 +309,14 @@ Problems ServiceKeeper::problems() const {
 }
 
 void ServiceKeeper::begin() {
-    const auto term = std::make_shared<State::Term>(*state_);
-    state_->term = term;
-    term->cache.start();
-    coord::spawn(state_->client.io(),
-                 "service keeper",
-                 [state = state_, term]() -> coord::Task<void> { co_await state->work(term); });
+    state_->term = std::make_shared<State::Term>(*state_);
+    state_->term->cache.start();
+    state_->loop.start();
 }
 
 void ServiceKeeper::end() {
-    const auto term = std::exchange(state_->term, nullptr);
-    if (!term) return;
-    term->cache.stop();
-    term->pause.cancel();
+    state_->loop.stop();
+    if (const auto term = std::exchange(state_->term, nullptr)) term->cache.stop();
 }
 
 }  // namespace agent::overview

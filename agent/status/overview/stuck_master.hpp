@@ -10,13 +10,14 @@
 //          long before: it could not prove that it was still the master.
 // Fails:   never. It tries again after a second.
 
+#include "agent/status/overview/core_state.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/base/membership.hpp"
 #include "coord/client/client.hpp"
 
 #include <chrono>
 #include <functional>
-#include <memory>
 #include <string>
 
 namespace agent::overview {
@@ -35,16 +36,20 @@ public:
     static constexpr bool has_no_problems = true;
 
     StuckMaster(coord::Client& client, StuckMasterOptions options);
-    ~StuckMaster();
-    StuckMaster(const StuckMaster&) = delete;
-    StuckMaster& operator=(const StuckMaster&) = delete;
 
-    void start();
-    void stop();
+    void start() { loop_.start(); }
+    void stop() { loop_.stop(); }
 
 private:
-    struct State;
-    std::shared_ptr<State> state_;
+    coord::Task<void> look(coord::Loop::Run run);
+
+    coord::Client& client_;
+    const StuckMasterOptions options_;
+    StuckServers stuck_;
+    coord::Loop loop_{client_.io(),
+                      "stuck master",
+                      {.every = std::chrono::seconds(1)},
+                      [this](const auto& run) { return look(run); }};
 };
 
 }  // namespace agent::overview

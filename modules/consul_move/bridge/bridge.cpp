@@ -12,15 +12,15 @@
 #include "agent/discovery/sources/external_source.hpp"
 #include "agent/discovery/sources/labels.hpp"
 #include "coord/base/async.hpp"
-#include "coord/base/backoff.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fallible.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
 #include "modules/consul_move/bridge/consul_access.hpp"
 #include "modules/consul_move/bridge/entries.hpp"
 #include "modules/consul_move/bridge/plan.hpp"
 #include "modules/consul_move/bridge/settings.hpp"
 
-#include <boost/asio/thread_pool.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -58,7 +58,7 @@ std::string explain_read(const sources::ApiReply& reply) {
 }  // namespace
 
 Bridge::Bridge(coord::Client& client,
-               boost::asio::thread_pool& disk,
+               coord::Executor& disk,
                registry::Registrar& registrar,
                const catalog::Catalog& catalog,
                Settings config)
@@ -70,21 +70,26 @@ Bridge::Bridge(coord::Client& client,
       plan_(datacenter_),
       node_(client, registrar, catalog, {sources::bridge_node, consul_source, "all services"}),
       read_overdue_(io_),
-      next_pass_(io_) {}
+      reading_(io_,
+               "bridge",
+               {.every = Clock::duration::zero(),
+                .retry = {std::chrono::milliseconds(100), std::chrono::seconds(2)}},
+               [this](const coord::Loop::Run& run) { return follow(run); }) {}
 
 void Bridge::start() {
     // Without an index it reads anew already, and a slow Consul must have time to answer.
     node_.start([this] {
         if (index_ != 0) read_again();
     });
-    coord::spawn(io_, "bridge", follow());
+    passing_.start_asleep();
+    reading_.start();
 }
 
 void Bridge::stop() {
-    is_stopped_ = true;
+    reading_.stop();
+    passing_.stop();
     node_.stop();
     read_overdue_.cancel();
-    next_pass_.cancel();
     read_again();
 }
 
@@ -107,33 +112,27 @@ void Bridge::expect_read() {
     });
 }
 
-coord::Task<void> Bridge::follow() {
-    coord::Backoff backoff(std::chrono::milliseconds(100), std::chrono::seconds(2));
-    bool has_failed = false;
-    while (!is_stopped_) {
-        const auto began = Clock::now();
-        const auto reads = reads_;
-        expect_read();
-        const auto outcome = co_await read();
-        if (reads != reads_) {
-            index_ = 0;  // What it has read is not passed on, so the next read must not block.
-            continue;
-        }
-        if (!outcome.failed()) {
-            backoff.reset();
-            has_failed = false;
-            fault_.clear();
-            pass_on();
-        } else {
-            // A connection may break once.
-            if (std::exchange(has_failed, true) || Clock::now() - began >= query_patience)
-                fault_ = outcome.why();
-            index_ = 0;
-            access_until_ = {};
-            node_.set_outdated(true);
-            rest_ = backoff.next();
-        }
-        co_await sources::pause_for(io_, rest_);
+coord::Task<void> Bridge::follow(coord::Loop::Run run) {
+    const auto began = Clock::now();
+    const auto reads = reads_;
+    expect_read();
+    const auto outcome = co_await read();
+    if (run.has_ended()) co_return;
+    if (reads != reads_) {
+        index_ = 0;  // What it has read is not passed on, so the next read must not block.
+    } else if (!outcome.failed()) {
+        has_failed_ = false;
+        fault_.clear();
+        pass_on();
+        reading_.rest(rest_);
+    } else {
+        // A connection may break once.
+        if (std::exchange(has_failed_, true) || Clock::now() - began >= query_patience)
+            fault_ = outcome.why();
+        index_ = 0;
+        access_until_ = {};
+        node_.set_outdated(true);
+        reading_.retry();
     }
 }
 
@@ -178,25 +177,16 @@ void Bridge::publish(const catalog::Publication& publication) {
         changed_.insert(after ? after->name : before->name);
     // Before that, the catalog may be the one that was saved at the last stop.
     if (publication.synced && publication.connected) knows_roster_ = true;
-    pass_on_after({});  // A subscriber of the catalog must not write.
+    passing_.wake();  // A subscriber of the catalog must not write.
 }
 
 // ---- writing
 
-void Bridge::pass_on_after(std::chrono::milliseconds pause) {
-    const auto now = Clock::now();
-    if (is_stopped_ || (pause.count() > 0 && next_pass_.expiry() > now)) return;
-    next_pass_.expires_at(now + pause);
-    next_pass_.async_wait([this](const auto& cancelled) {
-        if (!cancelled) pass_on();
-    });
-}
-
 void Bridge::pass_on() {
     for (const auto& name : std::exchange(changed_, {}))
         plan_.take_roster(name, list_entries(catalog_.find_service(name).get()));
-    if (is_stopped_ || !knows_roster_ || index_ == 0) return;
-    if (Clock::now() < made_way_ + making_way_lasts) return pass_on_after(write_again_after);
+    if (!knows_roster_ || index_ == 0) return;
+    if (Clock::now() < made_way_ + making_way_lasts) return passing_.wake_after(write_again_after);
     const auto changes = plan_.take_changes();
     node_.take_nodes(changes.nodes);
     node_.take(changes.instances);
@@ -251,9 +241,9 @@ coord::Task<void> Bridge::write_waiting() {
     if (--writers_ > 0) co_return;
     waiting_.clear();
     if (is_due_)
-        pass_on_after({});
+        passing_.wake();
     else if (refused_ > 0)
-        pass_on_after(write_again_after);
+        passing_.wake_after(write_again_after);
 }
 
 Problems Bridge::problems() const {

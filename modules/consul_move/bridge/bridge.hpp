@@ -17,14 +17,15 @@
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/external_source.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
 #include "coord/base/fallible.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
 #include "modules/consul_move/bridge/plan.hpp"
 #include "modules/consul_move/bridge/settings.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -40,7 +41,7 @@ namespace agent::bridge {
 class Bridge {
 public:
     Bridge(coord::Client& client,
-           boost::asio::thread_pool& disk,
+           coord::Executor& disk,
            registry::Registrar& registrar,
            const catalog::Catalog& catalog,
            Settings config);
@@ -58,25 +59,23 @@ private:
         std::string text = {};
     };
 
-    coord::Task<void> follow();
+    coord::Task<void> follow(coord::Loop::Run run);
     coord::Task<coord::Fallible> read();
     coord::Task<coord::Fallible> take(net::HttpReply reply);
     void read_again();
     void expect_read();
-    void pass_on_after(std::chrono::milliseconds pause);
     void pass_on();
     void begin_writes();
     void make_way();
     coord::Task<void> write_waiting();
 
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
+    coord::Executor& disk_;
     const catalog::Catalog& catalog_;
     const Settings config_;
     const std::string datacenter_;
     BridgePlan plan_;
     sources::ExternalSource node_;
-    bool is_stopped_ = false;
 
     net::HttpRequest access_;
     Clock::time_point access_until_;
@@ -85,18 +84,21 @@ private:
     std::function<void()> cancel_read_;
     std::chrono::milliseconds rest_{0};  // before the next read
     boost::asio::steady_timer read_overdue_;
+    bool has_failed_ = false;  // the last read
     std::string fault_;
 
     bool knows_roster_ = false;
     std::set<std::string> changed_;  // our services
-    boost::asio::steady_timer next_pass_;
-    bool is_due_ = false;  // a pass came while writes were under way
+    bool is_due_ = false;            // a pass came while writes were under way
 
     std::deque<ConsulWrite> waiting_;
     std::size_t writers_ = 0;
     std::size_t refused_ = 0;                  // since begin_writes()
     std::map<std::string, Refusal> refusals_;  // by ConsulWrite::about
     Clock::time_point made_way_ = Clock::time_point::min();
+
+    coord::Loop reading_;
+    coord::Loop passing_{io_, "bridge", {}, [this] { pass_on(); }};
 };
 
 }  // namespace agent::bridge

@@ -6,10 +6,10 @@
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/settings/services.hpp"
 #include "agent/base/config/texts.hpp"
+#include "agent/base/host/network.hpp"
 #include "agent/base/net/interfaces.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/console.hpp"
-#include "agent/cluster/authority/own_address.hpp"
 #include "coord/base/file.hpp"
 #include "modules/consul_move/commands/address_template.hpp"
 #include "modules/consul_move/commands/consul_config.hpp"
@@ -65,7 +65,8 @@ config::Configured<Conversion> convert_consul_files(const fs::path& source) {
     auto texts = config::read_all_texts(std::get<std::vector<fs::path>>(files));
     if (const auto* errors = std::get_if<ImportErrors>(&texts)) return *errors;
     HostAddresses host{net::list_own_addresses(), {}};
-    if (const auto* own = net::find_address(host.all, authority::find_own_address()))
+    if (const auto* own =
+            net::find_address(host.all, host::linux_network().find_source_address({})))
         host.default_interface = own->interface;
     auto converted = convert_consul_config(
         std::get<std::vector<config::ConfigText>>(texts), host, source.string());

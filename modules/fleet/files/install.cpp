@@ -33,10 +33,15 @@ Parsed<Files> unpack(const InstallRequest& request) {
 class Installation {
 public:
     Installation(boost::asio::io_context& io,
-                 boost::asio::thread_pool& disk,
+                 host::Programs& programs,
+                 coord::Executor& disk,
                  const FilesConfig& config,
                  StagingFolder staging)
-        : io_(io), disk_(disk), config_(config), staging_(std::move(staging)) {}
+        : io_(io),
+          programs_(programs),
+          disk_(disk),
+          config_(config),
+          staging_(std::move(staging)) {}
 
     coord::Task<InstallReply> perform(const InstallRequest& request) {
         auto result = co_await look();
@@ -76,7 +81,7 @@ private:
             co_await on_disk(disk_, [&] { return staging_.stage(request.label, *files.value); });
         if (!staged.value) co_return coord::failure(staged.error);
         host::Command check{with_folder(config_.check, *staged.value), config_.timeout};
-        auto result = co_await host::run_command(io_, std::move(check));
+        auto result = co_await host::run_command(io_, programs_, std::move(check));
         if (!result.failed()) result = co_await look();
         if (!result.failed() && reply_.installed->edits != edits)
             result =
@@ -120,7 +125,7 @@ private:
     coord::Task<coord::Fallible> reload() {
         const host::Reload how{config_.reload, config_.timeout};
         auto before = co_await on_disk(disk_, [&] { return host::find_workers(how); });
-        co_return co_await host::reload(io_, disk_, how, std::move(before));
+        co_return co_await host::reload(io_, programs_, disk_, how, std::move(before));
     }
 
     coord::Task<coord::Fallible> approve() {
@@ -128,7 +133,8 @@ private:
     }
 
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
+    host::Programs& programs_;
+    coord::Executor& disk_;
     const FilesConfig& config_;
     StagingFolder staging_;
     InstallReply reply_;
@@ -137,12 +143,13 @@ private:
 }  // namespace
 
 coord::Task<InstallReply> install(boost::asio::io_context& io,
-                                  boost::asio::thread_pool& disk,
+                                  host::Programs& programs,
+                                  coord::Executor& disk,
                                   FilesConfig config,
                                   InstallRequest request) {
     auto staging = co_await on_disk(
         disk, [&] { return std::optional(StagingFolder(config.set, config.into)); });
-    Installation installation(io, disk, config, std::move(*staging));
+    Installation installation(io, programs, disk, config, std::move(*staging));
     co_return co_await installation.perform(request);
 }
 

@@ -7,12 +7,13 @@
 //          this host's configuration. A set gets one request at a time.
 // Fails:   InstallReply::error. If a switch or a reload fails, the last good version is back.
 
+#include "agent/base/host/programs.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/executor.hpp"
 #include "modules/fleet/files/settings.hpp"
 #include "modules/fleet/files/staging_folder.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include <array>
 #include <optional>
@@ -70,7 +71,8 @@ constexpr auto fields_of(const InstallReply*) {
 }
 
 coord::Task<InstallReply> install(boost::asio::io_context& io,
-                                  boost::asio::thread_pool& disk,
+                                  host::Programs& programs,
+                                  coord::Executor& disk,
                                   FilesConfig config,
                                   InstallRequest request);
 

@@ -109,7 +109,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
 
     // A service that already serves goes on until the set is known to be behind.
     SetPtr add(const FilesConfig& config) {
-        if (!disk) disk.emplace(1);
+        if (!disk) disk = options.threads.make_executor(1);
         auto set = std::make_shared<KeptSet>(client.io(), config);
         const auto is_served = [this](const auto& entry) {
             return registrar.services().contains(entry);
@@ -153,7 +153,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
     // The file names the session in which no service waits.
     void keep_session(const std::string& id) {
         if (std::exchange(kept_session, id) == id) return;
-        boost::asio::post(*disk, [file = session_file(), id] { std::ofstream(file) << id; });
+        disk->post([file = session_file(), id] { std::ofstream(file) << id; });
     }
 
     [[nodiscard]] std::filesystem::path session_file() const {
@@ -263,7 +263,7 @@ struct Keeper::State : std::enable_shared_from_this<State> {
         auto& io = client.io();
         auto call = set.config.as_root
                         ? install_as_root(io, host::root_helper_socket, set.config, request)
-                        : install(io, *disk, set.config, request);
+                        : install(io, options.programs, *disk, set.config, request);
         auto reply = co_await std::move(call);
         if (reply.installed) {
             set.installed = reply.installed;
@@ -379,8 +379,8 @@ struct Keeper::State : std::enable_shared_from_this<State> {
     registry::Registrar& registrar;
     checks::CheckRunner& checks;
     const KeeperOptions options;
-    std::optional<boost::asio::thread_pool> disk;  // once there is a set
-    coord::Reconciler writer;                      // of the report
+    std::unique_ptr<coord::Executor> disk;  // once there is a set
+    coord::Reconciler writer;               // of the report
     std::map<std::string, SetPtr> sets;
     std::string session;       // its id; empty: none yet
     std::string kept_session;  // what session_file() holds

@@ -10,6 +10,8 @@
 //          activation holds a permit for the services of its set; only that of a task may wait for it.
 // Fails:   the task and the report say why. Catching up is retried, at least every five minutes.
 
+#include "agent/base/host/programs.hpp"
+#include "agent/base/host/threads.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/registry/registrar.hpp"
@@ -32,6 +34,8 @@ struct KeeperOptions {
     std::filesystem::path data_dir;
     std::function<bool()> knows_servers;  // so that JobEngine::check_enabled() is reliable
     gate::Gate& gate;
+    host::Threads& threads;
+    host::Programs& programs;
 };
 
 class Keeper final : public jobs::TaskHandler {

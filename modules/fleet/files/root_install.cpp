@@ -67,12 +67,13 @@ private:
         // An agent that has restarted may ask before the work for its predecessor is done.
         auto& mutex = mutexes_.try_emplace(request->set, io_).first->second;
         const auto lock = co_await mutex.lock();
-        co_return co_await install(io_, disk_, std::move(*found.value), std::move(*request));
+        co_return co_await install(
+            io_, host::linux_programs(), disk_, std::move(*found.value), std::move(*request));
     }
 
     boost::asio::io_context& io_;
     std::filesystem::path config_;
-    boost::asio::thread_pool disk_{2};
+    coord::ThreadPool disk_{2};
     std::map<std::string, host::AsyncMutex> mutexes_;  // by set
 };
 

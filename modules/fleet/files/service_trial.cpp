@@ -8,7 +8,6 @@ namespace {
 
 // Most reload commands only send a signal, so the program needs this time to act on it.
 constexpr std::chrono::milliseconds trial_pause{300};
-constexpr std::chrono::milliseconds refresh_pause{50};
 constexpr std::chrono::seconds refresh_patience{2};
 
 }  // namespace
@@ -51,10 +50,12 @@ coord::Task<coord::Fallible> ServiceTrial::await_passing(std::chrono::millisecon
 coord::Task<void> ServiceTrial::refresh() {
     const auto since = std::chrono::steady_clock::now();
     const auto is_open = [&](const auto& id) { return !runner_.confirm(id, since); };
-    while (std::count_if(all_.begin(), all_.end(), is_open) > 0 &&
-           std::chrono::steady_clock::now() < since + refresh_patience) {
-        pause_.expires_after(refresh_pause);
-        co_await pause_.async_wait(coord::use_tuple);
+    const auto deadline = since + refresh_patience;
+    while (std::count_if(all_.begin(), all_.end(), is_open) > 0) {
+        const auto now = std::chrono::steady_clock::now();
+        if (now >= deadline) break;
+        // A check that has failed may run again after that time.
+        co_await runner_.await_run(std::min(deadline, now + checks::check_time_min));
     }
 }
 

@@ -1,8 +1,6 @@
 #include "modules/fleet/jobs/child_launcher.hpp"
 
 #include "agent/base/config/config.hpp"
-#include "agent/base/host/boot_id.hpp"
-#include "agent/base/host/child_process.hpp"
 #include "agent/base/host/trusted_config.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/short_duration.hpp"
@@ -73,11 +71,11 @@ Parsed<CommandConfig> prepare_child(const std::filesystem::path& config,
 }  // namespace
 
 struct ChildLauncher::Run : std::enable_shared_from_this<Run> {
-    Run(boost::asio::io_context& io, host::ChildOptions options)
-        : child(io, std::move(options)), deadline(io) {}
+    Run(boost::asio::io_context& io, std::shared_ptr<host::Child> made)
+        : child(std::move(made)), deadline(io) {}
 
     static coord::Task<void> wait(std::shared_ptr<Run> self) {
-        self->end = co_await self->child.wait();
+        self->end = co_await self->child->wait();
         self->deadline.cancel();
     }
 
@@ -92,16 +90,16 @@ struct ChildLauncher::Run : std::enable_shared_from_this<Run> {
 
     void stop() {
         if (end || std::exchange(is_stopping, true)) return;
-        child.send(SIGTERM);
+        child->send(SIGTERM);
         deadline.expires_after(stop_patience);
         deadline.async_wait([self = shared_from_this()](const auto& cancelled) {
-            if (!cancelled) self->child.kill();
+            if (!cancelled) self->child->kill();
         });
     }
 
     // The cursor counts the bytes that the caller has got.
     [[nodiscard]] RunStatus look(const std::string& cursor) const {
-        const auto& known = end ? *end : child.so_far();
+        const auto& known = end ? *end : child->so_far();
         const auto seen = static_cast<std::size_t>(net::parse_decimal(cursor).value_or(0));
         const auto news = known.output_bytes - std::min(seen, known.output_bytes);
         RunStatus status{.state = end ? RunState::ended : RunState::running,
@@ -116,30 +114,27 @@ struct ChildLauncher::Run : std::enable_shared_from_this<Run> {
         return status;
     }
 
-    host::ChildProcess child;
+    std::shared_ptr<host::Child> child;
     boost::asio::steady_timer deadline;
     std::optional<host::ChildEnd> end;
     std::string why_stopped;
     bool is_stopping = false;
 };
 
-ChildLauncher::ChildLauncher(boost::asio::io_context& io,
-                             boost::asio::thread_pool& disk,
-                             std::filesystem::path config,
-                             std::function<std::string()> find_api)
-    : io_(io), disk_(disk), config_(std::move(config)), find_api_(std::move(find_api)) {}
+ChildLauncher::ChildLauncher(boost::asio::io_context& io, ChildLauncherOptions options)
+    : io_(io), options_(std::move(options)) {}
 
 ChildLauncher::~ChildLauncher() {
-    for (const auto& [id, run] : runs_) run->child.kill();
+    for (const auto& [id, run] : runs_) run->child->kill();
 }
 
 coord::Task<RunStatus> ChildLauncher::call(RunRequest request) {
     RunStatus status{RunState::missing};
     const auto found = runs_.find(request.id);
     if (request.verb == RunVerb::check || request.verb == RunVerb::start) {
-        const auto api = find_api_();
-        auto command =
-            co_await coord::on_disk(disk_, [&] { return prepare_child(config_, request, api); });
+        const auto api = options_.find_api();
+        auto command = co_await coord::on_disk(
+            options_.disk, [&] { return prepare_child(options_.config, request, api); });
         status = start(request, std::move(command));
     } else if (found != runs_.end()) {
         const auto run = found->second;
@@ -147,7 +142,7 @@ coord::Task<RunStatus> ChildLauncher::call(RunRequest request) {
         if (request.verb == RunVerb::release) runs_.erase(found);
         status = run->look(request.cursor);
     }
-    status.boot = host::boot_id();
+    status.boot = options_.clocks.boot_id();
     co_return status;
 }
 
@@ -155,15 +150,15 @@ RunStatus ChildLauncher::start(const RunRequest& request, Parsed<CommandConfig> 
     if (!command.value) return {RunState::refused, std::move(command.error)};
     if (runs_.contains(request.id)) return {RunState::refused, "it has been started before"};
     if (request.verb == RunVerb::check) return {RunState::missing};
-    const auto run = std::make_shared<Run>(
-        io_,
-        host::ChildOptions{.args = std::move(command.value->run),
-                           .environment = environment_of(request, find_api_()),
-                           .own_group = true,
-                           .capture = true,
-                           .output_bytes_max = output_bytes_max,
-                           .keeps_daemons = true});
-    if (const auto started = run->child.start(); started.failed())
+    host::ChildOptions child{.args = std::move(command.value->run),
+                             .environment = environment_of(request, options_.find_api()),
+                             .own_group = true,
+                             .capture = true,
+                             .output_bytes_max = output_bytes_max,
+                             .keeps_daemons = true};
+    const auto run =
+        std::make_shared<Run>(io_, options_.programs.make_child(io_, std::move(child)));
+    if (const auto started = run->child->start(); started.failed())
         return {RunState::ended, started.why()};
     runs_.emplace(request.id, run);
     run->stop_after(command.value->timeout);

@@ -6,10 +6,11 @@
 //          the agent, and so does everything in its process group. Once it has ended, the processes
 //          that it has left behind go on.
 
+#include "agent/base/host/clocks.hpp"
+#include "agent/base/host/programs.hpp"
+#include "coord/base/executor.hpp"
 #include "modules/fleet/jobs/launcher.hpp"
 #include "modules/fleet/jobs/settings.hpp"
-
-#include <boost/asio/thread_pool.hpp>
 
 #include <filesystem>
 #include <functional>
@@ -19,13 +20,17 @@
 
 namespace agent::jobs {
 
+struct ChildLauncherOptions {
+    const host::Clocks& clocks;
+    host::Programs& programs;
+    coord::Executor& disk;
+    std::filesystem::path config;           // It is read on `disk` for each command.
+    std::function<std::string()> find_api;  // an address of the agent
+};
+
 class ChildLauncher : public Launcher {
 public:
-    // Reads the file `config` on `disk` for each command. `find_api` returns an address of the agent.
-    ChildLauncher(boost::asio::io_context& io,
-                  boost::asio::thread_pool& disk,
-                  std::filesystem::path config,
-                  std::function<std::string()> find_api);
+    ChildLauncher(boost::asio::io_context& io, ChildLauncherOptions options);
     ~ChildLauncher() override;
 
     coord::Task<RunStatus> call(RunRequest request) override;
@@ -36,9 +41,7 @@ private:
     RunStatus start(const RunRequest& request, Parsed<CommandConfig> command);
 
     boost::asio::io_context& io_;
-    boost::asio::thread_pool& disk_;
-    std::filesystem::path config_;
-    std::function<std::string()> find_api_;
+    const ChildLauncherOptions options_;
     std::map<std::string, std::shared_ptr<Run>> runs_;  // by id
 };
 

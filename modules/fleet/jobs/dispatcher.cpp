@@ -4,9 +4,8 @@
 #include "coord/base/awaited.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/recipe/update_znode.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <optional>
@@ -14,7 +13,7 @@
 
 namespace agent::jobs {
 
-struct Dispatcher::State {
+struct Dispatcher::State : std::enable_shared_from_this<State> {
     using Clock = std::chrono::steady_clock;
     static constexpr std::chrono::seconds retry_after{1};
     static constexpr int rest_factor = 9;  // planning takes a tenth of the thread's time at most
@@ -32,52 +31,46 @@ struct Dispatcher::State {
         : client(of_agent),
           cache(shown),
           fence(static_cast<std::int64_t>(number)),
-          options(std::move(given)),
-          timer(client.io()) {}
+          options(std::move(given)) {}
 
-    static coord::Task<void> run(std::shared_ptr<State> self) {
-        while (!self->is_ended) {
-            if (self->planner)
-                co_await self->dispatch();
-            else
-                co_await self->take_over();
-        }
+    static coord::Task<void> step(std::shared_ptr<State> self) {
+        auto work = self->planner ? self->dispatch() : self->take_over();
+        co_await std::move(work);
     }
 
     coord::Task<void> take_over() {
         const std::string root(jobs_root);
         const auto there = co_await client.get_data(root);
-        if (is_ended) co_return;
-        if (!there) co_return co_await rest(retry_after);
+        if (!loop.is_started()) co_return;
+        if (!there) co_return loop.retry();
         const auto written_at = static_cast<std::int64_t>(there->stat.mzxid);
         if (!bulletins::may_replace(there->data, written_at, fence)) {
             coord::logger("agent.orders").warn("no turns are given: there is a newer master");
-            is_ended = true;
-            co_return;
+            co_return loop.stop();
         }
         const auto number = "{\"fence\":" + std::to_string(fence) + "}";
         const auto written = co_await client.set_data(root, number, there->stat.version);
-        if (!written) co_return co_await rest(retry_after);
+        if (!written) co_return loop.retry();
         version = written->version;
         planner.emplace(fence, written->mtime);
+        loop.wake();
     }
 
     coord::Task<void> dispatch() {
         // The index must have all earlier writes, also those whose replies were lost.
         if (!is_current) is_current = co_await catch_up();
-        if (is_ended) co_return;
-        if (!is_current || !options.knows_hosts()) co_return co_await idle(retry_after);
-        is_woken = false;
+        if (!loop.is_started()) co_return;
+        if (!is_current || !options.knows_hosts()) co_return loop.wake_after(retry_after);
         const auto begun = Clock::now();
         auto plan = planner->plan(
             {cache.index(), options.find_host, begun, options.clock_ms(), options.is_forgotten});
         const auto took = Clock::now() - begun;
         if (!plan.empty()) co_return co_await write(std::move(plan));
-        co_await rest(took * rest_factor);
+        loop.rest(took * rest_factor);
         const auto& jobs = cache.index().jobs();
         const bool has_deadlines = std::any_of(
             jobs.begin(), jobs.end(), [](const auto& entry) { return entry.second.is_running(); });
-        co_await idle(has_deadlines ? retry_after : sweep_every);
+        loop.wake_after(has_deadlines ? retry_after : sweep_every);
     }
 
     coord::Task<bool> catch_up() {
@@ -85,7 +78,7 @@ struct Dispatcher::State {
             const auto synced = co_await client.sync(std::string(jobs_root));
             is_unsure = !synced;
         }
-        if (is_unsure || is_ended) co_return false;
+        if (is_unsure || !loop.is_started()) co_return false;
         co_return co_await cache.catch_up();
     }
 
@@ -97,17 +90,18 @@ struct Dispatcher::State {
             coord::spawn(client.io(), "task", commit(round, std::move(ops)));
         }
         co_await round->over.wait();
+        loop.wake();
         if (round->committed > 0) backoff.reset();
-        if (round->committed > 0 || is_ended) co_return;
+        if (round->committed > 0 || !loop.is_started()) co_return;
         const auto pause = backoff.next();
         // A single conflict is usual: a host has written its task meanwhile.
         if (!coord::is_conflict(round->error) || pause == retry_after)
             coord::logger("agent.orders")
                 .warn("turns not written error={}", round->error.message());
-        co_await rest(pause);
+        loop.rest(pause);
     }
 
-    // run() keeps this object alive until the round is over.
+    // step() keeps this object alive until the round is over.
     coord::Task<void> commit(std::shared_ptr<Round> round, Transaction ops) {
         const auto done = co_await client.multi(std::move(ops));
         if (!done) is_unsure = true;
@@ -124,33 +118,18 @@ struct Dispatcher::State {
         if (--round->open == 0) round->over.set(true);
     }
 
-    coord::Task<void> rest(Clock::duration time) {
-        if (is_ended) co_return;
-        timer.expires_after(time);
-        co_await timer.async_wait(coord::use_tuple);
-    }
-
-    // The same, but wake() ends it.
-    coord::Task<void> idle(Clock::duration time) {
-        if (std::exchange(is_woken, false)) co_return;
-        is_idle = true;
-        co_await rest(time);
-        is_idle = false;
-    }
-
     coord::Client& client;
     JobCache& cache;
     const std::int64_t fence;
     const DispatcherOptions options;
-    boost::asio::steady_timer timer;
     std::optional<Planner> planner;  // once the fence is written
     std::int32_t version = 0;        // of the znode with the fence
     bool is_current = false;         // the index has all that was written here
     bool is_unsure = false;          // whether a transaction was committed
     coord::Backoff backoff{std::chrono::milliseconds(10), retry_after};
-    bool is_woken = false;
-    bool is_idle = false;
-    bool is_ended = false;
+    coord::Loop loop{client.io(), "dispatcher", {}, [this](const coord::Loop::Run&) {
+                         return step(shared_from_this());
+                     }};
 };
 
 Dispatcher::Dispatcher(coord::Client& client,
@@ -158,17 +137,11 @@ Dispatcher::Dispatcher(coord::Client& client,
                        coord::Zxid fence,
                        DispatcherOptions options)
     : state_(std::make_shared<State>(client, cache, fence, std::move(options))) {
-    coord::spawn(client.io(), "dispatcher", State::run(state_));
+    state_->loop.start();
 }
 
-Dispatcher::~Dispatcher() {
-    state_->is_ended = true;
-    state_->timer.cancel();
-}
+Dispatcher::~Dispatcher() { state_->loop.stop(); }
 
-void Dispatcher::wake() {
-    state_->is_woken = true;
-    if (state_->is_idle) state_->timer.cancel();
-}
+void Dispatcher::wake() { state_->loop.wake(); }
 
 }  // namespace agent::jobs

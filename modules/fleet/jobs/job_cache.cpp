@@ -17,10 +17,7 @@ std::uint64_t random_stamp() {
 }  // namespace
 
 JobCache::JobCache(coord::Client& client, std::function<std::int64_t()> clock_ms)
-    : client_(client),
-      clock_ms_(std::move(clock_ms)),
-      first_stamp_(random_stamp()),
-      forgetting_(client.io()) {}
+    : client_(client), clock_ms_(std::move(clock_ms)), first_stamp_(random_stamp()) {}
 
 coord::TreeCacheCallbacks JobCache::callbacks() {
     const auto put = [this](const coord::CachedZnode& znode) {
@@ -36,12 +33,13 @@ coord::TreeCacheCallbacks JobCache::callbacks() {
 
 void JobCache::start() {
     for (auto* cache : {&jobs_, &tasks_, &progress_}) cache->start();
-    forget_later();
+    forgetting_.start_asleep();
+    forgetting_.wake_after(forget_every);
 }
 
 void JobCache::stop() {
     for (auto* cache : {&jobs_, &tasks_, &progress_}) cache->stop();
-    forgetting_.cancel();
+    forgetting_.stop();
     for (auto& waiter : waiters_) waiter.timer.cancel();
 }
 
@@ -51,14 +49,9 @@ void JobCache::settled() {
         if (waiter.is_changed()) waiter.timer.cancel();
 }
 
-void JobCache::forget_later() {
-    forgetting_.expires_after(std::chrono::minutes(1));
-    forgetting_.async_wait([this](const auto& cancelled) {
-        if (cancelled) return;
-        index_.forget(clock_ms_());
-        settled();
-        forget_later();
-    });
+void JobCache::forget() {
+    index_.forget(clock_ms_());
+    settled();
 }
 
 coord::Task<bool> JobCache::catch_up() {

@@ -7,6 +7,7 @@
 // Holds:   stamps of different processes differ, so a caller that moves to another agent gets
 //          everything again.
 
+#include "coord/base/loop.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/recipe/skipped_znodes.hpp"
 #include "coord/recipe/tree_cache.hpp"
@@ -49,6 +50,8 @@ public:
     [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
 
 private:
+    static constexpr std::chrono::minutes forget_every{1};
+
     struct Waiter {
         std::function<bool()> is_changed;
         boost::asio::steady_timer timer;
@@ -56,7 +59,7 @@ private:
 
     coord::TreeCacheCallbacks callbacks();
     void settled();
-    void forget_later();
+    void forget();
 
     coord::Client& client_;
     std::function<std::int64_t()> clock_ms_;
@@ -64,7 +67,6 @@ private:
     JobIndex index_{first_stamp_};
     std::vector<std::function<void()>> subscribers_;
     std::list<Waiter> waiters_;
-    boost::asio::steady_timer forgetting_;
     coord::MetricSet metrics_;
     coord::SkippedZnodes skipped_{"agent.orders",
                                   metrics_,
@@ -76,6 +78,8 @@ private:
     coord::TreeCache jobs_{client_, std::string(jobs_root), 1, callbacks()};
     coord::TreeCache tasks_{client_, std::string(tasks_root), 2, callbacks()};
     coord::TreeCache progress_{client_, std::string(progress_root), 1, callbacks()};
+    coord::Loop forgetting_{
+        client_.io(), "forget jobs", {.every = forget_every}, [this] { forget(); }};
 };
 
 }  // namespace agent::jobs

@@ -11,6 +11,8 @@
 namespace agent::jobs {
 namespace {
 
+constexpr std::chrono::seconds progress_tick{1};
+
 // For the process of another user, the answer is "not permitted".
 bool is_alive(int process) { return ::kill(process, 0) == 0 || errno != ESRCH; }
 
@@ -27,7 +29,6 @@ OwnProgress::OwnProgress(coord::Client& client,
     : client_(client),
       node_(std::move(node)),
       is_performing_(std::move(is_performing)),
-      tick_(client.io()),
       writer_(
           client.io(),
           client,
@@ -37,7 +38,9 @@ OwnProgress::OwnProgress(coord::Client& client,
               return found == entries_.end() ? std::nullopt
                                              : std::optional(format(found->second.progress));
           },
-          [](const auto&) {}) {}
+          [](const auto&) {}) {
+    ticking_.start_asleep();
+}
 
 bool OwnProgress::put(const std::string& name, Progress progress, Liveness liveness) {
     const auto path = progress_path({name, node_});
@@ -49,7 +52,7 @@ bool OwnProgress::put(const std::string& name, Progress progress, Liveness liven
     const bool is_urgent = is_new || progress.state != entry.progress.state;
     entry = {std::move(progress), liveness, Clock::now(), job_of(name), !is_urgent};
     if (is_urgent) writer_.changed(path);
-    tick_later();
+    ticking_.wake_after(progress_tick);
     return true;
 }
 
@@ -101,19 +104,12 @@ bool OwnProgress::forget_oldest_result() {
     return true;
 }
 
-void OwnProgress::tick_later() {
-    if (entries_.empty() || std::exchange(is_ticking_, true)) return;
-    tick_.expires_after(std::chrono::seconds(1));
-    tick_.async_wait([this](const auto& cancelled) {
-        if (cancelled) return;
-        is_ticking_ = false;
-        for (auto at = entries_.begin(); at != entries_.end();) {
-            const auto entry = at++;
-            if (!look_at(entry->first, entry->second))
-                writer_.changed(entries_.extract(entry).key());
-        }
-        tick_later();
-    });
+void OwnProgress::tick() {
+    for (auto at = entries_.begin(); at != entries_.end();) {
+        const auto entry = at++;
+        if (!look_at(entry->first, entry->second)) writer_.changed(entries_.extract(entry).key());
+    }
+    if (!entries_.empty()) ticking_.wake_after(progress_tick);
 }
 
 bool OwnProgress::look_at(const std::string& path, Entry& entry) {
@@ -156,8 +152,7 @@ coord::Task<void> OwnProgress::adopt() {
 }
 
 void OwnProgress::stop() {
-    is_ticking_ = true;
-    tick_.cancel();
+    ticking_.stop();
     writer_.stop();
 }
 

@@ -7,13 +7,12 @@
 //          result is lost when its process has ended, or its time to live is over. Results stay for
 //          an hour. The progress of a job ends with the host's task.
 
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/reconciler.hpp"
 #include "modules/fleet/jobs/job.hpp"
 #include "modules/fleet/jobs/progress.hpp"
 #include "modules/fleet/shares/failing_parts.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -63,7 +62,7 @@ private:
     };
 
     coord::Task<void> adopt();
-    void tick_later();
+    void tick();
     // Returns false if the entry must go.
     bool look_at(const std::string& path, Entry& entry);
     [[nodiscard]] bool has_room_for(const std::string& path) const;
@@ -74,10 +73,10 @@ private:
     std::function<bool(Number)> is_performing_;
     std::map<std::string, Entry> entries_;  // by path
     shares::FailingParts failing_parts_;
-    boost::asio::steady_timer tick_;
-    bool is_ticking_ = false;
     bool has_adopted_ = false;
     coord::Reconciler writer_;
+    coord::Loop ticking_{
+        client_.io(), "progress", {}, [this] { tick(); }};  // while there are entries
 };
 
 }  // namespace agent::jobs

@@ -2,13 +2,12 @@
 
 #include "agent/base/net/short_duration.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/tree_cache.hpp"
 #include "coord/recipe/update_znode.hpp"
 #include "modules/fleet/jobs/planner.hpp"
 #include "modules/fleet/jobs/task_reporter.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <map>
@@ -26,7 +25,6 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent, TaskReceiverOptions given)
         : client(of_agent),
           options(std::move(given)),
-          retry(client.io()),
           cache(client,
                 offers_path(options.node),
                 1,
@@ -36,32 +34,17 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
 
     // ---- offers
 
-    void publish_offers() {
-        are_offers_due = true;
-        if (is_started && !std::exchange(is_offering, true))
-            coord::spawn(client.io(), "offers", write_offers(shared_from_this()));
-    }
-
     static coord::Task<void> write_offers(std::shared_ptr<State> self) {
-        while (self->is_started && std::exchange(self->are_offers_due, false)) {
-            const auto error = co_await self->write_offers_once();
-            if (!error || !self->is_started) continue;
-            self->are_offers_due = true;
-            self->retry.expires_after(std::chrono::seconds(1));
-            co_await self->retry.async_wait(coord::use_tuple);
-        }
-        self->is_offering = false;
-    }
-
-    coord::Task<coord::Error> write_offers_once() {
         bool has_folder = false;
         const auto edit = [&](std::optional<std::string>& content, const coord::Stat&) {
-            if (content || !offers.offers.empty()) content = encode(offers);
+            if (content || !self->offers.offers.empty()) content = encode(self->offers);
             has_folder = content.has_value();
         };
-        const auto error = co_await coord::update_znode(client, offers_path(options.node), edit);
-        if (!error && has_folder && is_started && !std::exchange(is_following, true)) cache.start();
-        co_return error;
+        const auto path = offers_path(self->options.node);
+        const auto error = co_await coord::update_znode(self->client, path, edit);
+        if (error) co_return self->offering.retry();
+        if (has_folder && self->offering.is_started() && !std::exchange(self->is_following, true))
+            self->cache.start();
     }
 
     // ---- tasks
@@ -91,7 +74,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
     }
 
     void look() {
-        if (!is_started || due.empty() || !options.is_ready()) return;
+        if (!offering.is_started() || due.empty() || !options.is_ready()) return;
         std::erase_if(due, [this](const auto& entry) {
             const auto& [number, given] = entry;
             if (running.contains(number)) return false;  // The step before has not returned yet.
@@ -157,16 +140,15 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
     std::map<Number, Given> due;
     std::map<Number, std::shared_ptr<TaskReporter>> running;
     std::set<std::pair<Number, std::string>> taken;  // by this process: jobs and their steps
-    boost::asio::steady_timer retry;
-    bool is_started = false;
     bool is_following = false;
-    bool is_offering = false;
-    bool are_offers_due = false;
     coord::MetricSet metrics;
     coord::CounterArray<words(TaskState()).size()> results{
         {metrics, "roster_order_turns_total", "Turns that this host has ended, by state.", "state"},
         words(TaskState())};
     coord::TreeCache cache;
+    coord::Loop offering{client.io(), "offers", {}, [this](const coord::Loop::Run&) {
+                             return write_offers(shared_from_this());
+                         }};
 };
 
 TaskReceiver::TaskReceiver(coord::Client& client, TaskReceiverOptions options)
@@ -184,24 +166,20 @@ void TaskReceiver::offer(const std::string& kind, std::vector<Offer> offers) {
         offer.kind = kind;
         all.push_back(std::move(offer));
     }
-    state_->publish_offers();
+    state_->offering.wake();
 }
 
-void TaskReceiver::start() {
-    state_->is_started = true;
-    state_->publish_offers();
-}
+void TaskReceiver::start() { state_->offering.start(); }
 
 void TaskReceiver::stop() {
-    state_->is_started = false;
+    state_->offering.stop();
     state_->cache.stop();
-    state_->retry.cancel();
     for (const auto& [number, claimed] : state_->running) claimed->abandon();
 }
 
 // The core may have been restored from a backup that lacks the offers.
 void TaskReceiver::on_session_state(coord::SessionState state) {
-    if (state == coord::SessionState::expired) state_->publish_offers();
+    if (state == coord::SessionState::expired) state_->offering.wake();
 }
 
 void TaskReceiver::look() { state_->look(); }

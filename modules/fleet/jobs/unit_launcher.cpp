@@ -1,7 +1,7 @@
 #include "modules/fleet/jobs/unit_launcher.hpp"
 
 #include "agent/base/config/config.hpp"
-#include "agent/base/host/boot_id.hpp"
+#include "agent/base/host/clocks.hpp"
 #include "agent/base/host/command.hpp"
 #include "agent/base/host/transient_unit.hpp"
 #include "agent/base/host/trusted_config.hpp"
@@ -121,7 +121,7 @@ struct CommandDuty {
             // The last lines may still be on their way to the journal.
             host::Command sync{{"journalctl", "--sync"}, std::chrono::seconds(10)};
             // Without the sync, the last lines of the output may be missing.
-            std::ignore = co_await host::run_command(io, std::move(sync));
+            std::ignore = co_await host::run_command(io, host::linux_programs(), std::move(sync));
         }
         auto output = co_await coord::on_disk(pool, [&] {
             return host::read_unit_output(unit_of(request), request.cursor, output_bytes_max);
@@ -140,12 +140,12 @@ struct CommandDuty {
         // A soft reboot keeps the kernel and the first process.
         status.soft_reboots =
             co_await coord::on_disk(pool, [] { return host::count_soft_reboots(); });
-        if (status.soft_reboots) status.boot = host::boot_id();
+        if (status.soft_reboots) status.boot = host::linux_clocks().boot_id();
         co_return boost::json::serialize(fields_json(status, &Keys::znode, Defaults::written));
     }
 
     boost::asio::io_context& io;
-    boost::asio::thread_pool& pool;
+    coord::Executor& pool;
     std::filesystem::path config;
     std::string user;
 };
@@ -160,7 +160,7 @@ Parsed<RunRequest> decode_run_request(std::string_view json) {
 }
 
 host::RootDuty make_command_duty(boost::asio::io_context& io,
-                                 boost::asio::thread_pool& pool,
+                                 coord::Executor& pool,
                                  std::filesystem::path config,
                                  std::string user) {
     return CommandDuty{io, pool, std::move(config), std::move(user)};

@@ -7,9 +7,8 @@
 //          touches no units but `roster-<id>.service` with an id that begins with "job-" or "repair-".
 
 #include "agent/base/host/root_helper.hpp"
+#include "coord/base/executor.hpp"
 #include "modules/fleet/jobs/launcher.hpp"
-
-#include <boost/asio/thread_pool.hpp>
 
 #include <filesystem>
 #include <string>
@@ -33,7 +32,7 @@ Parsed<RunRequest> decode_run_request(std::string_view json);
 
 // The root helper's side. `user` runs the commands that name none.
 host::RootDuty make_command_duty(boost::asio::io_context& io,
-                                 boost::asio::thread_pool& pool,
+                                 coord::Executor& pool,
                                  std::filesystem::path config,
                                  std::string user);
 

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "coord/base/log.hpp"
+#include "coord/base/loop.hpp"
 #include "modules/fleet/repair/attempts.hpp"
 #include "modules/fleet/repair/cluster_budget.hpp"
 
@@ -80,22 +81,11 @@ struct Repairer::State : std::enable_shared_from_this<State> {
           gate::Gate& its_gate,
           RepairHooks its_hooks,
           RepairConfig its_budget)
-        : client(its_client),
-          gate(its_gate),
-          hooks(std::move(its_hooks)),
-          budget(its_budget),
-          timer(client.io()) {}
+        : client(its_client), gate(its_gate), hooks(std::move(its_hooks)), budget(its_budget) {}
 
     // ---- the rounds
 
-    void look_after(std::chrono::milliseconds pause) {
-        if (!is_running) return;
-        timer.expires_after(pause);
-        timer.async_wait([weak = weak_from_this()](const auto& cancelled) {
-            const auto self = weak.lock();
-            if (self && !cancelled && self->is_running) self->look();
-        });
-    }
+    [[nodiscard]] bool is_running() const { return looking.is_started(); }
 
     void look() {
         for (auto& [key, one] : targets) one.is_listed = false;
@@ -114,7 +104,6 @@ struct Repairer::State : std::enable_shared_from_this<State> {
                    !one.attempts.matters(Clock::now(), budget);
         });
         publish_unmended();
-        look_after(hooks.look_every);
     }
 
     void look_at(RepairTarget& one) {
@@ -156,7 +145,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
     coord::Task<void> try_repair(RepairTarget& one) {
         const auto saw = co_await hooks.examine(one.repairable);
         const auto assessment = assessment_of(one);
-        if (!is_running || assessment.condition != Condition::ill) co_return;
+        if (!is_running() || assessment.condition != Condition::ill) co_return;
         const auto cause = diagnosis::diagnose({assessment.first_failure, &saw});
         const auto chosen = choose_action(one.repairable, assessment, cause.kind, saw);
         one.cause = cause.text;
@@ -165,10 +154,10 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         if (!obstacle) co_return;
         if (!obstacle->empty())
             co_return note_once(one, "repair waits", *obstacle + ": " + one.cause);
-        if (!is_running) co_return;
+        if (!is_running()) co_return;
         hooks.hold(one.repairable.unit, true);
         if (assessment_of(one).condition == Condition::ill) co_await attempt(one, chosen.action);
-        if (!is_running) co_return;
+        if (!is_running()) co_return;
         hooks.hold(one.repairable.unit, false);
         publish_unmended();  // The next instance must see this together with the free permit.
         gate.release(holder_for(one.repairable));
@@ -255,12 +244,12 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         one.fault.is_restarted_by_others = false;
         const auto acted = co_await hooks.act(one.repairable, action);
         one.fault.error = valid_utf8(acted.why(), error_bytes_max);
-        if (!is_running) co_return;
+        if (!is_running()) co_return;
         // This also makes the host look at its disks again.
         if (action != config::restart_action) co_await hooks.examine(one.repairable);
         auto condition = Condition::ill;
         if (!acted.failed()) condition = co_await await_recovery(one, action);
-        if (!is_running) co_return;
+        if (!is_running()) co_return;
         one.attempts.add(Clock::now(), condition == Condition::well);
         if (one.fault.is_given_up) one.tried = describe_tried(one);
         // Only an attempt that has just helped gets the credit. A later recovery may be a person's.
@@ -270,7 +259,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         if (acted.failed())
             co_return note(one, "still ill", action + " has failed: " + one.fault.error);
         const auto saw = co_await hooks.examine(one.repairable);
-        if (is_running)
+        if (is_running())
             one.cause = diagnosis::diagnose({assessment_of(one).first_failure, &saw}).text;
         note(one, "still ill", "after " + action + ": " + one.cause);
     }
@@ -281,7 +270,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
         boost::asio::steady_timer pause(client.io());
         const auto begun = Clock::now();
         auto since = begun;
-        for (auto last = Condition::ill; is_running;) {
+        for (auto last = Condition::ill; is_running();) {
             const auto now = Clock::now();
             const auto assessment = assessment_of(one);
             const bool was_in_vain = last == Condition::ill && now - since >= hooks.look_every;
@@ -311,7 +300,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
     }
 
     void note(const RepairTarget& one, const std::string& what, const std::string& why) const {
-        if (!is_running) return;
+        if (!is_running()) return;
         const auto& repairable = one.repairable;
         coord::logger("agent.repair")
             .info("{} of=\"{}\" why=\"{}\"", what, name_of(repairable), why);
@@ -329,11 +318,9 @@ struct Repairer::State : std::enable_shared_from_this<State> {
     gate::Gate& gate;
     const RepairHooks hooks;
     RepairConfig budget;
-    boost::asio::steady_timer timer;
     std::map<std::pair<std::string, std::string>, RepairTarget>
         targets;  // by instance, or part of the host
     std::size_t in_repair = 0;
-    bool is_running = false;
     std::optional<Time> cut_off_since = Clock::now();
     coord::MetricSet metrics;
     coord::Counter started{metrics, "roster_repairs_total", "Attempts to repair something here."};
@@ -344,6 +331,7 @@ struct Repairer::State : std::enable_shared_from_this<State> {
     coord::Counter postponed{metrics,
                              "roster_repairs_postponed_total",
                              "Looks at a fault that were put off, because too many are treated."};
+    coord::Loop looking{client.io(), "repair", {.every = hooks.look_every}, [this] { look(); }};
 };
 
 Repairer::Repairer(coord::Client& client, gate::Gate& gate, RepairHooks hooks, RepairConfig budget)
@@ -352,11 +340,11 @@ Repairer::Repairer(coord::Client& client, gate::Gate& gate, RepairHooks hooks, R
 Repairer::~Repairer() { stop(); }
 
 void Repairer::start() {
-    state_->is_running = true;
-    state_->look_after(state_->hooks.look_every);
+    state_->looking.start_asleep();
+    state_->looking.wake_after(state_->hooks.look_every);
 }
 
-void Repairer::stop() { state_->is_running = false; }
+void Repairer::stop() { state_->looking.stop(); }
 
 void Repairer::on_session_state(coord::SessionState state) {
     if (state == coord::SessionState::connected) {
@@ -368,7 +356,7 @@ void Repairer::on_session_state(coord::SessionState state) {
 
 void Repairer::configure(const RepairConfig& budget) { state_->budget = budget; }
 
-void Repairer::wake() { state_->look_after(std::chrono::milliseconds(0)); }
+void Repairer::wake() { state_->looking.wake(); }
 
 std::string Repairer::find_tried(const std::string& instance) const {
     const auto found = state_->targets.find({instance, ""});

@@ -15,6 +15,7 @@
 #include "coord/base/fallible.hpp"
 #include "coord/client/client.hpp"
 #include "modules/fleet/repair/action_choice.hpp"
+#include "modules/fleet/repair/settings.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -80,6 +80,7 @@ coord::Task<Properties> show_unit(boost::asio::io_context& io, const std::string
 coord::Task<coord::Fallible>
 tell_systemd(boost::asio::io_context& io, const char* verb, const std::string& unit) {
     return host::run_command(io,
+                             host::linux_programs(),
                              {{"systemctl", verb, "--no-block", "--", unit}, systemctl_patience});
 }
 

@@ -18,7 +18,9 @@ constexpr std::int64_t noon_ms = 1'769'000'000'000;
 class EnsembleClockTest : public testing::Test {
 protected:
     EnsembleClockTest() {
-        clock_.emplace(client_, "/roster/clock", [this] { return own_ms_; });
+        const auto since_boot = [] { return std::chrono::steady_clock::now().time_since_epoch(); };
+        clock_.emplace(
+            client_, "/roster/clock", [this] { return own_ms_; }, since_boot);
         client_.start();
     }
     ~EnsembleClockTest() override {

@@ -46,7 +46,7 @@ TEST(QuotaFigures, an_excess_is_a_notice) {
 
     figures.add({"/app", "znodes", true, 6, 5}, true, {});
 
-    const auto faults = list_faults();
+    const auto faults = current_reporter()->list_faults();
     EXPECT_EQ(std::ranges::count(faults, "quota_exceeded", &RaisedFault::name), 1);
 }
 

@@ -21,6 +21,10 @@ std::string site_instance(const std::string& service, const std::string& id, std
     return encode(record);
 }
 
+auto clock_of(SimulatedWorld& world) {
+    return [&world] { return 1'000'000 + world.clock.now() / 1ms; };
+}
+
 void add_ports(SiteServer::Ports& to, const agent::catalog::Instances& instances) {
     for (const auto& one : instances)
         to[std::string(one.record.service()) + "/" + std::string(one.record.id())] =
@@ -71,11 +75,9 @@ SiteServer::SiteServer(SimulatedWorld& world,
     : ClientMachine(world, cluster, network),
       names_(std::move(names)),
       client_(io(), options_in_chroot()),
-      exchange_(client_,
-                catalog_,
-                {names_.node,
-                 [&world] { return 1'000'000 + world.clock.now() / 1ms; },
-                 [] { return true; }}) {}
+      exchange_(client_, *prober_, catalog_, {names_.node, clock_of(world)}) {
+    exchange_.begin();
+}
 
 ClientOptions SiteServer::options_in_chroot() {
     auto options = client_options();

@@ -5,6 +5,7 @@
 // Holds:   an instance that never changes does not leave the other site.
 // Fails:   throws Violation.
 
+#include "agent/base/host/prober.hpp"
 #include "agent/discovery/remote/exchange.hpp"
 #include "tests/coord/simulation/client_machine.hpp"
 
@@ -74,6 +75,7 @@ private:
     const Names names_;
     Client client_;
     agent::catalog::Catalog catalog_{client_};
+    const std::unique_ptr<agent::host::Prober> prober_ = agent::host::make_linux_prober(io());
     agent::remote::Exchange exchange_;
     bool has_lasting_ = false;
     bool was_linked_ = false;

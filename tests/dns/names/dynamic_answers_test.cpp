@@ -85,7 +85,7 @@ TEST(DynamicAnswers, do_not_have_invalid_records) {
 
 TEST(DynamicAnswers, are_a_notice_while_they_are_invalid) {
     const auto notices = [] {
-        const auto faults = coord::list_faults();
+        const auto faults = coord::current_reporter()->list_faults();
         return std::ranges::count(faults, "dns_name_invalid", &coord::RaisedFault::name);
     };
     support::DnsFace face;

@@ -191,8 +191,9 @@ TEST(ServiceNamingLimits, raise_a_fault_without_a_question_while_instances_are_m
     DnsFace face({.records_max = 2});
     const auto is_raised_by = [&](const std::vector<support::Instance>& instances) {
         face.publish({make_service("web", instances)});
-        return std::ranges::count(
-                   coord::list_faults(), "dns_incomplete", &coord::RaisedFault::name) > 0;
+        return std::ranges::count(coord::current_reporter()->list_faults(),
+                                  "dns_incomplete",
+                                  &coord::RaisedFault::name) > 0;
     };
     const support::Instance one{.node = nullptr, .address = "10.0.0.1"};
     const support::Instance two{.node = nullptr, .address = "10.0.0.2"};

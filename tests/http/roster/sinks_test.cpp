@@ -11,7 +11,7 @@ namespace {
 TEST(SinksApi, lists_them_and_renders_one) {
     boost::asio::io_context io;
     const std::vector<agent::config::SinkConfig> configs{support::make_exec_sink("edge", {"true"})};
-    agent::sinks::Sinks sinks(io, configs, support::sink_options());
+    auto sinks = support::make_sinks(io, configs);
     const Face face({}, {}, nullptr, &sinks);
 
     EXPECT_EQ(face.get("/v1/roster/sinks").body,

@@ -21,7 +21,8 @@ coord::Fallible run_to_end(std::vector<std::string> args,
                            std::chrono::milliseconds timeout = std::chrono::seconds(20)) {
     boost::asio::io_context io;
     agent::host::Command command{std::move(args), timeout, std::move(input)};
-    return coord::run_task(io, agent::host::run_command(io, std::move(command)));
+    return coord::run_task(
+        io, agent::host::run_command(io, agent::host::linux_programs(), std::move(command)));
 }
 
 TEST(RunCommand, success_is_silent) {

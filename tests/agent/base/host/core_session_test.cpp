@@ -20,7 +20,7 @@ struct CoreSessionTest : testing::Test {
     coord::RunningCore core;
     boost::asio::io_context io;
     DataDir data{directory.path()};
-    boost::asio::thread_pool disk{1};
+    coord::ThreadPool disk{1};
     coord::Client client{io, {.connect = "127.0.0.1:" + std::to_string(core.port()), .resume = {}}};
     int withdrawals = 0;
     CoreSession session{client,

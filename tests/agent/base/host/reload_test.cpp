@@ -10,12 +10,13 @@ namespace {
 struct ReloadProof : testing::Test {
     bool fails(const agent::host::Reload& how) {
         const auto before = agent::host::find_workers(how);
-        return coord::run_task(io, agent::host::reload(io, disk, how, before)).failed();
+        auto& programs = agent::host::linux_programs();
+        return coord::run_task(io, agent::host::reload(io, programs, disk, how, before)).failed();
     }
 
     tests::FakeNginxService nginx;
     boost::asio::io_context io;
-    boost::asio::thread_pool disk{1};
+    coord::ThreadPool disk{1};
 };
 
 TEST_F(ReloadProof, a_service_needs_a_new_process) {

@@ -12,8 +12,8 @@ TEST(ShutdownDelay, without_a_bus_nothing_is_delayed_and_the_agent_can_end) {
     const tests::WithoutSystemBus no_bus;
     boost::asio::io_context io;
     int events = 0;
-    ShutdownDelay delay(io,
-                        {.begins = [&](const auto&) { ++events; }, .failed = [&] { ++events; }});
+    LinuxShutdownDelay delay(
+        io, {.begins = [&](const auto&) { ++events; }, .failed = [&] { ++events; }});
 
     delay.start();
     io.poll();

@@ -134,21 +134,6 @@ TEST(ListeningPorts, the_ports_of_both_families_are_found) {
     EXPECT_TRUE(ports.contains(second.local_endpoint().port()));
 }
 
-TEST(OpenPorts, of_both_protocols_are_found_and_connections_are_none) {
-    using boost::asio::ip::udp;
-    boost::asio::io_context io;
-    const tcp::acceptor server(io, {boost::asio::ip::address_v4::loopback(), 0});
-    const udp::socket resolver(io, {boost::asio::ip::address_v6::loopback(), 0});
-    tcp::socket client(io);
-    client.connect(server.local_endpoint());
-
-    const auto ports = open_ports().value();
-
-    EXPECT_TRUE(ports.contains(server.local_endpoint().port()));
-    EXPECT_TRUE(ports.contains(resolver.local_endpoint().port()));
-    EXPECT_FALSE(ports.contains(client.local_endpoint().port()));
-}
-
 TEST(UdpTable, has_the_sockets_that_the_dump_has) {
     using boost::asio::ip::udp;
     boost::asio::io_context io;

@@ -13,10 +13,10 @@ protected:
 
     // With an empty choice, the address is configured.
     AddressWatch make(const std::string& address) {
-        AddressWatchOptions options{address, directory.path() / "address"};
+        AddressWatchOptions options{
+            address, directory.path() / "address", [this] { return addresses; }};
         if (!chosen.empty()) options.choose = [this](const auto&) { return chosen; };
         options.move = [this](const auto& to) { moves.push_back(to); };
-        options.list_addresses = [this] { return addresses; };
         return {io, options};
     }
     std::size_t count_problems(const std::string& address) {

@@ -53,7 +53,7 @@ TEST_F(ClusterConfigTest, a_server_of_a_large_cluster_lists_all_voters_and_fifte
     for (int i = 2; i <= 25; ++i) credentials.servers.push_back("127.0.0." + std::to_string(i));
     credentials.standbys.assign(credentials.servers.begin(), credentials.servers.end() - 2);
 
-    complete_config(config, credentials);
+    complete_config(host::linux_network(), config, credentials);
 
     ASSERT_EQ(config.coord.servers.size(), 15U);
     EXPECT_EQ(config.coord.servers[0], "127.0.0.24:2888");
@@ -68,7 +68,7 @@ TEST_F(ClusterConfigTest, an_agent_starts_with_the_stand_bys_that_it_has_saved) 
     save_place(directory / "authority", credentials);
     auto saved = load_credentials(directory / "authority").value();
 
-    complete_config(config, saved);
+    complete_config(host::linux_network(), config, saved);
 
     EXPECT_EQ(saved.standbys, credentials.standbys);
     EXPECT_TRUE(config.coord.connect.ends_with(",127.0.0.2:2281")) << config.coord.connect;
@@ -77,7 +77,7 @@ TEST_F(ClusterConfigTest, an_agent_starts_with_the_stand_bys_that_it_has_saved) 
 TEST_F(ClusterConfigTest, a_server_that_has_lost_its_address_does_not_start) {
     credentials.address = "192.0.2.7";
 
-    EXPECT_THROW(complete_config(config, credentials), std::runtime_error);
+    EXPECT_THROW(complete_config(host::linux_network(), config, credentials), std::runtime_error);
 }
 
 TEST_F(ClusterConfigTest, a_server_takes_over_the_new_address_that_it_is_given) {
@@ -85,7 +85,7 @@ TEST_F(ClusterConfigTest, a_server_takes_over_the_new_address_that_it_is_given) 
     credentials.servers = {"192.0.2.7", "192.0.2.8"};
     config.address = "127.0.0.2";
 
-    complete_config(config, credentials);
+    complete_config(host::linux_network(), config, credentials);
 
     EXPECT_EQ(credentials.address, "127.0.0.2");
     EXPECT_EQ(config.coord.peer_address, "127.0.0.2:2888");

@@ -33,7 +33,10 @@ struct HostMembershipTest : testing::Test {
     HostMembership& start() {
         const auto member_id = [](const auto&) { return 7; };
         return membership.emplace(
-            io, config, HostMembership::Options{[] { return founded_ms; }, member_id, is_lasting});
+            io,
+            host::linux_network(),
+            config,
+            HostMembership::Options{[] { return founded_ms; }, member_id, is_lasting});
     }
     ClusterAnswer invite() { return coord::run_task(io, membership->door().invite({}, {})); }
 

@@ -32,6 +32,7 @@ struct RunningHost : testing::Test {
     coord::Client client{io, {.connect = "127.0.0.1:" + std::to_string(core.port()), .resume = {}}};
     std::vector<std::string> restarts;  // why
     ThisHost host{io,
+                  agent::host::linux_network(),
                   client,
                   "web-1",
                   directory.path(),

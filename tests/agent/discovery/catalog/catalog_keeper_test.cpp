@@ -13,14 +13,14 @@ namespace {
 struct CatalogKeeperTest : testing::Test {
     // One run of the agent, which publishes this.
     void run(const Publication& publication) {
-        boost::asio::thread_pool disk{1};
+        coord::ThreadPool disk{1};
         CatalogKeeper keeper(io, disk, options("zk1:2181"));
         keeper.publish(publication);
         keeper.stop();
         disk.join();
     }
     std::optional<SavedCatalog> load(const std::string& ensemble) {
-        boost::asio::thread_pool disk{1};
+        coord::ThreadPool disk{1};
         const CatalogKeeper keeper(io, disk, options(ensemble));
         auto found = keeper.load();
         if (found) keeper.confirm();

@@ -31,6 +31,7 @@ protected:
         options.deregister_retry = milliseconds(20);
         runner_.emplace(
             io_,
+            agent::host::linux_programs(),
             options,
             agent::checks::CheckReports{
                 .status = [this](const auto& id,

@@ -17,9 +17,10 @@ using Crashes = std::map<std::string, int>;
 // One run is over by then, and one is not.
 void end_by(int signal, const std::filesystem::path& file) {
     const Quarantine quarantine(file);
+    const Quarantine of_another_agent(file.string() + "-other");
     Quarantine::watch_crashes();
-    auto over = Quarantine::begin_run("over");
-    const auto wicked = Quarantine::begin_run("wicked\n1");
+    auto over = quarantine.begin_run("over");
+    const auto wicked = quarantine.begin_run("wicked\n1");
     over.reset();
     ::raise(signal);
 }

@@ -26,7 +26,7 @@ CheckDefinition script(const std::string& text) {
 
 ProbeResult run(const CheckDefinition& definition) {
     boost::asio::io_context io;
-    agent::checks::ScriptCheck check(io, definition);
+    agent::checks::ScriptCheck check(io, agent::host::linux_programs(), definition);
     std::optional<ProbeResult> result;
     coord::spawn(io, "test", [&]() -> coord::Task<void> { result = co_await check.run(); });
     io.run_for(coord::test_patience);
@@ -74,7 +74,7 @@ TEST(ScriptCheck, a_script_that_is_not_there_is_critical) {
 
 TEST(ScriptCheck, a_run_nobody_waits_for_is_ended) {
     boost::asio::io_context io;
-    agent::checks::ScriptCheck check(io, script("sleep 30"));
+    agent::checks::ScriptCheck check(io, agent::host::linux_programs(), script("sleep 30"));
     bool ended = false;
     coord::spawn(io, "test", [&]() -> coord::Task<void> {
         co_await check.run();

@@ -58,12 +58,12 @@ protected:
     std::vector<net::HttpRequest> requests;
     std::vector<std::string> shown;
     std::vector<Known> results;
-    Following following{io,
-                        part,
-                        {.config = {.follow_max = 1},
-                         .node = "host1",
-                         .own_services = [] { return std::set<std::string>(); },
-                         .ask = [this](auto request, auto) { return serve(std::move(request)); }}};
+    Following following{
+        io,
+        part,
+        {.config = {.follow_max = 1}, .node = "host1", .ask = [this](auto request, const auto&) {
+             return serve(std::move(request));
+         }}};
 };
 
 TEST_F(FollowingTest, equal_questions_share_a_request_and_its_answer) {

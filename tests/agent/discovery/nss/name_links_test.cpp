@@ -28,7 +28,8 @@ protected:
         options.folder = folder_;
         options.module = run_ / "lib*/libnss_roster.so.2";
         options.wanted = wanted;
-        links_.emplace(io_, options, [this] { links_->publish(catalog_); });
+        links_.emplace(
+            io_, host::linux_clocks(), host::linux_threads(), options, [this] { return catalog_; });
         links_->start();
         return *links_;
     }

@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/drain_ends.hpp"
 
+#include "agent/base/host/clocks.hpp"
 #include "tests/support/running_agent.hpp"
 
 #include <gtest/gtest.h>
@@ -21,7 +22,10 @@ TEST(DrainEnds, are_fixed_by_the_time_of_the_core) {
     coord::ClientOptions connect;
     connect.connect = address_of(core);
     coord::Client client(io, connect);
-    DrainEnds ends(client, [] { return 1000 + 24 * hour_ms; });
+    DrainEnds ends(
+        client,
+        [] { return 1000 + 24 * hour_ms; },
+        [] { return host::linux_clocks().since_boot(); });
     EXPECT_FALSE(ends.find(1000 + hour_ms)) << "the core's time is not known";
     client.start();
     ASSERT_TRUE(

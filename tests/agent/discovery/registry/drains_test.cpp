@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/drains.hpp"
 
+#include "agent/base/host/clocks.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
 #include "tests/support/running_agent.hpp"
 
@@ -72,6 +73,7 @@ protected:
     Drains drains_{client_,
                    "host1",
                    [] { return 1000 + GetParam(); },
+                   [] { return host::linux_clocks().since_boot(); },
                    [this](const auto& drained, const auto*) { told_.push_back(drained); }};
 };
 
@@ -186,7 +188,11 @@ TEST_P(DrainsTest, are_found_beside_the_list_of_an_agent_that_died) {
 
 TEST_P(DrainsTest, are_changed_by_other_agents_while_the_newest_are_beside_the_list) {
     Drains elsewhere(
-        client_, "host2", [] { return 1000; }, [](const auto&, const auto*) {});
+        client_,
+        "host2",
+        [] { return 1000; },
+        [] { return host::linux_clocks().since_boot(); },
+        [](const auto&, const auto*) {});
     elsewhere.start();
     make_long("host1");
 

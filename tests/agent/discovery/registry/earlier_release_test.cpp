@@ -69,7 +69,7 @@ class EarlierReleaseTest : public testing::Test {
 protected:
     // The lines that an agent finds when it starts.
     std::optional<DrainChange> start(const Lines& lines) {
-        release_.emplace(io_, directory_.path());
+        release_.emplace(io_, host::linux_threads(), directory_.path());
         return release_->take_over(lines);
     }
     static Drained apply(const std::optional<DrainChange>& change, Drained to) {

@@ -19,7 +19,7 @@ using Lines = std::map<std::string, std::string>;
 class RegistrationsFileTest : public testing::Test {
 protected:
     RegistrationsFile file(const fs::path& path) {
-        return {io_, path, [this](const auto& write) {
+        return {io_, agent::host::linux_threads(), path, [this](const auto& write) {
                     for (const auto& [key, json] : known_) write(key, json);
                 }};
     }

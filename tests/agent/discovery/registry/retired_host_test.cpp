@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/retired_host.hpp"
 
+#include "agent/base/host/prober.hpp"
 #include "tests/support/running_agent.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -18,8 +19,8 @@ using std::chrono_literals::operator""ms;
 class RetiredHost : public testing::Test {
 protected:
     RetiredHost() {
-        near_.start();
-        EXPECT_TRUE(near_.await_settled());
+        nearby.start();
+        EXPECT_TRUE(nearby.await_settled());
         far_.emplace(
             io_,
             AgentSettings{.connect = address_of(core_), .node = "far", .session_timeout = 1000ms});
@@ -32,7 +33,7 @@ protected:
     }
     // In service.
     std::size_t answers() {
-        const auto web = near_.catalog().find_service("web");
+        const auto web = nearby.catalog().find_service("web");
         if (!web) return 0;
         return static_cast<std::size_t>(
             std::count_if(web->instances.begin(), web->instances.end(), [](const auto& instance) {
@@ -42,23 +43,25 @@ protected:
     // Its node may vanish from the catalog a moment before them.
     bool lose_instances() {
         return run_until(io_, [&] {
-            const auto web = near_.catalog().find_service("web");
+            const auto web = nearby.catalog().find_service("web");
             return !web || web->instances.empty();
         });
     }
-    bool is_known() { return near_.catalog().find_node("far") != nullptr; }
+    bool is_known() { return nearby.catalog().find_node("far") != nullptr; }
 
     coord::RunningCore core_{quick_core()};
     boost::asio::io_context io_;
     boost::asio::ip::tcp::acceptor acceptor_{io_, {boost::asio::ip::address_v4::loopback(), 0}};
-    RunningAgent near_{io_, {.connect = address_of(core_), .node = "near"}};
+    std::unique_ptr<host::Prober> prober = host::make_linux_prober(io_);
+    RunningAgent nearby{io_,
+                        {.connect = address_of(core_), .node = "near", .prober = prober.get()}};
     std::optional<RunningAgent> far_;
 };
 
 TEST_F(RetiredHost, is_out_of_all_answers_as_soon_as_it_is_disconnected) {
     bool is_done = false;
     coord::spawn(io_, "retire", [&]() -> coord::Task<void> {
-        co_await retire_host(near_.client(), "far", 200ms);
+        co_await retire_host(nearby.client(), "far", 200ms);
         is_done = true;
     });
     run_until(
@@ -78,7 +81,7 @@ TEST_F(RetiredHost, is_no_longer_held_if_it_was_lost_before) {
     ASSERT_TRUE(run_until(io_, [&] { return !is_known(); }));
     ASSERT_EQ(answers(), 1U) << "it accepts connections";
 
-    run_task(io_, retire_host(near_.client(), "far", 200ms));
+    run_task(io_, retire_host(nearby.client(), "far", 200ms));
 
     ASSERT_TRUE(run_until(io_, [&] { return !is_known(); }));
     EXPECT_TRUE(lose_instances());
@@ -86,11 +89,11 @@ TEST_F(RetiredHost, is_no_longer_held_if_it_was_lost_before) {
 
 TEST_F(RetiredHost, is_not_held_by_an_agent_that_did_not_run_meanwhile) {
     catalog::SavedCatalog saved;
-    near_.catalog().save(saved);
+    nearby.catalog().save(saved);
     far_->client().abandon();
-    run_task(io_, retire_host(near_.client(), "far", 200ms));
+    run_task(io_, retire_host(nearby.client(), "far", 200ms));
 
-    catalog::Catalog late(near_.client());
+    catalog::Catalog late(nearby.client(), {.prober = prober.get()});
     late.restore(saved, 0);
     ASSERT_EQ(late.find_service("web")->instances.size(), 1U);
     late.start();
@@ -104,15 +107,15 @@ TEST_F(RetiredHost, is_not_held_by_an_agent_that_did_not_run_meanwhile) {
 
 TEST_F(RetiredHost, is_in_service_once_it_is_admitted_again) {
     far_->client().abandon();
-    run_task(io_, retire_host(near_.client(), "far", 200ms));
-    ASSERT_TRUE(near_.read(drained_path("far")));
+    run_task(io_, retire_host(nearby.client(), "far", 200ms));
+    ASSERT_TRUE(nearby.read(drained_path("far")));
 
     far_.emplace(io_, AgentSettings{.connect = address_of(core_), .node = "far"});
     far_->start();
 
     EXPECT_FALSE(far_->add(test_service("web", "web")));
     EXPECT_TRUE(run_until(io_, [&] { return answers() == 1; }));
-    EXPECT_TRUE(run_until(io_, [&] { return !near_.read(drained_path("far")); }));
+    EXPECT_TRUE(run_until(io_, [&] { return !nearby.read(drained_path("far")); }));
 }
 
 }  // namespace

@@ -16,8 +16,9 @@ TEST(ShutdownDrain, the_host_may_shut_down_once_its_services_are_out_of_service)
     agent.start();
     ASSERT_FALSE(agent.add(test_service("web", "web-1")));
     ASSERT_EQ(agent.registrar().service_health("web-1"), Health::passing);
-    ShutdownDrain shutdown(
-        io, agent.registrar(), [](const auto&) { return std::chrono::seconds(0); });
+    ShutdownDrain shutdown(io, host::linux_systemd(), agent.registrar(), [](const auto&) {
+        return std::chrono::seconds(0);
+    });
     bool may_shut_down = false;
     host::ShutdownLock lock(nullptr, [&](const auto&) { may_shut_down = true; });
 

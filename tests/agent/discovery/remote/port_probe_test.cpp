@@ -31,14 +31,15 @@ TEST(PortProbe, chooses_five_ports_of_serving_instances_and_the_proven_one_first
 TEST(PortProbe, finds_the_port_that_accepts) {
     using boost::asio::ip::tcp;
     boost::asio::io_context io;
+    const auto prober = host::make_linux_prober(io);
     const tcp::endpoint loopback(boost::asio::ip::address_v4::loopback(), 0);
     const tcp::acceptor open(io, loopback);
     const tcp::socket closed(io, loopback);
     const net::HostPort accepts{"127.0.0.1", open.local_endpoint().port()};
     const net::HostPort refuses{"127.0.0.1", closed.local_endpoint().port()};
 
-    EXPECT_EQ(coord::run_task(io, try_ports(io, {refuses, accepts})), accepts);
-    EXPECT_EQ(coord::run_task(io, try_ports(io, {refuses})), std::nullopt);
+    EXPECT_EQ(coord::run_task(io, try_ports(io, *prober, {refuses, accepts})), accepts);
+    EXPECT_EQ(coord::run_task(io, try_ports(io, *prober, {refuses})), std::nullopt);
 }
 
 }  // namespace

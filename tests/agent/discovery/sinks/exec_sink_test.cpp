@@ -15,11 +15,11 @@ namespace {
 TEST(ExecSink, the_program_gets_each_set_once_and_again_if_it_fails) {
     const coord::TemporaryDirectory folder;
     boost::asio::io_context io;
-    boost::asio::thread_pool disk(1);
+    coord::ThreadPool disk(1);
     const auto out = (folder / "out").string();
     const auto config = support::make_exec_sink(
         "edge", {"/bin/sh", "-c", "cat >> " + out + "; ! grep -q fail " + out});
-    agent::sinks::ExecSink sink(io, disk, config);
+    agent::sinks::ExecSink sink(io, agent::host::linux_programs(), disk, config);
     const auto set_of = [](const std::string& name) {
         return agent::sinks::DesiredSet{std::make_shared<const agent::sinks::DesiredService>(
             agent::sinks::DesiredService{.name = name, .instances = {}})};

@@ -47,7 +47,9 @@ protected:
         auto config = support::make_template_sink("edge", "", folder_ / "roster.cfg");
         config.socket = socket_;
         config.timeout = std::chrono::milliseconds(100);
-        if (!sink_) sink_.emplace(io_, disk_, config, [this] { return now_; });
+        if (!sink_)
+            sink_.emplace(
+                io_, agent::host::linux_programs(), disk, config, [this] { return now_; });
         agent::sinks::DesiredSet set{std::make_shared<const agent::sinks::DesiredService>(
             agent::sinks::resize({.name = "web", .instances = {}}, instances))};
         return coord::run_task(io_, sink_->apply(std::move(set)));
@@ -60,7 +62,7 @@ protected:
     coord::TemporaryDirectory folder_;
     std::string socket_ = folder_ / "socket";
     asio::io_context io_;
-    asio::thread_pool disk_{1};
+    coord::ThreadPool disk{1};
     std::optional<stream_protocol::acceptor> acceptor_;
     std::string reply_;  // NOLINT(*-identifier-naming)
     std::vector<std::string> lines_;

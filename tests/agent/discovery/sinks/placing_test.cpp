@@ -30,7 +30,10 @@ protected:
         const auto script = [&](const std::string& text) {
             return Lines{"/bin/sh", "-c", "cd " + folder_.path().string() + "; " + text};
         };
-        return {io_, disk_, {folder_ / "a.conf", script(validate), {script(reload)}}};
+        return {io_,
+                agent::host::linux_programs(),
+                disk,
+                {folder_ / "a.conf", script(validate), {script(reload)}}};
     }
     [[nodiscard]] std::string text_of(const std::string& name) const {
         std::ifstream in(folder_ / name);
@@ -39,7 +42,7 @@ protected:
 
     coord::TemporaryDirectory folder_;
     boost::asio::io_context io_;
-    boost::asio::thread_pool disk_{1};
+    coord::ThreadPool disk{1};
 };
 
 TEST_F(PlacingTest, the_reader_is_told_once_and_of_a_valid_file_only) {
@@ -71,7 +74,10 @@ TEST_F(PlacingTest, after_a_failed_reload_the_last_good_file_is_back_and_read) {
 TEST_F(PlacingTest, a_stopped_program_gets_a_first_file_and_keeps_a_good_one) {
     const Lines reload{"test", "-e", folder_ / "runs"};
     agent::sinks::Placing placing(
-        io_, disk_, {folder_ / "a.conf", {}, {.command = reload, .pid_file = folder_ / "pid"}});
+        io_,
+        agent::host::linux_programs(),
+        disk,
+        {folder_ / "a.conf", {}, {.command = reload, .pid_file = folder_ / "pid"}});
     for (const auto* text : {"a", "b"}) {
         EXPECT_TRUE(place(placing, text).result.failed());
         EXPECT_EQ(text_of("a.conf"), text);
@@ -104,7 +110,8 @@ TEST_F(PlacingTest, tells_whether_processes_from_before_the_reload_still_run) {
     if (reader == 0) ::_exit(::execl("/bin/sh", "sh", "-c", script.c_str(), nullptr));
     ASSERT_TRUE(coord::run_until(io_, [&] { return text_of("pid").ends_with('\n'); }));
     agent::sinks::Placing placing(io_,
-                                  disk_,
+                                  agent::host::linux_programs(),
+                                  disk,
                                   {.into = folder_ / "a.conf",
                                    .validate = {},
                                    .reload = {.command = {"true"}, .pid_file = folder_ / "pid"}});
@@ -120,8 +127,10 @@ TEST_F(PlacingTest, tells_whether_processes_from_before_the_reload_still_run) {
 TEST_F(PlacingTest, a_file_that_a_service_rejects_is_rolled_back_without_a_pid_file) {
     const tests::FakeNginxService nginx;
     const auto place_with = [&](const std::string& processes, const std::string& content) {
-        agent::sinks::Placing placing(
-            io_, disk_, {folder_ / "a.conf", {}, nginx.reload_to(processes)});
+        agent::sinks::Placing placing(io_,
+                                      agent::host::linux_programs(),
+                                      disk,
+                                      {folder_ / "a.conf", {}, nginx.reload_to(processes)});
         return place(placing, content);
     };
 

@@ -16,9 +16,12 @@ using testing::HasSubstr;
 TEST(RootSink, it_renders_by_itself_and_writes_nothing_without_the_helper) {
     const coord::TemporaryDirectory folder;
     boost::asio::io_context io;
-    boost::asio::thread_pool disk(1);
+    coord::ThreadPool disk(1);
     auto config = support::make_template_sink("edge", TEMPLATES "hosts.mustache", folder / "out");
-    const auto own = [&] { return std::make_unique<agent::sinks::TemplateSink>(io, disk, config); };
+    const auto own = [&] {
+        return std::make_unique<agent::sinks::TemplateSink>(
+            io, agent::host::linux_programs(), disk, config);
+    };
     const agent::sinks::DesiredSet set{std::make_shared<const agent::sinks::DesiredService>(
         agent::sinks::resize({.name = "web", .instances = {}}, 1))};
     agent::sinks::RootSink sink(io, config, own(), folder / "socket");

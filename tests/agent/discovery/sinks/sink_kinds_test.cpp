@@ -11,14 +11,16 @@ using agent::config::sink_kinds;
 
 TEST(SinkKinds, each_has_a_row_that_makes_it) {
     boost::asio::io_context io;
-    boost::asio::thread_pool disk(1);
+    coord::ThreadPool disk(1);
     const agent::config::SinkConfig config;
     EXPECT_EQ(agent::sinks::find_row(config.kind).name, "template");
 
     for (const auto& row : sink_kinds) {
         const auto& makers = agent::sinks::find_row(row.name);
-        EXPECT_TRUE(makers.make_for_agent(io, disk, config)) << row.name;
-        EXPECT_TRUE(makers.make_for_root_helper(io, disk, config)) << row.name;
+        EXPECT_TRUE(makers.make_for_agent(io, agent::host::linux_programs(), disk, config))
+            << row.name;
+        EXPECT_TRUE(makers.make_for_root_helper(io, agent::host::linux_programs(), disk, config))
+            << row.name;
     }
 }
 

@@ -19,7 +19,7 @@ TEST(Sinks, one_that_hangs_holds_up_no_other) {
     const std::vector<agent::config::SinkConfig> configs{
         support::make_exec_sink("hangs", {"sleep", "60"}),
         support::make_template_sink("works", folder / "in", folder / "out")};
-    agent::sinks::Sinks sinks(io, configs, support::sink_options());
+    auto sinks = support::make_sinks(io, configs);
     auto step = support::publication(5);
     step.services = {
         {.after = support::make_service("web", {{.node = support::make_node("a", "10.0.0.1")}})}};
@@ -42,7 +42,8 @@ TEST(Sinks, are_replaced_once_their_attempts_have_ended) {
     options.report = [&](const auto& sink, const auto& report) {
         reported.push_back(sink + (report.services.empty() ? " ends" : " begins"));
     };
-    agent::sinks::Sinks sinks(io, {support::make_exec_sink("old", {"sleep", "0.05"})}, options);
+    auto sinks =
+        support::make_sinks(io, {support::make_exec_sink("old", {"sleep", "0.05"})}, options);
     const auto old = sinks.find("old");
     sinks.publish(support::publication(5));
     io.poll();
@@ -60,8 +61,7 @@ TEST(Sinks, are_replaced_once_their_attempts_have_ended) {
 
 TEST(Sinks, two_replacements_at_once_leave_one_set_at_work) {
     boost::asio::io_context io;
-    agent::sinks::Sinks sinks(
-        io, {support::make_exec_sink("old", {"sleep", "0.05"})}, support::sink_options());
+    auto sinks = support::make_sinks(io, {support::make_exec_sink("old", {"sleep", "0.05"})});
     sinks.publish(support::publication(5));
     io.poll();
 
@@ -85,7 +85,7 @@ TEST(Sinks, report_who_is_behind) {
     boost::asio::io_context io;
     const std::vector<agent::config::SinkConfig> configs{
         support::make_exec_sink("edge", {"false"})};
-    agent::sinks::Sinks sinks(io, configs, support::sink_options());
+    auto sinks = support::make_sinks(io, configs);
     const auto value = [&](std::string_view name) {
         for (const auto& metric : sinks.metrics())
             if (metric.name == name) return metric.value;

@@ -34,20 +34,20 @@ protected:
         return support::make_template_sink("edge", source, folder_ / "out");
     }
     std::string render(const std::filesystem::path& source, agent::sinks::DesiredSet set) {
-        agent::sinks::TemplateSink sink(io_, disk_, config(source));
+        agent::sinks::TemplateSink sink(io_, agent::host::linux_programs(), disk, config(source));
         const auto rendered = coord::run_task(io_, sink.render(std::move(set)));
         return rendered.value ? *rendered.value : "error: " + rendered.error;
     }
 
     coord::TemporaryDirectory folder_;
     boost::asio::io_context io_;
-    boost::asio::thread_pool disk_{1};
+    coord::ThreadPool disk{1};
 };
 
 TEST_F(TemplateSinkTest, a_change_of_the_template_counts_at_the_next_attempt) {
     const auto source = folder_ / "in";
     std::ofstream(source) << "{{#services}}{{name}} {{/services}}";
-    agent::sinks::TemplateSink sink(io_, disk_, config(source));
+    agent::sinks::TemplateSink sink(io_, agent::host::linux_programs(), disk, config(source));
     EXPECT_FALSE(coord::run_task(io_, sink.apply(sized_set({1, 0}))).result.failed());
     std::ofstream(source) << "now {{#services}}{{name}}{{/services}}";
     EXPECT_FALSE(coord::run_task(io_, sink.apply(sized_set({1}))).result.failed());

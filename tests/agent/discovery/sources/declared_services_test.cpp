@@ -39,6 +39,8 @@ struct DeclaredServicesTest : testing::Test {
     RunningAgent agent{io, {.connect = address_of(core)}};
     DeclaredServices declared{
         io,
+        host::linux_systemd(),
+        host::linux_network(),
         agent.registrar(),
         {directory.path(), config::Scripts::refused, [](const auto&, const auto&) {}}};
 };

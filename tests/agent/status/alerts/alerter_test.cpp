@@ -41,7 +41,7 @@ protected:
     boost::asio::io_context io;
     coord::Client client{io, {.connect = address_of(core), .resume = {}}};
     bulletins::BulletinStore store{client, "host1"};
-    Alerts alerts{io, {{"/usr/bin/true"}}};
+    Alerts alerts{io, host::linux_programs(), {{"/usr/bin/true"}}};
     overview::Overview seen;
     std::chrono::steady_clock::time_point now;
     Alerter alerter{io,

@@ -31,7 +31,8 @@ TEST(Alerts, the_command_gets_the_alert_on_its_standard_input) {
     const coord::TemporaryDirectory directory;
     const auto file = directory / "told";
     boost::asio::io_context io;
-    Alerts alerts(io, {{"/usr/bin/tee", "-a", file}, std::chrono::seconds(10)});
+    Alerts alerts(
+        io, host::linux_programs(), {{"/usr/bin/tee", "-a", file}, std::chrono::seconds(10)});
     int told = 0;
     const auto tell = [&](const bulletins::Alert& one) { alerts.tell(one, [&] { ++told; }); };
 
@@ -54,7 +55,8 @@ TEST(Alerts, the_command_gets_the_alert_on_its_standard_input) {
 
 TEST(Alerts, a_command_that_hangs_is_killed_and_not_repeated_at_once) {
     boost::asio::io_context io;
-    Alerts alerts(io, {{"/usr/bin/sleep", "1000"}, std::chrono::milliseconds(50)});
+    Alerts alerts(
+        io, host::linux_programs(), {{"/usr/bin/sleep", "1000"}, std::chrono::milliseconds(50)});
     const auto failures = [&] { return alerts.metrics().at(1).value; };
 
     alerts.tell(hung_web, [] { ADD_FAILURE() << "nobody was told"; });
@@ -67,7 +69,7 @@ TEST(Alerts, a_command_that_hangs_is_killed_and_not_repeated_at_once) {
 
 TEST(Alerts, without_a_command_nothing_happens) {
     boost::asio::io_context io;
-    Alerts alerts(io, {});
+    Alerts alerts(io, host::linux_programs(), {});
     alerts.tell(hung_web, [] { ADD_FAILURE(); });
     EXPECT_EQ(io.run(), 0U);
 }

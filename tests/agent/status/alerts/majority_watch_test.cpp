@@ -57,8 +57,8 @@ protected:
 
     coord::TemporaryDirectory directory;
     boost::asio::io_context io;
-    boost::asio::thread_pool disk{1};
-    Alerts alerts{io, {{"/usr/bin/true"}}};
+    coord::ThreadPool disk{1};
+    Alerts alerts{io, host::linux_programs(), {{"/usr/bin/true"}}};
     coord::MembershipAnswer answer;
     bool has_leader = true;
     std::int64_t second = 0;

@@ -39,7 +39,7 @@ protected:
     void begin() {
         const auto fence = coord::Zxid{static_cast<std::int64_t>(client.last_zxid()) + 1};
         bulletins.begin(fence);
-        investigation.begin(fence);
+        investigation.begin();
     }
     [[nodiscard]] const std::vector<bulletins::Finding>& found() const {
         return bulletins.now().ill.findings;

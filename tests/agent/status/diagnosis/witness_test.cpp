@@ -18,12 +18,13 @@ tcp::endpoint on_loopback() { return {boost::asio::ip::address_v4::loopback(), 0
 
 TEST(TryPort, tells_open_ports_from_closed_ones) {
     boost::asio::io_context io;
+    const auto prober = host::make_linux_prober(io);
     tcp::acceptor open(io, on_loopback());
     tcp::acceptor closed(io, on_loopback());
     const auto port = closed.local_endpoint().port();
     closed.close();
     const auto look = [&](const std::string& host, std::uint16_t to, const std::string& near) {
-        return run_task(io, try_port(io, {host, to}, near));
+        return run_task(io, try_port(*prober, {host, to}, near));
     };
 
     EXPECT_EQ(look("127.0.0.1", open.local_endpoint().port(), "127.0.0.1"), Port::open);
@@ -35,6 +36,7 @@ TEST(TryPort, tells_open_ports_from_closed_ones) {
 TEST(Witness, concludes_nothing_from_a_closed_tcp_port_that_no_check_uses) {
     using boost::asio::ip::udp;
     boost::asio::io_context io;
+    const auto prober = host::make_linux_prober(io);
     coord::Client client(io, {.connect = "127.0.0.1:1", .resume = {}});  // It is never started.
     tcp::socket reserved(io, on_loopback());                             // It does not listen.
     const auto port = reserved.local_endpoint().port();
@@ -42,6 +44,8 @@ TEST(Witness, concludes_nothing_from_a_closed_tcp_port_that_no_check_uses) {
     bool is_checked = false;
     Witness witness(
         client,
+        host::linux_network(),
+        *prober,
         ill,
         {.node = "host1",
          .address = "127.0.0.1",
@@ -61,12 +65,15 @@ TEST(Witness, concludes_nothing_from_a_closed_tcp_port_that_no_check_uses) {
 TEST(Witness, reports_what_it_sees_of_its_own_host) {
     coord::RunningCore core(quick_core());
     boost::asio::io_context io;
+    const auto prober = host::make_linux_prober(io);
     coord::Client client(io, {.connect = address_of(core), .resume = {}});
     tcp::acceptor stopped(io, on_loopback());
     const auto port = stopped.local_endpoint().port();
     IllList ill;
     auto process = Process::runs;
     Witness witness(client,
+                    host::linux_network(),
+                    *prober,
                     ill,
                     {.node = "host1",
                      .address = "127.0.0.1",

@@ -28,9 +28,10 @@ protected:
     ~JournalTest() override { end(); }
 
     void start() {
-        disk_ = std::make_unique<boost::asio::thread_pool>(1);
+        disk = std::make_unique<coord::ThreadPool>(1);
         journal_ = std::make_unique<Journal>(io_,
-                                             *disk_,
+                                             host::linux_threads(),
+                                             *disk,
                                              JournalOptions{.folder = folder_ / "journal",
                                                             .clock_ms = [this] { return now_ms_; },
                                                             .recent_max = 5,
@@ -40,7 +41,7 @@ protected:
     }
     void end() {
         journal_->stop();
-        disk_->join();
+        disk->join();
         io_.restart();
         io_.poll();  // what the disk's thread has posted
         journal_.reset();
@@ -69,7 +70,7 @@ protected:
     coord::TemporaryDirectory folder_;
     std::int64_t now_ms_ = 1'000'000;
     boost::asio::io_context io_;
-    std::unique_ptr<boost::asio::thread_pool> disk_;
+    std::unique_ptr<coord::ThreadPool> disk;
     std::unique_ptr<Journal> journal_;
     std::vector<std::shared_ptr<const News>> news_;
 };

@@ -28,11 +28,11 @@ protected:
              std::string node,
              std::function<std::int64_t()> clock_ms,
              bool is_server)
-            : journal(io, disk, {"", clock_ms}),
+            : journal(io, host::linux_threads(), disk, {"", clock_ms}),
               notes(client, journal, {std::move(node), clock_ms, is_server}) {
             notes.start();
         }
-        boost::asio::thread_pool disk{1};
+        coord::ThreadPool disk{1};
         Journal journal;
         Notes notes;
     };

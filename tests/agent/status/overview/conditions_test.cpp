@@ -9,7 +9,7 @@ constexpr std::int64_t now_ms = 1'798'000'000'000;
 constexpr double now_s = 1'798'000'000;
 constexpr double day_s = 86'400;
 
-Disk disk(std::uint64_t free_percent) { return {"/var", 10'000, free_percent * 100}; }
+host::Disk disk(std::uint64_t free_percent) { return {"/var", 10'000, free_percent * 100}; }
 
 coord::Metric metric(std::string name, double value) {
     return {coord::MetricKind::gauge, std::move(name), "", value};

@@ -15,9 +15,12 @@ TEST(HostWatch, publishes_conditions_once_and_answers) {
     Problems of_parts{{"sink_failing", "sinks fail: edge"}};
     HostWatch host(
         io,
+        host::linux_threads(),
+        host::linux_disks(),
         {.node = "host1",
          .version = "0.3.0",
          .data_dir = "/tmp",
+         .find_clients = find_clients,
          .clock_ms = [] { return 1; },
          .clock_ahead_ms = [] { return -90'000; },
          .metrics = [] { return std::vector<coord::Metric>(); },
@@ -51,9 +54,12 @@ TEST(HostWatch, many_questions_for_a_full_disk_share_the_metrics) {
             {.name = "roster_raft_disk_full", .help = {}, .value = 1}};
     };
     HostWatch host(io,
+                   host::linux_threads(),
+                   host::linux_disks(),
                    {.node = "host1",
                     .version = {},
                     .data_dir = "/tmp",
+                    .find_clients = find_clients,
                     .clock_ms = [] { return 1; },
                     .clock_ahead_ms = [] { return 0; },
                     .metrics = read_metrics,
@@ -75,9 +81,12 @@ TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
         co_return coord::Errc::system_error;
     };
     HostWatch host(io,
+                   host::linux_threads(),
+                   host::linux_disks(),
                    {.node = "host1",
                     .version = {},
                     .data_dir = "/tmp",
+                    .find_clients = find_clients,
                     .clock_ms = [] { return 5; },
                     .clock_ahead_ms = [] { return 90'000; },
                     .metrics = [] { return std::vector<coord::Metric>(); },
@@ -105,9 +114,12 @@ TEST(HostWatch, shows_a_write_without_an_answer_until_it_has_one) {
         co_return coord::Error();
     };
     HostWatch host(io,
+                   host::linux_threads(),
+                   host::linux_disks(),
                    {.node = "host1",
                     .version = {},
                     .data_dir = "/tmp",
+                    .find_clients = find_clients,
                     .clock_ms = [] { return 5; },
                     .clock_ahead_ms = [] { return 0; },
                     .metrics = [] { return std::vector<coord::Metric>(); },

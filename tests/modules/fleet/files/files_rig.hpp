@@ -36,16 +36,24 @@ struct FilesAgent {
                const FilesHost& host,
                std::optional<coord::SessionIdentity> resume)
         : client(io, {.connect = core, .resume = resume}),
-          registrar(
-              io, client, {.node = node_of(host), .data_dir = {}, .clock_ms = [] { return 1; }}),
-          runner(io, {}, {}),
+          registrar(io,
+                    agent::host::linux_threads(),
+                    client,
+                    {.node = node_of(host), .data_dir = {}, .clock_ms = [] { return 1; }}),
+          runner(io, agent::host::linux_programs(), {}, {}),
           gate(client, catalog, {host.name, [] { return 0; }}),
           engine(client, catalog, {host.name, true, [] { return true; }, [] { return 0; }}),
           keeper(client,
                  engine,
                  registrar,
                  runner,
-                 {host.name, {host.config()}, host.root.path(), [] { return true; }, gate}),
+                 {host.name,
+                  {host.config()},
+                  host.root.path(),
+                  [] { return true; },
+                  gate,
+                  host::linux_threads(),
+                  host::linux_programs()}),
           store(client, engine, {[] { return 1; }}) {
         client.on_state([this](coord::SessionState state) {
             registrar.on_session_state(state);

@@ -11,7 +11,7 @@ namespace {
 class FilesInstall : public testing::Test, protected RealPaths {
 protected:
     InstallReply ask(const InstallRequest& request) {
-        return coord::run_task(io, install(io, disk, settings, request));
+        return coord::run_task(io, install(io, host::linux_programs(), disk, settings, request));
     }
     InstallReply stage(std::uint32_t number, const std::string& text) {
         return ask(staging(number, files_with(text)));
@@ -24,7 +24,7 @@ protected:
     }
 
     boost::asio::io_context io;
-    boost::asio::thread_pool disk{1};
+    coord::ThreadPool disk{1};
     FilesConfig settings{.set = "web",
                          .into = into(),
                          .check = script("! grep invalid {dir}/main.conf {dir}/site/a"),

@@ -11,7 +11,10 @@ namespace {
 TEST(FilesServiceTrial, only_checks_that_passed_before_must_pass_again) {
     const coord::TemporaryDirectory folder;
     boost::asio::io_context io;
-    checks::CheckRunner runner(io, {}, {[](const auto&, auto) {}, [](const auto&) {}});
+    checks::CheckRunner runner(io,
+                               agent::host::linux_programs(),
+                               {},
+                               {[](const auto&, const auto&) {}, [](const auto&) {}});
     std::vector<Check> all;
     for (const auto* id : {"ill", "well"}) {
         auto& check = all.emplace_back().definition;

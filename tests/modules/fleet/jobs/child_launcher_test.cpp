@@ -32,8 +32,10 @@ protected:
     coord::TemporaryDirectory folder;
     std::filesystem::path config = folder / "roster.toml";
     boost::asio::io_context io;
-    boost::asio::thread_pool disk{1};
-    ChildLauncher launcher{io, disk, config, [] { return "127.0.0.1:9"; }};
+    coord::ThreadPool disk{1};
+    ChildLauncher launcher{io, {host::linux_clocks(), host::linux_programs(), disk, config, [] {
+                                    return "127.0.0.1:9";
+                                }}};
 };
 
 TEST_F(ChildLauncherTest, reports_both_outputs_and_the_exit_code) {

@@ -28,7 +28,10 @@ TEST_F(OwnServicesTest, counts_what_others_can_use_and_with_a_time_only_what_was
                agent.catalog().find_service("web")->instances.size() == 3;
     }));
     bool has_run = false;
-    checks::CheckRunner runner(io, {}, {[&](const auto&, auto) { has_run = true; }, {}});
+    checks::CheckRunner runner(io,
+                               agent::host::linux_programs(),
+                               {},
+                               {[&](const auto&, const auto&) { has_run = true; }, {}});
     runner.put(agent.registrar().checks().at("service:dead"));
     const OwnServices find{"host1", agent.registrar(), runner, agent.catalog()};
     const auto since = std::chrono::steady_clock::now();
@@ -46,7 +49,8 @@ TEST_F(OwnServicesTest, finds_a_named_service_elsewhere_though_it_is_not_registe
     ASSERT_FALSE(agent.add(test_service("web", "well")));
     ASSERT_TRUE(await([&] { return agent.catalog().find_service("web") != nullptr; }));
     RunningAgent empty(io, {address_of(core)});
-    checks::CheckRunner runner(io, {}, {[](const auto&, const auto&) {}, {}});
+    checks::CheckRunner runner(
+        io, agent::host::linux_programs(), {}, {[](const auto&, const auto&) {}, {}});
     const OwnServices find{"host2", empty.registrar(), runner, agent.catalog()};
 
     EXPECT_EQ(find(std::nullopt, {"db", "web"}).elsewhere, std::set<std::string>{"web"});

@@ -28,7 +28,7 @@ protected:
     coord::TemporaryDirectory folder;
     std::filesystem::path config = folder / "roster.toml";
     boost::asio::io_context io;
-    boost::asio::thread_pool pool{1};
+    coord::ThreadPool pool{1};
     host::RootHelper helper{
         io,
         {io, (folder / "socket").string()},

@@ -1,0 +1,286 @@
+#include "agent/main/part_list.hpp"
+
+#include "agent/base/host/core_session.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/cloned_host.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/connections/silence_watch.hpp"
+#include "agent/discovery/dns_updates/lease_reaper.hpp"
+#include "agent/discovery/registry/member_znode.hpp"
+#include "agent/discovery/registry/shutdown_drain.hpp"
+#include "agent/discovery/sources/abandoned_sources.hpp"
+#include "agent/discovery/sources/tag_overrides.hpp"
+#include "agent/main/groups.hpp"
+#include "agent/main/options.hpp"
+#include "agent/status/alerts/majority_watch.hpp"
+#include "agent/status/overview/stuck_master.hpp"
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace agent::main {
+namespace {
+
+using Gets = extension::Parts::Catalog;
+
+void add_silence_watch(const Identity& self, const Knowledge& known) {
+    const auto& outside = self.environment;
+    const auto& config = self.config;
+    self.parts.make<connections::SilenceWatch>(
+        outside.io,
+        connections::SilenceNeeds{
+            outside.clocks, outside.threads, outside.network, outside.prober, outside.hook_table},
+        connections::SilenceRules{.node = self.node.name,
+                                  .question = catalog::dns_question(config.dns, config.zone),
+                                  .close_dead = config.connections.close_dead,
+                                  .problem_after = config.coord.session_timeout * 3 / 2},
+        known.restored ? narrow(known.restored, catalog::Scope::home).get() : nullptr);
+}
+
+void add_session(const Identity& self, const Knowledge& known, const OwnServices& own) {
+    const auto withdraw = [&]() -> coord::Task<bool> {
+        const bool had_services = co_await own.registrar.withdraw();
+        co_return had_services || !self.core.is_alone();
+    };
+    self.parts.make<host::CoreSession>(
+        known.client,
+        self.data,
+        self.disk,
+        host::CoreSessionOptions{
+            self.session_owner(), withdraw, [&] { return self.core.has_leader(); }});
+}
+
+// A host that shuts down waits a second at most, and goes on whatever the answer is.
+coord::Task<void> confirm_with_sites(const Groups* groups) {
+    const auto& known = groups->known;
+    if (!failover::has_other_sites(known.catalog.sites().get())) co_return;
+    if (!known.server_requests.is_member()) {
+        static_cast<void>(co_await groups->duties.site_store.confirm(std::chrono::seconds(1)));
+        co_return;
+    }
+    net::HttpRequest request;
+    request.method = "PUT";
+    request.url = "/v1/roster/site-confirmation?within=1s";
+    request.timeout = std::chrono::seconds(2);
+    co_await known.server_requests.pass_on(std::move(request));
+}
+
+void add_shutdown_drain(const Groups& groups) {
+    const auto longest_ttl = [&](const std::string& service) {
+        const auto& dns = groups.self.config.dns;
+        const auto view = catalog::unite(groups.known.catalog.find_spellings(service));
+        return view && dns.enabled ? catalog::longest_ttl(dns, *view) : std::chrono::seconds(0);
+    };
+    const auto& outside = groups.self.environment;
+    groups.self.parts.make<registry::ShutdownDrain>(outside.io,
+                                                    outside.systemd,
+                                                    groups.own.registrar,
+                                                    longest_ttl,
+                                                    std::bind_front(confirm_with_sites, &groups));
+}
+
+void add_majority_watch(const Groups& groups) {
+    const auto& self = groups.self;
+    const auto& known = groups.known;
+    const auto& core = self.core;
+    const auto has_session = [&] { return known.client.state() == coord::SessionState::connected; };
+    const auto is_chosen = [&] {
+        if (core.is_embedded()) return true;
+        catalog::SavedCatalog saved;
+        known.catalog.save(saved);
+        return alerts::is_chosen_to_tell(self.node.name, saved.nodes);
+    };
+    self.parts.make<alerts::MajorityWatch>(
+        self.environment.io,
+        self.disk,
+        groups.observation.alert_command(),
+        alerts::MajorityWatchOptions{
+            .node = self.node.name,
+            .member = core.is_embedded() ? core.member() : 0,
+            .file = self.config.data_dir / "majority-lost",
+            .has_leader =
+                [&, has_session] { return core.is_embedded() ? core.has_leader() : has_session(); },
+            .has_session = has_session,
+            .list_servers = self.core.server_list(),
+            .is_chosen = is_chosen,
+            .record = [&](auto entry) { groups.duties.journal.add({std::move(entry)}); },
+            .note = [&](auto entry) { groups.duties.notes.write(std::move(entry)); },
+            .clock_ms = known.clock_ms()});
+}
+
+void add_stuck_master(const Identity& self, const Knowledge& known) {
+    const auto find_server = [&](const std::string& name) {
+        const auto node = known.catalog.find_node(name);
+        return node ? node->record.raft_id : std::string();
+    };
+    self.parts.make<overview::StuckMaster>(
+        known.client,
+        overview::StuckMasterOptions{.lock = std::string(consul::master_path),
+                                     .leads = [&] { return self.core.status(true).leads; },
+                                     .list_servers = self.core.server_list(),
+                                     .find_server = find_server});
+}
+
+extension::Agent for_modules(const Groups& groups) {
+    const auto& self = groups.self;
+    const auto& known = groups.known;
+    const auto find_api = [&self] {
+        const auto addresses = self.process.faces.http_addresses();
+        return addresses.empty() ? "" : addresses.front();
+    };
+    return {.parts = self.parts,
+            .master = groups.duties.master,
+            .hooks = self.hooks,
+            .config = self.config,
+            .config_file = self.process.config_file,
+            .node = self.node,
+            .is_server = self.core.is_embedded(),
+            .has_root_helper = self.process.has_root_helper,
+            .is_ready = [&] { return self.status.is_ready(); },
+            .find_api = find_api,
+            .wall_clock_ms = wall_clock(self.environment.clocks),
+            .environment = self.environment,
+            .disk = self.disk,
+            .client = known.client,
+            .clock = known.clock,
+            .catalog = known.catalog,
+            .restored = known.restored,
+            .server_requests = known.server_requests,
+            .bulletins = known.bulletins,
+            .registrar = groups.own.registrar,
+            .runner = groups.own.runner,
+            .declared = groups.own.declared,
+            .gate = groups.duties.gate,
+            .notes = groups.duties.notes,
+            .ill = groups.observation.ill(),
+            .examine = std::bind_front(&Observation::examine, &groups.observation),
+            .has_full_disk = [&] { return groups.observation.has_full_disk(); }};
+}
+
+// All else that these two get is only of this site.
+void show_all_sites(const Groups& groups, const catalog::Publication& publication) {
+    groups.observation.publish_all_sites(publication);
+    if (groups.known.following == nullptr) groups.duties.journal.publish_all_sites(publication);
+}
+
+// These show what the agent knows, with or without a session.
+void list_readers(const Groups& groups) {
+    const auto& self = groups.self;
+    const auto& known = groups.known;
+    const auto& duties = groups.duties;
+    auto& parts = self.parts;
+    known.catalog.subscribe_to_all_sites([&](const auto& all) { parts.publish_all_sites(all); });
+    // If the catalog has only a part, DNS and HTTP get more than that.
+    if (known.following != nullptr) {
+        known.following->show_to(
+            [&](const Faces::Shown& shown) { self.process.faces.show(shown); });
+        known.following->follow_sinks(self.config.sinks);
+        parts.add(*known.following, Gets::all_sites);
+    }
+    parts.listen(self.status);
+    self.process.faces.add_to(parts, known.following != nullptr ? Gets::withheld : Gets::all_sites);
+    parts.add(duties.notes);
+    parts.add(duties.session_keeper);
+    parts.add(known.catalog);
+    parts.add(known.kv);
+    parts.add(known.acl);
+    parts.add(known.consul);
+    parts.add(known.bulletins);
+    parts.add(known.expectations);
+    if (self.stands_for_master()) parts.add(duties.hosts);
+    parts.add(known.dynamic_names);
+    parts.make<dns_updates::LeaseReaper>(
+        self.environment.io, known.client, self.node.name, known.known_clock_ms());
+    parts.make<catalog::ClonedHost>(
+        self.node,
+        [&](auto name) { return known.catalog.find_node(name); },
+        self.config.node_id.empty() ? [&] { self.data.forget_node_id(); }
+                                    : std::function<void()>());
+    parts.add(groups.outputs.name_links, Gets::plain_names);
+    parts.add(groups.outputs.redirector, Gets::plain_names);
+    if (self.config.connections.is_virtual || self.config.connections.close_dead)
+        add_silence_watch(self, known);
+    parts.add(known.name_waits);
+    if (self.stands_for_master()) parts.add(duties.address_keeper);
+}
+
+// These write, so they stop before the session ends.
+void list_writers(const Groups& groups) {
+    const auto& [self, known, own, outputs, duties, observation] = groups;
+    auto& parts = self.parts;
+    const bool is_server = self.core.is_embedded();
+    const bool may_be_master = self.stands_for_master();
+    parts.add(known.clock);
+    parts.add(known.keeper, Gets::all_sites);
+    parts.add(known.addresses, Gets::plain_names);
+    // If the catalog has only a part, the servers keep the journal.
+    parts.add(duties.journal, known.following != nullptr ? Gets::withheld : Gets::published);
+    parts.add(own.registrar);
+    parts.make<sources::TagOverrides>(known.client, own.registrar);
+    parts.add(own.runner);
+    parts.add(own.roles);
+    parts.add(self.core);
+    parts.add(self.membership);
+    parts.add(self.address);
+    parts.add(own.reach);
+    add_shutdown_drain(groups);
+    parts.add(own.declared);
+    duties.master.add(observation);
+    for (const auto build : self.process.program.sources) build(for_modules(groups));
+    duties.master.add(parts.make<sources::AbandonedSources>(
+        known.client, known.catalog, self.config.source_nodes));
+    if (is_server) parts.add(duties.exchange, Gets::all_sites);
+    parts.add(outputs.sink_reports);
+    parts.add(outputs.polling_sinks);
+    parts.add(outputs.sinks, Gets::all_sites);
+    parts.add(duties.site_store);
+    parts.add(observation);
+    if (may_be_master) add_majority_watch(groups);
+    parts.add(duties.gate);
+    parts.add(known.server_requests);
+    for (const auto build : self.process.program.tools) build(for_modules(groups));
+    duties.master.add(known.acl, duties.links);
+    if (!self.config.member_path.empty())
+        parts.make<registry::MemberZnode>(known.client, self.config.member_path, self.node);
+    if (is_server) parts.add(duties.links);
+    if (may_be_master) parts.add(duties.master);
+    if (may_be_master) parts.add(duties.services);  // It stops while it is still the master.
+    if (is_server) add_stuck_master(self, known);
+}
+
+// DNS has the saved catalog already.
+void show_restored(const Groups& groups) {
+    const auto& [self, known, own, outputs, duties, observation] = groups;
+    self.process.faces.restore_http(known.restored, known.acl.table());
+    outputs.sinks.publish(*known.restored);
+    outputs.redirector.publish(narrow(*known.restored, catalog::Scope::plain));
+    duties.journal.restored();
+    const auto here = narrow(known.restored, catalog::Scope::home);
+    self.core.publish(*here);
+    known.server_requests.publish(*here);
+    if (self.stands_for_master()) {
+        duties.hosts.publish(*here);
+        duties.services.publish(*here);
+        duties.address_keeper.publish(*here);
+    }
+    observation.restore(*here);
+    show_all_sites(groups, *known.restored);
+}
+
+}  // namespace
+
+void list_parts(const Groups& groups) {
+    list_readers(groups);
+    add_session(groups.self, groups.known, groups.own);
+    list_writers(groups);
+
+    const auto& known = groups.known;
+    known.catalog.subscribe_to_all_sites([&](const auto& all) { show_all_sites(groups, *all); });
+    known.dynamic_names.subscribe([&](const auto&) { known.keeper.changed(); });
+    known.acl.subscribe([&](const auto&) { known.keeper.changed(); });
+    if (known.restored) show_restored(groups);
+}
+
+}  // namespace agent::main
