@@ -108,7 +108,8 @@ coord::Task<agent::registry::Verdict> await_registrations(const Stores& stores) 
     // The sources of services take a reload in later turns of the event loop.
     boost::asio::steady_timer moment(stores.io, std::chrono::milliseconds(5));
     co_await moment.async_wait(coord::use_tuple);
-    if (co_await stores.registrar.await_settled(std::chrono::seconds(3))) co_return std::nullopt;
+    const bool is_written = co_await stores.registrar.await_settled(std::chrono::seconds(3));
+    if (is_written) co_return std::nullopt;
     co_return agent::registry::Rejection{
         agent::registry::Rejection::Kind::unavailable,
         "the coordination core has not committed all services yet; the agent keeps trying"};

@@ -139,8 +139,8 @@ refuse_change(Api& api, const Request& request, agent::rights::Access others) {
 // Right after the start, this host may not be registered yet.
 coord::Task<void> await_own_node(const Stores& stores) {
     if (stores.catalog.find_node(stores.registrar.node().name)) co_return;
-    if (co_await stores.registrar.await_settled(std::chrono::seconds(5)))
-        co_await stores.catalog.reached(stores.last_zxid(), view_patience);
+    const bool is_written = co_await stores.registrar.await_settled(std::chrono::seconds(5));
+    if (is_written) co_await stores.catalog.reached(stores.last_zxid(), view_patience);
 }
 
 Response refuse_by_core(const coord::Error& error) {

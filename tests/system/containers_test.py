@@ -172,7 +172,10 @@ class OnBothEngines:
         self.await_critical("stopped listening")
 
     def test_the_program_sees_no_test_of_its_port(self):
-        self.host.start("web1", *WEB, script="exec nc -l -p 80 -e sh -c 'echo first; sleep 1'")  # It takes one connection.
+        once = "exec nc -l -p 80 -e sh -c 'echo first; sleep 1'"  # It takes one connection.
+        self.host.start("web1", *WEB, script=f"until [ -e /begin ]; do sleep 0.1; done; {once}")
+        self.await_critical("starting")
+        self.engine.run("exec", "web1", "touch", "/begin")
         self.host.await_states("web", {"web1": "passing"})
         self.await_reading()
         self.assertEqual(self.host.fetch("--http0.9", f"{ADDRESS}:{self.host.published('web1')}"), "first")

@@ -7,14 +7,23 @@
 
 #include "agent/base/host/interface.hpp"
 #include "agent/base/host/unit.hpp"
-#include "agent/base/host/units.hpp"
 
 #include <boost/asio/io_context.hpp>
 
 #include <functional>
 #include <memory>
+#include <string>
 
 namespace agent::host {
+
+class Units : public Interface {
+public:
+    virtual void start() = 0;
+    virtual void stop() = 0;
+    // Asks for everything about a unit, and reports it as loaded.
+    virtual void look_at(const std::string& name) = 0;
+    [[nodiscard]] virtual bool is_shutting_down() const = 0;
+};
 
 // The shutdown continues when the last copy is destroyed.
 using ShutdownLock = std::shared_ptr<void>;

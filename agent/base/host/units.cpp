@@ -1,6 +1,13 @@
 // Tested by: tests/system/units_test.py
-
-#include "agent/base/host/units.hpp"
+// The Linux side of Systemd: the services of this host, as the bus reports them.
+//
+// Fed by:  systemd's signals, and its answers to our questions.
+// Read by: sources/systemd_units.
+// Thread:  agent; no call waits for the bus.
+// Holds:   a state is reported once all messages of the bus have been processed, because systemd
+//          first repeats the last state whenever a unit starts. KnownUnits decides what the
+//          messages mean.
+// Fails:   without a bus, nothing is reported. The connection is retried every second.
 
 #include "agent/base/host/known_units.hpp"
 #include "agent/base/host/shutdown_delay.hpp"

@@ -6,6 +6,7 @@
 // Thread:  any: a published view never changes.
 
 #include "agent/base/config/settings/guard.hpp"
+#include "agent/base/host/prober.hpp"
 #include "agent/cluster/sites/site.hpp"
 #include "agent/discovery/catalog/instances.hpp"
 #include "coord/base/change.hpp"
@@ -17,10 +18,6 @@
 #include <memory>
 #include <string>
 #include <vector>
-
-namespace agent::host {
-class Prober;
-}
 
 namespace agent::catalog {
 

@@ -9,7 +9,7 @@
 //          words remain. If half of the hosts disappear, nothing is concluded about them: the
 //          network of this side may have failed.
 
-#include "agent/base/host/units.hpp"
+#include "agent/base/host/unit.hpp"
 #include "agent/base/model/check.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 

@@ -1,5 +1,6 @@
 #include "agent/status/diagnosis/ill_list.hpp"
 
+#include "agent/base/model/unit_transition.hpp"
 #include "agent/status/overview/conditions.hpp"
 
 #include <algorithm>
@@ -38,7 +39,14 @@ std::optional<Illness> find_illness(const InstanceView& instance) {
     const auto checks = record.checks();
     auto complaint = complaint_of(checks);
     if (complaint.text.empty() || lasting_health(checks) != Health::critical) return std::nullopt;
-    return Illness{place_of(instance), std::move(complaint), instance.since_ms};
+    auto at = place_of(instance);
+    // Its host tries that port already, in a way that the program does not see.
+    const auto is_container_under_way = [](const Check& check) {
+        return is_of_container(check.definition) &&
+               is_unit_in_transition(check.definition, check.status);
+    };
+    if (std::ranges::any_of(checks, is_container_under_way)) at.port = 0;
+    return Illness{std::move(at), std::move(complaint), instance.since_ms};
 }
 
 std::optional<Illness> find_illness(const catalog::NodeView& host) {

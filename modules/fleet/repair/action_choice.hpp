@@ -8,7 +8,7 @@
 //          a full disk.
 
 #include "agent/base/config/repairs.hpp"
-#include "agent/base/host/units.hpp"
+#include "agent/base/host/unit.hpp"
 #include "agent/status/diagnosis/diagnosis.hpp"
 
 #include <chrono>

@@ -53,7 +53,7 @@ TEST_F(PlacingTest, the_reader_is_told_once_and_of_a_valid_file_only) {
     const auto refused = place(placing, "bad\n").result.why();
     EXPECT_FALSE(place(placing, "good 2\n").result.failed());
 
-    EXPECT_THAT(refused, HasSubstr("grep …"));
+    EXPECT_THAT(refused, HasSubstr("exit code 1"));
     EXPECT_EQ(text_of("seen"), "good 1\ngood 2\n");
     EXPECT_FALSE(std::filesystem::exists(folder_ / ".a.conf.candidate"));
 }

@@ -14,13 +14,15 @@ const auto ill_host = support::make_node("host1", "10.0.0.1");
 const auto other_host = support::make_node("host2", "10.0.0.2");
 
 std::shared_ptr<const catalog::ServiceView> make_failing(const std::vector<Instance>& instances,
-                                                         const std::string& output) {
+                                                         const std::string& output,
+                                                         const std::string& check_id = "tcp") {
     auto service = *support::make_service("web", instances);
     for (auto& instance : support::edit(service)) {
         if (instance.health != Health::critical) continue;
         support::change_record(instance, [&](auto& record) {
             Check check;
-            check.definition.id = "tcp";
+            check.definition.id = check_id;
+            if (check_id != "tcp") check.definition.kind = CheckKind::container;
             check.definition.service_id = "web-1";
             check.status.output = output;
             record.checks = {check};
@@ -45,6 +47,19 @@ TEST(IllList, lists_instances_with_a_failed_check) {
     list.publish(
         support::changed_services({{failing, support::make_service("web", {{.node = ill_host}})}}));
     EXPECT_TRUE(list.all().empty());
+}
+
+TEST(IllList, has_no_port_to_try_for_a_container_that_is_starting) {
+    const auto port_of = [](const std::string& output) {
+        IllList list;
+        const std::string state = "container:web-1";
+        list.publish(
+            support::changed_services({{nullptr, make_failing({ill_instance}, output, state)}}));
+        return list.all().at({"web", "web-1", "host1"}).at.port;
+    };
+
+    EXPECT_EQ(port_of("starting: port 8080 accepts no connection"), 0);
+    EXPECT_EQ(port_of("unhealthy"), 8080);
 }
 
 TEST(IllList, leaves_out_what_is_off_starts_or_has_no_host) {
