@@ -136,8 +136,10 @@ coord::Task<Response> change_expected(SiteApi& api, const Request& request, Expe
         const auto refused = api.gate.refuse(*who, Resource::service, service, Access::write);
         if (refused)
             co_return plain(403,
-                            refused->message + "\nWithout it, you can lower only a number that you "
-                                               "have set with 'roster expect' on this host.");
+                            refused->message +
+                                "\nWithout it, you can lower only a number that you "
+                                "have set with 'roster expect' on this host, or say 0 "
+                                "for a service that is wholly yours.");
         // Access control only warns.
         response = co_await submit_expected(api, request, number, std::string());
     }

@@ -2,9 +2,26 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/base/path_component.hpp"
 
 namespace agent::expectations {
+namespace {
+
+// Whether a user's number would go below a definition's, or end an alarm of others.
+bool is_too_low(const Expectation& record, std::uint16_t number, std::string_view by) {
+    if (number == 0 && record.belongs_to(by)) return false;
+    // Without a number, one instance is expected of a service whose loss would be a problem.
+    const bool is_living = record.since_ms != 0 && record.ended_ms == 0;
+    const bool is_watched = is_living || record.is_established || !record.sink.empty();
+    return number < record.declared.value_or(is_watched ? 1 : 0);
+}
+
+}  // namespace
+
+bool names_user(std::string_view by, std::string_view user) {
+    return !user.empty() && by.starts_with(coord::percent_encode(user) + "@");
+}
 
 std::optional<Expectation>
 with_command(Expectation record, std::optional<std::uint16_t> number, const std::string& by) {
@@ -17,13 +34,12 @@ with_command(Expectation record, std::optional<std::uint16_t> number, const std:
     // To raise another's number does not make it one's own, or it could be lowered afterwards.
     if (record.commanded && record.commanded_by != by) {
         if (number < record.commanded) return std::nullopt;
+        // Except a 0: with its author's rights, the new number would overrule definitions.
+        if (record.commanded == 0 && number != 0) record.commanded_by = by;
         record.commanded = number;
         return record;
     }
-    // Without a number, one instance is expected of a service whose loss would be a problem.
-    const bool is_living = record.since_ms != 0 && record.ended_ms == 0;
-    const bool is_watched = is_living || record.is_established || !record.sink.empty();
-    if (number && *number < record.declared.value_or(is_watched ? 1 : 0)) return std::nullopt;
+    if (number && is_too_low(record, *number, by)) return std::nullopt;
     if (!number && !record.commanded && record.declared) return std::nullopt;
     record.commanded = number;
     record.commanded_by = number ? by : "";

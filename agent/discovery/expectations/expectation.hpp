@@ -23,6 +23,9 @@ namespace agent::expectations {
 inline constexpr std::string_view expectations_root = "/roster/expected";
 inline constexpr std::chrono::hours lost_instances_count_for{1};
 
+// Whether `by`, as in `commanded_by`, names this user, as in `declared_by`. Never for an empty one.
+bool names_user(std::string_view by, std::string_view user);
+
 // The content of /roster/expected/<service>.
 struct Expectation {
     std::optional<std::uint16_t> commanded = {};  // by `roster expect`
@@ -41,14 +44,21 @@ struct Expectation {
     std::string commanded_by = {};
     // Who may lower `declared`: "1000", on any host. Empty: the same as above.
     std::string declared_by = {};
+    // Somebody other than that user has registered one of its instances, or of its last ones.
+    bool is_shared = false;
 
     // Whether the number overrules that of the definitions, and those under other spellings.
     [[nodiscard]] bool is_final() const { return commanded && commanded_by.empty(); }
     [[nodiscard]] bool has_zero_of_user() const { return declared == 0 && !declared_by.empty(); }
+    // Whether `by` has declared the number, and nobody else relies on the service.
+    [[nodiscard]] bool belongs_to(std::string_view by) const {
+        return declared && !is_shared && sink.empty() && names_user(by, declared_by);
+    }
     // The number in force: so many instances should serve. 0: the service may be gone.
     [[nodiscard]] std::optional<std::uint16_t> number() const {
         if (!commanded) return declared;
-        return commanded_by.empty() ? commanded : std::max(commanded, declared);
+        const bool wins = commanded_by.empty() || (commanded == 0 && belongs_to(commanded_by));
+        return wins ? commanded : std::max(commanded, declared);
     }
     // Without a number, a service has several instances for a while after it has lost all but one.
     [[nodiscard]] std::uint16_t number_for_gate(std::int64_t now_ms) const {
@@ -81,6 +91,7 @@ constexpr auto fields_of(const Expectation*) {
         Field{&Expectation::lost_on, {.znode = "lostOn"}},
         Field{&Expectation::commanded_by, {.znode = "commandedBy"}},
         Field{&Expectation::declared_by, {.znode = "declaredBy"}, {.optional = true}},
+        Field{&Expectation::is_shared, {.znode = "shared"}, {.optional = true}},
     };
 }
 

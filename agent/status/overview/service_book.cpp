@@ -24,6 +24,12 @@ void forget_definitions(Expectation& record) {
     record.declared.reset();
     record.declared_on.clear();
     record.declared_by.clear();
+    record.is_shared = false;
+}
+
+void forget_command(Expectation& record) {
+    record.commanded.reset();
+    record.commanded_by.clear();
 }
 
 // The number stays if the only host that declared it is gone: that is when it is needed. Any
@@ -57,8 +63,33 @@ void note_definitions(Expectation& record, const Instances& all) {
     }
     // A user's 0 counts only for a service that is wholly their own.
     const auto is_own = [&](const auto& one) { return user_of(one) == record.declared_by; };
-    if (record.has_zero_of_user() && !std::all_of(all.begin(), all.end(), is_own))
-        forget_definitions(record);
+    record.is_shared = !record.declared_by.empty() && !std::all_of(all.begin(), all.end(), is_own);
+    if (record.has_zero_of_user() && record.is_shared) forget_definitions(record);
+}
+
+// The 0 of a command ends when the service is back. A short absence never reaches the record, but
+// then all instances are newer than the record. A user's 0 also ends with an instance of another.
+void end_commanded_zero(Expectation& record, const Instances& all, std::int64_t written_at) {
+    if (record.commanded != 0) return;
+    const auto is_newer = [&](const auto& one) {
+        return static_cast<std::int64_t>(one.create_index) > written_at;
+    };
+    const auto is_own = [&](const auto& one) {
+        return expectations::names_user(record.commanded_by, user_of(one));
+    };
+    const auto registered = registered_of(all);
+    const bool is_back =
+        record.ended_ms != 0 || std::all_of(registered.begin(), registered.end(), is_newer);
+    const bool is_allowed = record.is_final() || std::all_of(all.begin(), all.end(), is_own);
+    if (is_back || !is_allowed) forget_command(record);
+}
+
+// A user's 0 does not count for a service that a sink follows.
+void note_sink(Expectation& record, const std::string& sink) {
+    record.sink = sink;
+    if (sink.empty()) return;
+    if (record.has_zero_of_user()) forget_definitions(record);
+    if (record.commanded == 0 && !record.is_final()) forget_command(record);
 }
 
 // A service lives from its first registration for as long as an instance is not critical.
@@ -84,10 +115,6 @@ void note_age(Expectation& record, Instances::Range instances, std::int64_t now_
 void note_instances(Expectation& record, const Instances& instances, std::int64_t now_ms) {
     note_definitions(record, instances);
     note_age(record, registered_of(instances), now_ms);
-    if (record.ended_ms != 0 && record.commanded == 0) {
-        record.commanded.reset();
-        record.commanded_by.clear();
-    }
     if (!has_host(instances, record.host)) {
         const auto& first = instances.front().record;
         record.host = first.external() ? std::string_view() : first.node();
@@ -117,13 +144,15 @@ bool needs_review(const catalog::Change<catalog::ServiceView>& service) {
     if (!service.before || !service.after) return true;
     return std::ranges::any_of(catalog::changed_instances(service), [](const auto& change) {
         const auto& [was, is] = change;
-        return was == nullptr || is == nullptr || was->record.expect() != is->record.expect() ||
+        return was == nullptr || is == nullptr || was->create_index != is->create_index ||
+               was->record.expect() != is->record.expect() ||
                was->record.ephemeral() != is->record.ephemeral() || user_of(*was) != user_of(*is);
     });
 }
 
 std::optional<Expectation> review(Expectation known, const SeenService& seen, std::int64_t now_ms) {
     if (seen.living != nullptr) {
+        end_commanded_zero(known, seen.living->instances, seen.record_written_at);
         note_instances(known, seen.living->instances, now_ms);
         if (seen.shrinking != nullptr && !seen.shrinking->loss.empty()) {
             known.lost_ms = seen.shrinking->at_ms;
@@ -132,14 +161,16 @@ std::optional<Expectation> review(Expectation known, const SeenService& seen, st
         return known;
     }
     if (const auto& end = seen.end) {
-        if (end->last) note_instances(known, end->last->instances, end->at_ms);
+        if (end->last) {
+            end_commanded_zero(known, end->last->instances, seen.record_written_at);
+            note_instances(known, end->last->instances, end->at_ms);
+        }
         known.ended_ms = end->at_ms;
         known.host = end->host;
         known.loss = end->loss;
     }
     if (known.ended_ms == 0) known.ended_ms = now_ms;
-    known.sink = seen.sink;
-    if (!known.sink.empty() && known.has_zero_of_user()) forget_definitions(known);
+    note_sink(known, seen.sink);
     const std::chrono::milliseconds away(now_ms - known.ended_ms);
     if (away > missed_services_kept) {
         // While a sink has its name, a new record would miss it anew.

@@ -36,6 +36,7 @@ struct SeenService {
     std::optional<ServiceEnd> end = {};            // that the record does not know yet
     std::string sink = {};                         // that has its very name
     const ServiceEnd* shrinking = nullptr;         // how the others went, if one instance is left
+    std::int64_t record_written_at = 0;            // the transaction that last wrote its record
 };
 
 // Whether an instance is registered. Those that the guard holds are not.

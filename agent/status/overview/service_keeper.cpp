@@ -187,12 +187,13 @@ std::vector<coord::Op> ServiceKeeper::State::next_writes(Term& now,
          i < reviewed_at_once_max && bytes < reviewed_bytes_max && !now.reviewing.empty();
          ++i) {
         auto service = std::move(now.reviewing.extract(now.reviewing.begin()).value());
-        const auto seen = look(now, service);
+        auto seen = look(now, service);
         if (!seen) {
             now.postponed.insert(std::move(service));
             continue;
         }
         const auto stored = store.find(service);
+        if (stored) seen->record_written_at = stored->written_at;
         const auto wanted = review(
             stored ? stored->expectation : expectations::Expectation(), *seen, options.clock_ms());
         const bool has_room = store.records().size() < expectations::records_max;

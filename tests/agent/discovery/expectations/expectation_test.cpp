@@ -42,6 +42,37 @@ TEST(Expectation, AUsersNumberDoesNotLowerALaterDefinition) {
     EXPECT_EQ((Expectation{.commanded = 1, .declared = 3, .commanded_by = "1000@a"}.number()), 3);
 }
 
+TEST(Expectation, ARaisedZeroBelongsToTheUserWhoRaisedIt) {
+    const Expectation zero{.commanded = 0, .declared = 3};
+    EXPECT_EQ(with_command(zero, 0, "1000@a"), zero);
+    EXPECT_FALSE(with_command(zero, std::nullopt, "1000@a"));
+
+    const auto raised = with_command(zero, 1, "1000@a").value();
+    EXPECT_EQ(raised.commanded_by, "1000@a");
+    EXPECT_EQ(raised.number(), 3);
+    EXPECT_FALSE(with_command(raised, 0, "1000@a"));
+    EXPECT_TRUE(with_command({.commanded = 1}, 2, "1000@a").value().is_final());
+}
+
+TEST(Expectation, AUserMaySayZeroOnlyForAServiceThatIsWhollyTheirOwn) {
+    const Expectation own{.declared = 2, .is_established = true, .declared_by = "1000"};
+    EXPECT_EQ(with_command(own, 0, "1000@b").value().number(), 0);
+    EXPECT_FALSE(with_command(own, 1, "1000@b"));
+    for (const auto* other : {"100@b", "10000@b", "1001@b"})
+        EXPECT_FALSE(with_command(own, 0, other)) << other;
+
+    auto shared = own;
+    shared.is_shared = true;
+    EXPECT_FALSE(with_command(shared, 0, "1000@b"));
+    EXPECT_EQ(decode_expectation(encode(shared)).value, shared);
+    auto followed = own;
+    followed.sink = "edge";
+    EXPECT_FALSE(with_command(followed, 0, "1000@b"));
+
+    EXPECT_TRUE(names_user("token%20x@b", "token x"));
+    EXPECT_FALSE(names_user("@b", ""));
+}
+
 TEST(Expectation, AnyNameIsOnePathComponent) {
     EXPECT_EQ(expectation_path("a/b"), "/roster/expected/a%2Fb");
 }

@@ -27,8 +27,10 @@ protected:
             one.service.ephemeral = on.ephemeral;
             one.service.registered_by = on.user;
             one.registered_ms = now_ms;
-            support::edit(*view)->push_back(
-                {.record = PackedRecord(one), .health = on.health, .since_ms = now_ms});
+            support::edit(*view)->push_back({.record = PackedRecord(one),
+                                             .health = on.health,
+                                             .create_index = created,
+                                             .since_ms = now_ms});
         }
         wait({});
     }
@@ -56,6 +58,7 @@ protected:
     const expectations::Expectation blank{};
     const std::chrono::milliseconds over_72_hours = missed_services_kept + std::chrono::minutes(1);
     std::int64_t now_ms = 1'000'000;
+    CatalogIndex created{};  // of the instances that see() registers
     std::shared_ptr<catalog::ServiceView> view;
     std::string sink;
     std::optional<expectations::Expectation> record;
@@ -124,6 +127,55 @@ TEST_F(ServiceBook, zero_lasts_until_the_service_is_back) {
     EXPECT_EQ(state(), "gone");
     see({{"a", 2}});
     EXPECT_EQ(record->number(), 2);
+}
+
+TEST_F(ServiceBook, zero_ends_after_an_absence_that_the_record_does_not_know) {
+    created = CatalogIndex{10};
+    see({{"a", 3}});
+    const auto zero = expectations::with_command(record.value(), 0, "").value();
+    const auto number_if_said_at = [&](std::int64_t at, SeenService seen) {
+        seen.record_written_at = at;
+        return review(zero, seen, now_ms).value().number();
+    };
+    const SeenService back{.living = view.get()};
+    const SeenService lost_again{.end = ServiceEnd{view, now_ms, 12, "a", "crash"}};
+
+    EXPECT_EQ(number_if_said_at(9, back), 3);
+    EXPECT_EQ(number_if_said_at(9, lost_again), 3);
+    EXPECT_EQ(number_if_said_at(11, back), 0);
+    EXPECT_EQ(number_if_said_at(11, lost_again), 0);
+}
+
+TEST_F(ServiceBook, a_user_ends_their_declared_number_with_a_command) {
+    const On own{.host = "a", .expect = 2, .user = "1000"};
+    see({own});
+    record = expectations::with_command(record.value(), 0, "1000@a");
+    ASSERT_TRUE(record);
+    end("");
+    EXPECT_EQ(state(), "gone");
+
+    see({own});
+    EXPECT_EQ(record->number(), 2);
+    end("");
+    record = expectations::with_command(record.value(), 0, "1000@a");
+    wait({});
+    EXPECT_EQ(state(), "gone");
+    sink = "edge";
+    wait({});
+    EXPECT_EQ(state(), "missed");
+    EXPECT_FALSE(record->commanded);
+}
+
+TEST_F(ServiceBook, a_user_cannot_silence_another_by_declaring_a_number_first) {
+    const On own{.host = "a", .expect = 2, .user = "1000"};
+    see({own});
+    record = expectations::with_command(record.value(), 0, "1000@a");
+    see({own, {"b"}});
+    EXPECT_FALSE(record->commanded);
+    EXPECT_FALSE(expectations::with_command(record.value(), 0, "1000@a"));
+    see({{"b"}});
+    end("its host was lost");
+    EXPECT_FALSE(expectations::with_command(record.value(), 0, "1000@a"));
 }
 
 TEST_F(ServiceBook, the_number_of_a_command_never_ends) {
@@ -221,8 +273,11 @@ TEST(NeedsReview, if_instances_come_or_expect_another_number_but_not_for_their_h
     auto expecting = std::make_shared<catalog::ServiceView>(*one);
     support::change_record(support::edit(*expecting)->front(),
                            [](auto& record) { record.service.expect = 3; });
+    auto again = std::make_shared<catalog::ServiceView>(*one);
+    support::edit(*again)->front().create_index = CatalogIndex{987'654};
 
     EXPECT_TRUE(needs_review({one, expecting}));
+    EXPECT_TRUE(needs_review({one, again}));
     EXPECT_TRUE(needs_review({one, support::make_service("web", {{node}, {node}})}));
     EXPECT_FALSE(needs_review(
         {one, support::make_service("web", {{.node = node, .health = Health::critical}})}));
