@@ -24,10 +24,10 @@ std::string in_one_line(std::string_view output) {
     return line;
 }
 
-std::string describe_bad_end(const ChildEnd& end) {
+std::string describe_bad_end(const ChildEnd& end, const std::vector<std::string>& args) {
     const auto how = end.signal != 0 ? " was ended by signal " + std::to_string(end.signal)
                                      : " failed with exit code " + std::to_string(end.exit_code);
-    const auto output = in_one_line(end.output);
+    const auto output = hide_arguments(in_one_line(end.output), args);
     return output.empty() ? how : how + ": " + output;
 }
 
@@ -37,7 +37,7 @@ coord::Task<coord::Fallible>
 run_command(boost::asio::io_context& io, Programs& programs, Command command) {
     if (command.args.empty()) co_return coord::Fallible();
     const auto program = name_arguments(command.args);
-    ChildOptions options{.args = std::move(command.args),
+    ChildOptions options{.args = command.args,
                          .input = std::move(command.input),
                          .own_group = true,
                          .capture = true,
@@ -60,7 +60,7 @@ run_command(boost::asio::io_context& io, Programs& programs, Command command) {
         co_return coord::failure("`" + program + "` was killed after " +
                                  net::format_duration(command.timeout));
     if (end.signal == 0 && end.exit_code == 0) co_return coord::Fallible();
-    co_return coord::failure("`" + program + "`" + describe_bad_end(end));
+    co_return coord::failure("`" + program + "`" + describe_bad_end(end, command.args));
 }
 
 }  // namespace agent::host

@@ -5,8 +5,44 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <sstream>
 
 namespace agent {
+namespace {
+
+// Whether a password may follow this option: as after those of mysql, redis-cli and curl.
+bool takes_secret(std::string_view option) {
+    constexpr std::array letters{"-a", "-H", "-p", "-P", "-u", "-w"};
+    constexpr std::array words{"auth", "header", "key", "pass", "secret", "token", "user"};
+    const auto is_in_it = [&](const char* word) { return option.find(word) != std::string::npos; };
+    return std::ranges::count(letters, option) > 0 ||
+           (option.starts_with('-') && std::ranges::any_of(words, is_in_it));
+}
+
+// Returns the part of an argument that may be a secret.
+std::string_view find_secret_part(std::string_view before, std::string_view word) {
+    if (const auto equals = word.find('='); equals != std::string_view::npos)
+        return word.substr(equals + 1);
+    if (takes_secret(word.substr(0, 2))) return word.substr(2);
+    const bool is_value = takes_secret(before) || before == "Bearer" || before.ends_with(':');
+    return is_value || may_be_secret(word) ? word : std::string_view();
+}
+
+// A shell may have split the secret at any of its marks.
+void hide_pieces(std::string& text, std::string_view secret) {
+    constexpr std::size_t piece_bytes_min = 4;
+    constexpr std::string_view dots = "…";
+    while (!secret.empty()) {
+        const auto piece = secret.substr(0, secret.find_first_of("'\"&;|<>():@"));
+        secret.remove_prefix(std::min(piece.size() + 1, secret.size()));
+        if (piece.size() < piece_bytes_min || piece.starts_with('/')) continue;
+        for (auto at = text.find(piece); at != std::string::npos;
+             at = text.find(piece, at + dots.size()))
+            text.replace(at, piece.size(), dots);
+    }
+}
+
+}  // namespace
 
 bool may_be_key(std::string_view text) {
     constexpr std::size_t key_bytes_min = 20;
@@ -58,7 +94,7 @@ std::string name_missing_file(std::string_view path) {
 std::string name_command(std::string_view line) {
     // Their first two arguments are a verb and a unit. Those of other programs may be passwords.
     constexpr std::array managers{"systemctl", "service", "rc-service"};
-    constexpr std::string_view marks = " \t\r\n=:'\"`\\;&|<>(){}$";
+    constexpr std::string_view marks = " \t\r\n,=:'\"`\\;&|<>(){}$";
     auto end = std::min(line.find_first_of(marks), line.size());
     if (end < line.size() && line[end] != ' ') return std::string(line.substr(0, end + 1)) + "…";
     const auto program = line.substr(0, end);
@@ -80,6 +116,16 @@ std::string name_arguments(const std::vector<std::string>& args) {
     const bool is_line = args.size() == 3 && args[1].starts_with('-') && args[1].ends_with('c') &&
                          std::ranges::count(shells, program.substr(program.rfind('/') + 1)) > 0;
     return name_command(is_line ? args.back() : args.front());
+}
+
+std::string hide_arguments(std::string output, const std::vector<std::string>& args) {
+    std::string before;
+    for (const auto& argument : args) {
+        std::istringstream words(argument);
+        for (std::string word; words >> word; before = word)
+            hide_pieces(output, find_secret_part(before, word));
+    }
+    return output;
 }
 
 std::string quote_unless_secret(std::string_view text) {

@@ -30,5 +30,7 @@ std::string name_missing_file(std::string_view path);
 std::string name_command(std::string_view line);
 // The same for a program with its arguments, or for the line of `sh -c`. `args` is not empty.
 std::string name_arguments(const std::vector<std::string>& args);
+// Returns a command's output with "…" wherever it repeats an argument that may be a secret.
+std::string hide_arguments(std::string output, const std::vector<std::string>& args);
 
 }  // namespace agent

@@ -39,6 +39,23 @@ TEST(RunCommand, a_failure_tells_the_output_in_one_line) {
     EXPECT_THAT(run_to_end({"/no/program"}).why(), HasSubstr("/no/program"));
 }
 
+TEST(RunCommand, a_failure_does_not_repeat_a_password_from_the_output) {
+    const auto repeat = [](const std::string& first, const std::string& second) {
+        return run_to_end({"/bin/sh", "-c", "echo usage: $0 $1; false", first, second}).why();
+    };
+    for (const auto& why : {repeat("--user=admin:HUSH", "x"),
+                            repeat("--pasword=HUSH", "x"),
+                            repeat("-p", "HUSH"),
+                            repeat("-pHUSH", "x"),
+                            repeat("-H", "Authorization: Bearer HUSH"),
+                            run_to_end({"/bin/sh", "-c", "false -p a;HUSH"}).why(),
+                            run_to_end({"/bin/sh", "-c", "http://admin:HUSH@127.0.0.1/x"}).why(),
+                            run_to_end({"/no/program,-p,HUSH"}).why()})
+        EXPECT_EQ(why.find("HUSH"), std::string::npos) << why;
+    EXPECT_THAT(repeat("-s", "reload"), HasSubstr("-s reload"));
+    EXPECT_THAT(repeat("--config=/etc/a.conf", "web"), HasSubstr("--config=/etc/a.conf web"));
+}
+
 TEST(RunCommand, one_that_hangs_is_killed) {
     EXPECT_THAT(run_to_end({"sleep", "60"}, "", std::chrono::milliseconds(50)).why(),
                 HasSubstr("50ms"));
