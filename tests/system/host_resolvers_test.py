@@ -534,7 +534,9 @@ class Containers(unittest.TestCase):
         self.assertEqual(self.in_container(configured["dns"][0], "world.example"), [Upstream.answer])
         findings = {one["Name"]: one for one in json.loads(roster("resolver", "status", "--json").stdout)["Findings"]}
         self.assertEqual(findings["docker"], {"Name": "docker", "Found": "DNS at 172.17.0.1", "Advice": ""})
-        self.assertEqual(roster("resolver", "remove").returncode, 0)
+        removed = roster("resolver", "remove")
+        self.assertEqual(removed.returncode, 0)
+        self.assertIn("restart Docker first", removed.stdout)
         self.assertEqual(daemon.read_text(), before)
 
 

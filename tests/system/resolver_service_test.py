@@ -135,6 +135,23 @@ class ContainersOfTheHost(unittest.TestCase):
         self.host.run("systemctl", "restart", "roster")
         self.assertEqual(self.host.run("dig", "+short", "@172.17.0.1", "db.corp.example").stdout, "10.9.9.5\n")
 
+    def test_setup_and_status_notice_a_firewall_between_containers_and_the_agent(self):
+        self.start_host(engines.Docker())
+        path = ("env", f"PATH={self.host.engine.path}")
+        setup, status = (*path, ROSTER, "resolver", "setup", "--for", "docker"), (*path, ROSTER, "resolver", "status")
+        self.host.engine.run("run", "--detach", "app", "sleep", "999")
+        self.host.run(*path, "iptables", "-A", "INPUT", "-i", "docker0", "-j", "DROP")
+
+        self.assertIn("ufw allow in on docker0", self.host.run(*setup, check=False).stderr)
+        self.assertNotEqual(self.host.run("test", "-e", "/etc/docker/daemon.json.before-roster", check=False).returncode, 0)
+
+        self.host.run(*path, "iptables", "-F", "INPUT")
+        self.assertNotIn("firewall", self.host.run(*setup).stdout)
+        self.host.run(*path, "iptables", "-A", "INPUT", "-i", "docker0", "-p", "tcp", "-j", "DROP")
+        self.assertIn("172.17.0.1:53 over TCP", self.host.run(*status, check=False).stdout)
+        self.host.remove_all()
+        self.assertIn("If this host has a firewall", self.host.run(*setup).stdout)
+
     def test_podman_keeps_the_server_of_the_site_and_status_reports_its_loss_and_a_disabled_agent(self):
         self.connect(engines.Podman())
         self.expect_containers_to_ask(ADDRESS)

@@ -2,6 +2,7 @@
 
 #include "agent/base/config/table_reader.hpp"
 #include "agent/cli/api_client.hpp"
+#include "agent/cli/reply.hpp"
 
 #include <boost/asio/ip/udp.hpp>
 
@@ -58,9 +59,22 @@ bool may_use_port_53(const config::Config& config) {
             run_to_end({"systemctl", "is-active", "roster.service"}).error.empty());
 }
 
+// The node of the agent that runs now. --domain or an edited file may name another.
+std::string running_node_name(const ResolverSetup& setup) {
+    const auto name =
+        read_object(own_agent(setup.options).get("/v1/agent/self"), [](const JsonReader& self) {
+            const auto text = [&](const char* part, const char* key) -> std::string {
+                return read_inner(self, part, [&](const JsonReader& in) { return in.text(key); });
+            };
+            return text("Config", "NodeName") + ".node." + text("DebugConfig", "DNSDomain");
+        });
+    const auto* found = std::get_if<std::string>(&name);
+    return found != nullptr ? *found : node_name(setup.config);
+}
+
 // An agent that cannot listen would not come back from its restart.
-coord::Fallible check_listener(const config::Config& config, const std::string& listen) {
-    if (!may_use_port_53(config))
+coord::Fallible check_listener(const ResolverSetup& setup, const std::string& listen) {
+    if (!may_use_port_53(setup.config))
         return coord::failure("the agent must listen on " + listen +
                               ", but does not run as root: give it CAP_NET_BIND_SERVICE, and add "
                               "that address to dns.listen");
@@ -71,7 +85,7 @@ coord::Fallible check_listener(const config::Config& config, const std::string& 
     probe.bind({boost::asio::ip::make_address(place.host), place.port}, error);
     if (error != boost::asio::error::address_in_use) return {};
     // The agent keeps its listeners from a `remove` until its restart.
-    if (!ask_agent(place, node_name(config)).addresses.empty()) return {};
+    if (!ask_agent(place, running_node_name(setup)).addresses.empty()) return {};
     return coord::failure(
         "the agent must listen on " + listen +
         ", but another program does: stop it, or add port 53 of another address to dns.listen");
@@ -123,8 +137,7 @@ coord::Fallible configure_agent(ResolverSetup& setup, const FindLacking& find_la
     if (is_live(options)) {
         if (auto checked = check_agent(options); checked.failed()) return checked;
         if (const auto listen = settings.find("dns.listen"); listen != settings.end()) {
-            if (auto checked = check_listener(setup.config, listen->second.back());
-                checked.failed())
+            if (auto checked = check_listener(setup, listen->second.back()); checked.failed())
                 return checked;
         }
     }

@@ -269,6 +269,17 @@ std::vector<HostAddress> host_addresses() {
     return found;
 }
 
+std::string find_bridge(ContainerEngine engine,
+                        const std::vector<HostAddress>& host,
+                        const std::string& address) {
+    if (std::ranges::count(host, address, &HostAddress::address) > 0) return {};
+    for (const auto& own : host) {
+        const auto network = own.address + "/" + std::to_string(own.prefix_bits);
+        if (is_bridge_of(engine, own) && is_in({network}, address)) return own.link;
+    }
+    return {};
+}
+
 ContainerServer find_container_server(ContainerEngine engine,
                                       const config::Config& config,
                                       const std::vector<HostAddress>& host) {

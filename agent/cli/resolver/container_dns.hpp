@@ -40,6 +40,12 @@ std::vector<HostAddress> host_addresses();
 // Whether an IPv4 address is in one of these networks.
 bool is_in(const std::vector<std::string>& prefixes, const std::string& address);
 
+// Returns the engine's bridge behind which a container has this address. Empty if there is none,
+// or if the address is the host's own.
+std::string find_bridge(ContainerEngine engine,
+                        const std::vector<HostAddress>& host,
+                        const std::string& address);
+
 struct ContainerServer {
     std::string address;     // where containers reach the agent, always on port 53
     AgentSettings settings;  // that the agent lacks for this

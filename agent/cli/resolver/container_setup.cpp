@@ -1,6 +1,8 @@
 #include "agent/cli/resolver/container_setup.hpp"
 
 #include "agent/cli/resolver/agent_settings.hpp"
+#include "agent/cli/resolver/bridge_proof.hpp"
+#include "agent/cli/resolver/docker_arguments.hpp"
 #include "agent/cli/resolver/json_text.hpp"
 #include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
@@ -13,21 +15,6 @@ namespace agent::cli {
 namespace {
 
 namespace fs = std::filesystem;
-
-// Docker does not start if a setting is both in its file and among its arguments.
-coord::Fallible check_docker(const std::string& server) {
-    for (const auto& argument : arguments_of("dockerd")) {
-        const auto flag = argument.substr(0, argument.find('='));
-        if (flag == "--dns")
-            return coord::failure(
-                "Docker runs with the argument --dns, so it would not start with \"dns\" in " +
-                docker_file.string() + ": change the argument to --dns " + server);
-        if (flag == "--config-file" && !argument.ends_with(docker_file.string()))
-            return coord::failure("Docker runs with " + argument + ": set \"dns\": [\"" + server +
-                                  "\"] in that file, and restart it");
-    }
-    return {};
-}
 
 // Before 4.4, the setting takes the place of the name server of a network.
 coord::Fallible check_podman() {
@@ -170,15 +157,36 @@ check_engine(const ResolverSetup& setup, ContainerEngine engine, const Container
         return coord::failure(
             "this host has no name server that the agent could ask for the containers: set " +
             std::string(servers_key));
-    checked = engine == ContainerEngine::docker ? check_docker(server.address) : check_podman();
+    checked = engine == ContainerEngine::docker
+                  ? check_docker_arguments(find_docker_arguments(), server.address)
+                  : check_podman();
     return checked.failed() ? checked : check_networks(setup, engine, server.address);
 }
 
-// Makes the agent answer containers. `link` is null if the address exists.
+// Only warns if the engine has this address already: a refusal would save no names.
 coord::Fallible
-start_serving(ResolverSetup& setup, const ResolverPlan* link, const std::string& address) {
+check_firewall(const ResolverSetup& setup, ContainerEngine engine, const std::string& address) {
+    const auto proof = prove_from_containers(setup, engine, address);
+    if (!proof.is_tested)
+        setup.console.out << "note: found no running container on a bridge from which to ask the "
+                             "agent. If this host has a firewall, "
+                          << advise_on_firewall(std::string(name_of(engine)) + "0", address)
+                          << "\n";
+    if (proof.fault.empty()) return {};
+    if (look_at(engine, setup.options.root).servers != std::vector{address})
+        return coord::failure(proof.fault);
+    setup.console.out << "warning: " << proof.fault << "\n";
+    return {};
+}
+
+// Makes the agent answer containers. `link` is null if the address exists.
+coord::Fallible start_serving(ResolverSetup& setup,
+                              ContainerEngine engine,
+                              const ResolverPlan* link,
+                              const std::string& address) {
     auto started = link != nullptr ? create_link(setup, *link) : coord::Fallible();
     if (!started.failed()) started = prove_server(setup, address);
+    if (!started.failed()) started = check_firewall(setup, engine, address);
     if (!started.failed()) started = enable_agent(setup.console);
     return started;
 }
@@ -187,9 +195,10 @@ void tell_of_unchecked_networks(const ResolverSetup& setup, ContainerEngine engi
     if (!is_live(setup.options) || has_engine(engine)) return;
     setup.console.out << "note: " << name_of(engine) << " is not "
                       << (engine == ContainerEngine::docker ? "running" : "installed")
-                      << ", so its networks were not checked. Containers in macvlan and ipvlan "
-                         "networks need --dns and the site's name server: when they run, "
-                         "'roster resolver status' checks that\n";
+                      << ", so its networks were not checked: run this again once it is. Until "
+                         "then, containers in networks with a custom subnet may not find the "
+                         "site's names. Those in macvlan and ipvlan networks need --dns and the "
+                         "site's name server\n";
 }
 
 }  // namespace
@@ -216,7 +225,7 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
     const auto checked = check_engine(setup, engine, server);
     if (checked.failed()) return fail(checked.why() + ". Nothing was changed");
     return with_files(console, "setup", [&]() -> int {
-        const HeldSignals held;
+        const HeldSignals held(console);
         try {
             const auto configured = configure_agent(setup, [&](const config::Config& config) {
                 return plan_server(engine, config, setup.host, addresses).settings;
@@ -224,7 +233,7 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
             if (configured.failed()) return put_back(setup, {}, false, configured.why());
             if (is_live(setup.options)) {
                 const auto started =
-                    start_serving(setup, needs_link ? &link : nullptr, server.address);
+                    start_serving(setup, engine, needs_link ? &link : nullptr, server.address);
                 if (started.failed()) return put_back(setup, link, has_systemd(), started.why());
             } else if (needs_link) {
                 write_files(setup, link);

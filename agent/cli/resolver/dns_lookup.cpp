@@ -62,6 +62,7 @@ struct Exchange {
     net::HostPort server;
     std::string question;
     std::uint16_t id = 0;
+    DnsTransport transport = DnsTransport::udp_first;
     asio::ip::udp::socket udp;
     asio::ip::tcp::socket tcp;
     std::array<std::byte, 65535> buffer{};
@@ -104,8 +105,10 @@ coord::Task<Parsed<DnsAnswer>> over_tcp(std::shared_ptr<Exchange> it) {
 }
 
 coord::Task<Parsed<DnsAnswer>> ask(std::shared_ptr<Exchange> it) {
-    auto answer = co_await over_udp(it);
-    if (!answer.value || !answer.value->truncated) co_return answer;
+    if (it->transport == DnsTransport::udp_first) {
+        auto answer = co_await over_udp(it);
+        if (!answer.value || !answer.value->truncated) co_return answer;
+    }
     co_return co_await over_tcp(it);
 }
 
@@ -153,10 +156,12 @@ Parsed<DnsAnswer> decode_answer(std::span<const std::byte> message, std::uint16_
 Parsed<DnsAnswer> lookup(const net::HostPort& server,
                          const std::string& name,
                          std::uint16_t type,
-                         std::chrono::milliseconds timeout) {
+                         std::chrono::milliseconds timeout,
+                         DnsTransport transport) {
     asio::io_context io;
     const auto exchange = std::make_shared<Exchange>(io);
     exchange->server = server;
+    exchange->transport = transport;
     exchange->id = static_cast<std::uint16_t>(std::random_device{}());
     exchange->question = encode_question(exchange->id, name, type);
     if (exchange->question.empty()) return failure("not a domain name: " + name);

@@ -44,9 +44,12 @@ std::string format_rcode(int rcode);  // "NXDOMAIN"
 std::string encode_question(std::uint16_t id, const std::string& name, std::uint16_t type);
 Parsed<DnsAnswer> decode_answer(std::span<const std::byte> message, std::uint16_t id);
 
+enum class DnsTransport { udp_first, tcp };
+
 Parsed<DnsAnswer> lookup(const net::HostPort& server,
                          const std::string& name,
                          std::uint16_t type,
-                         std::chrono::milliseconds timeout);
+                         std::chrono::milliseconds timeout,
+                         DnsTransport transport = DnsTransport::udp_first);
 
 }  // namespace agent::cli

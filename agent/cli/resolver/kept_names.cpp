@@ -2,6 +2,7 @@
 #include "agent/cli/resolver/kept_names.hpp"
 
 #include "agent/cli/resolver/dns_lookup.hpp"
+#include "agent/cli/resolver/docker_arguments.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/table.hpp"
 #include "coord/base/fallible.hpp"
@@ -191,6 +192,23 @@ coord::Fallible check_isolated_containers(const Console& console,
     return {};
 }
 
+// A firewall is the cause only if the host itself gets an answer there.
+coord::Fallible
+check_bridges(const ResolverSetup& setup, ContainerEngine engine, const std::string& server) {
+    if (!has_engine(engine)) return {};
+    const auto proof = prove_from_containers(setup, engine, server);
+    if (!proof.is_tested)
+        setup.console.err
+            << "roster resolver status: warning: not tested whether containers of "
+            << name_of(engine)
+            << " reach the agent: that needs root, and a running container on a bridge\n";
+    if (proof.fault.empty()) return {};
+    if (ask_agent({server, 53}, node_name(setup.config)).is_silent)
+        return coord::failure("the agent does not answer containers on " + server +
+                              ":53: restart it");
+    return coord::failure(proof.fault);
+}
+
 coord::Fallible check_names_of_containers(const ResolverSetup& setup, ContainerEngine engine) {
     const std::string name(name_of(engine));
     if (is_connected(engine, setup.options)) {
@@ -202,7 +220,8 @@ coord::Fallible check_names_of_containers(const ResolverSetup& setup, ContainerE
         if (!server.settings.empty())
             return coord::failure("the agent does not serve all networks of " + name + ": " +
                                   advice);
-        return check_filter(setup, advice);
+        if (auto kept = check_filter(setup, advice); kept.failed()) return kept;
+        return check_bridges(setup, engine, server.address);
     }
     if (!copies_resolv_conf(engine, setup.options) ||
         has_server_for_containers(parse_resolv_conf(setup.host.resolv_conf).nameservers))
@@ -282,8 +301,9 @@ bool is_connected(ContainerEngine engine, const ResolverOptions& options) {
 bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options) {
     const auto dns = look_at(engine, options.root);
     const bool may_run = engine == ContainerEngine::docker && is_live(options);
-    const auto arguments = may_run ? arguments_of("dockerd") : std::vector<std::string>();
-    if ((!dns.is_there && arguments.empty()) || !dns.servers.empty()) return false;
+    const bool is_there = dns.is_there || (may_run && has_engine(engine));
+    if (!is_there || !dns.servers.empty()) return false;
+    const auto arguments = may_run ? find_docker_arguments() : std::vector<std::string>();
     return std::ranges::none_of(arguments, [](const std::string& argument) {
         return argument == "--dns" || argument.starts_with("--dns=");
     });
@@ -303,6 +323,19 @@ Parsed<std::vector<std::string>> find_isolated_networks(ContainerEngine engine) 
             networks.push_back(word.substr(word.find(':') + 1));
     }
     return {std::move(networks), {}};
+}
+
+BridgeProof prove_from_containers(const ResolverSetup& setup,
+                                  ContainerEngine engine,
+                                  const std::string& address) {
+    if (::geteuid() != 0 || !has_engine(engine)) return {};
+    const auto ids = ask_engine(engine, {"ps", "--quiet"}).value;
+    if (!ids || ids->empty()) return {};
+    Command inspect{"inspect", "--format={{.State.Pid}}"};
+    inspect.insert(inspect.end(), ids->begin(), ids->end());
+    const auto pids = ask_engine(engine, std::move(inspect)).value;
+    if (!pids) return {};
+    return prove_bridges(engine, *pids, address, node_name(setup.config));
 }
 
 // Podman knows where NetworkManager keeps the site's servers. Docker does not.

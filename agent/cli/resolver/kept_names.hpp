@@ -7,6 +7,7 @@
 //          tries those that the host's files suggest, and checks the settings for the rest.
 // Fails:   a sentence that says what to do.
 
+#include "agent/cli/resolver/bridge_proof.hpp"
 #include "agent/cli/resolver/container_dns.hpp"
 #include "agent/cli/resolver/setup_steps.hpp"
 #include "coord/base/fallible.hpp"
@@ -39,6 +40,11 @@ bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options);
 bool has_engine(ContainerEngine engine);
 // The engine's macvlan and ipvlan networks. Their containers cannot reach this host.
 Parsed<std::vector<std::string>> find_isolated_networks(ContainerEngine engine);
+
+// Asks the agent on port 53 of `address` from the engine's running containers.
+BridgeProof prove_from_containers(const ResolverSetup& setup,
+                                  ContainerEngine engine,
+                                  const std::string& address);
 
 // Fails if containers or pods would lose their name servers by the setup of this resolver.
 coord::Fallible check_containers(const ResolverSetup& setup, HostResolver resolver);

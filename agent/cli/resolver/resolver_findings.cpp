@@ -202,8 +202,9 @@ Finding judge_engine(ContainerEngine engine,
         return finding;
     }
     if (dns.servers.empty()) {
-        finding.found = "no DNS server is set: containers use this host's servers, except those on "
-                        "loopback";
+        finding.found = "its configuration names no DNS server (a change there needs a restart of ";
+        finding.found +=
+            engine == ContainerEngine::docker ? "Docker and its containers)" : "its containers)";
         finding.advice = "for names below " + domain + ", " + set_up;
         return finding;
     }

@@ -118,11 +118,15 @@ bool switch_virtual_off(const Console& console, const std::optional<config::Conf
 
 // The agent takes its own settings again. Containers that were given its address still need it
 // there, so beside an engine this is left to the user, unless the hook must go.
-bool release_agent(const Console& console, const ResolverOptions& options, bool is_virtual) {
+bool release_agent(const Console& console,
+                   const ResolverOptions& options,
+                   const Restored& restored,
+                   bool is_virtual) {
     const bool has_engine = look_at(ContainerEngine::docker, options.root).is_there ||
                             look_at(ContainerEngine::podman, options.root).is_there;
     if (has_engine)
-        console.out << "note: restart the containers that have started since the setup"
+        console.out << "note: restart " << (restored.docker ? "Docker first, then " : "")
+                    << "the containers that have started since the setup"
                     << (is_virtual ? "" : ", and then the agent") << "\n";
     if (has_engine && !is_virtual) return true;
     const auto config = read_config(console, options);
@@ -158,7 +162,7 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
         return exit_ok;
     }
     return with_files(console, "remove", [&] {
-        const HeldSignals held;
+        const HeldSignals held(console);
         restore(console, options, restored);
         const bool runs = is_live(options);
         bool all = !runs || run_all(console, "remove", plan.before);
@@ -169,7 +173,8 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
         remove_empty_drop_ins(options);
         if (runs) all = run_all(console, "remove", plan.after) && all;
         tell_commands(console, plan.told);
-        if (is_virtual || has_settings) all = release_agent(console, options, is_virtual) && all;
+        if (is_virtual || has_settings)
+            all = release_agent(console, options, restored, is_virtual) && all;
         return static_cast<int>(all ? exit_ok : exit_failed);
     });
 }

@@ -8,6 +8,7 @@
 #include "coord/base/fallible.hpp"
 
 #include <algorithm>
+#include <unistd.h>
 
 namespace agent::cli {
 namespace {
@@ -71,7 +72,7 @@ int apply(ResolverSetup& setup,
         return fail_resolver(console, "setup", checked.why());
     const bool runs = may_restart(setup, resolver);
     const auto known = runs && !is_resolv_conf ? find_known_names(setup) : std::vector<KnownName>();
-    const HeldSignals held;
+    const HeldSignals held(console);
     try {
         if (const auto prepared = prepare_agent(setup, plan); prepared.failed())
             return put_back(setup, {}, false, prepared.why());
@@ -125,6 +126,9 @@ int set_up_lookups(const Console& console, const ResolverOptions& options) {
     if (!config) return exit_failed;
     const auto agent = agent_dns(*config);
     if (!agent.value) return fail_resolver(console, "setup", agent.error);
+    if (is_live(options) && !options.print_only && ::geteuid() != 0)
+        return fail_resolver(
+            console, "setup", "only root can change this host: run it as root, or with --print");
     const auto host = look_at_host(options);
     ResolverSetup setup{console, options, *config, host};
     if (const auto engine = parse_engine(options.resolver))

@@ -70,20 +70,25 @@ bool run_all(const Console& console, const char* verb, const std::vector<Command
 // Prints the commands that the user must run, for an image or for another program's service.
 void tell_commands(const Console& console, const std::vector<Command>& commands);
 
-// Blocks Ctrl-C and hangups from a change until it is proven or undone.
+// Blocks Ctrl-C and hangups from a change until it is proven or undone. Flushes the output first,
+// because a pending signal then ends the process.
 class HeldSignals {
 public:
-    HeldSignals() {
+    explicit HeldSignals(const Console& console) : console_(console) {
         ::sigset_t held{};
         sigemptyset(&held);
         for (const int signal : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&held, signal);
         ::pthread_sigmask(SIG_BLOCK, &held, &before_);
     }
-    ~HeldSignals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+    ~HeldSignals() {
+        console_.out.flush();
+        ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
+    }
     HeldSignals(const HeldSignals&) = delete;
     HeldSignals& operator=(const HeldSignals&) = delete;
 
 private:
+    const Console& console_;
     ::sigset_t before_{};
 };
 

@@ -82,7 +82,7 @@ int set_up_virtual(const Console& console, const ResolverOptions& options) {
     const HostFacts host;
     ResolverSetup setup{console, options, *config, host};
     return with_files(console, "setup", [&]() -> int {
-        const HeldSignals held;
+        const HeldSignals held(console);
         try {
             write_files(setup, plan);
         } catch (...) {
@@ -98,8 +98,7 @@ int set_up_virtual(const Console& console, const ResolverOptions& options) {
         }
         if (on.failed()) return take_virtual_back(setup, plan, on.why());
         console.out << "Programs on this host reach services at NAME.virtual." << config->domain
-                    << ", and their connections to dead instances are closed.\n"
-                    << std::flush;
+                    << ", and their connections to dead instances are closed.\n";
         return exit_ok;
     });
 }

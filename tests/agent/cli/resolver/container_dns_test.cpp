@@ -95,6 +95,22 @@ TEST(ContainerDns, a_default_network_that_docker_has_left_may_belong_to_other_ho
               (std::vector<std::string>{"127.0.0.0/8", "10.200.0.0/24", "10.0.0.5/32"}));
 }
 
+TEST(ContainerDns, only_a_container_behind_a_bridge_of_the_engine_has_a_bridge) {
+    const auto bridge = [](const std::string& address) {
+        return agent::cli::find_bridge(ContainerEngine::docker,
+                                       {{"br-lan", "192.168.1.5", 24},
+                                        {"docker0", "172.17.0.1"},
+                                        {"br-0123456789ab", "10.7.0.1", 24}},
+                                       address);
+    };
+
+    EXPECT_EQ(bridge("172.17.0.2"), "docker0");
+    EXPECT_EQ(bridge("10.7.0.2"), "br-0123456789ab");
+    EXPECT_EQ(bridge("172.17.0.1"), "") << "the host's network";
+    EXPECT_EQ(bridge("192.168.1.6"), "") << "macvlan";
+    EXPECT_EQ(bridge(""), "") << "no route";
+}
+
 TEST(ContainerDns, daemon_json_is_as_before_once_it_is_put_back) {
     for (const std::string before : {"",
                                      "{\r\n\t\"live-restore\": true\r\n}",

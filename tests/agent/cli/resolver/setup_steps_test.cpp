@@ -49,6 +49,18 @@ TEST_F(SetupSteps, a_setup_that_fails_leaves_no_trace) {
     EXPECT_FALSE(fs::is_symlink(root_ / "etc/roster.domain"));
 }
 
+TEST_F(SetupSteps, the_output_is_flushed_before_signals_arrive_again) {
+    std::ofstream file(root_ / "output");
+    const agent::cli::Console console{file, err_, false, {}};
+
+    {
+        const agent::cli::HeldSignals held(console);
+        console.out << "written\n";
+    }
+
+    EXPECT_EQ(agent::cli::read_file(root_ / "output"), "written\n");
+}
+
 TEST_F(SetupSteps, the_default_domain_needs_no_link) {
     fs::create_symlink("old.test", root_ / "etc/roster.domain");
     config_.domain = agent::config::Config().domain;
