@@ -2,6 +2,8 @@
 
 #include "agent/base/host/child_process.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+
 #include <csignal>
 
 namespace agent::cli {
@@ -12,7 +14,7 @@ std::string line_of(const Command& command) {
     return line;
 }
 
-CommandEnd run_to_end(const Command& command) {
+CommandEnd run_to_end(const Command& command, std::optional<std::chrono::milliseconds> patience) {
     boost::asio::io_context io;
     // If the caller holds Ctrl-C back, the terminal must not send it to the command either.
     ::sigset_t held{};
@@ -25,8 +27,19 @@ CommandEnd run_to_end(const Command& command) {
     if (const auto started = child.start(); started.failed())
         return {line_of(command) + ": " + started.why(), {}};
     host::ChildEnd end;
-    coord::spawn(io, "command", [&]() -> coord::Task<void> { end = co_await child.wait(); });
+    boost::asio::steady_timer deadline(io, std::chrono::steady_clock::time_point::max());
+    if (patience) deadline.expires_after(*patience);
+    bool is_late = false;
+    deadline.async_wait([&](const auto& cancelled) {
+        is_late = !cancelled;
+        if (is_late) child.kill();
+    });
+    coord::spawn(io, "command", [&]() -> coord::Task<void> {
+        end = co_await child.wait();
+        deadline.cancel();
+    });
     io.run();
+    if (is_late) return {"'" + line_of(command) + "' did not end in time", {}};
     if (end.signal == 0 && end.exit_code == 0) return {{}, std::move(end.output)};
     while (end.output.ends_with('\n')) end.output.pop_back();
     return {"'" + line_of(command) + "' failed" + (end.output.empty() ? "" : ": " + end.output),

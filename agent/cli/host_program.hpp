@@ -4,6 +4,8 @@
 // Fed by:  `roster resolver` and `roster register --unit`.
 // Thread:  main's, which waits.
 
+#include <chrono>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,7 +18,9 @@ struct CommandEnd {
     std::string output;  // its last 64 KiB
 };
 
-CommandEnd run_to_end(const Command& command);
+// After `patience`, the program is killed, and has failed.
+CommandEnd run_to_end(const Command& command,
+                      std::optional<std::chrono::milliseconds> patience = std::nullopt);
 std::string line_of(const Command& command);
 
 }  // namespace agent::cli

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <functional>
 #include <sstream>
 
 namespace agent {
@@ -21,24 +22,21 @@ bool takes_secret(std::string_view option) {
 
 // Returns the part of an argument that may be a secret.
 std::string_view find_secret_part(std::string_view before, std::string_view word) {
-    if (const auto equals = word.find('='); equals != std::string_view::npos)
-        return word.substr(equals + 1);
     if (takes_secret(word.substr(0, 2))) return word.substr(2);
+    const auto equals = word.find('=');
+    const bool is_option = word.starts_with('-');
     const bool is_value = takes_secret(before) || before == "Bearer" || before.ends_with(':');
-    return is_value || may_be_secret(word) ? word : std::string_view();
+    if (!is_option && (is_value || may_be_secret(word))) return word;
+    return equals == std::string_view::npos ? std::string_view() : word.substr(equals + 1);
 }
 
 // A shell may have split the secret at any of its marks.
-void hide_pieces(std::string& text, std::string_view secret) {
+void add_pieces(std::vector<std::string>& pieces, std::string_view secret) {
     constexpr std::size_t piece_bytes_min = 4;
-    constexpr std::string_view dots = "…";
     while (!secret.empty()) {
         const auto piece = secret.substr(0, secret.find_first_of("'\"&;|<>():@"));
         secret.remove_prefix(std::min(piece.size() + 1, secret.size()));
-        if (piece.size() < piece_bytes_min || piece.starts_with('/')) continue;
-        for (auto at = text.find(piece); at != std::string::npos;
-             at = text.find(piece, at + dots.size()))
-            text.replace(at, piece.size(), dots);
+        if (piece.size() >= piece_bytes_min && !piece.starts_with('/')) pieces.emplace_back(piece);
     }
 }
 
@@ -119,12 +117,20 @@ std::string name_arguments(const std::vector<std::string>& args) {
 }
 
 std::string hide_arguments(std::string output, const std::vector<std::string>& args) {
+    constexpr std::string_view dots = "…";
+    std::vector<std::string> pieces;
     std::string before;
     for (const auto& argument : args) {
         std::istringstream words(argument);
         for (std::string word; words >> word; before = word)
-            hide_pieces(output, find_secret_part(before, word));
+            add_pieces(pieces, find_secret_part(before, word));
     }
+    // The longest come first, because a password may begin with the user's name.
+    std::ranges::sort(pieces, std::greater(), [](const auto& piece) { return piece.size(); });
+    for (const auto& piece : pieces)
+        for (auto at = output.find(piece); at != std::string::npos;
+             at = output.find(piece, at + dots.size()))
+            output.replace(at, piece.size(), dots);
     return output;
 }
 

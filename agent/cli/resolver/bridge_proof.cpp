@@ -93,7 +93,9 @@ BridgeProof prove_bridges(ContainerEngine engine,
         const EnteredNetwork network(pid);
         if (!network.is_inside()) continue;
         const auto bridge = find_bridge(engine, host, find_query_source(server));
-        if (bridge.empty()) continue;
+        // In Podman's other networks, containers ask aardvark-dns, which runs on the host.
+        const bool is_indirect = engine == ContainerEngine::podman && !bridge.ends_with("podman0");
+        if (bridge.empty() || is_indirect) continue;
         auto& tries = bridges[bridge];
         if (tries.is_decided()) continue;
         tries.blocked = find_blocked_transport(server, name);

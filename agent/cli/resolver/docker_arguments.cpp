@@ -97,14 +97,16 @@ coord::Fallible check_docker_arguments(const std::vector<std::string>& arguments
         auto argument = arguments[i];
         const auto flag = argument.substr(0, argument.find('='));
         if (flag == "--dns")
-            return coord::failure(
-                "Docker has the argument --dns, so it would not start with \"dns\" in " +
-                docker_file.string() + ": change the argument to --dns " + server);
+            return coord::failure("Docker has the argument --dns, so it would not start with " +
+                                  server + " in " + docker_file.string() +
+                                  ": move the argument's servers to \"dns\" in that file, restart "
+                                  "Docker, and run this again");
         if (flag != "--config-file") continue;
         if (argument == flag && i + 1 < arguments.size()) argument += " " + arguments[i + 1];
         if (!argument.ends_with(docker_file.string()))
-            return coord::failure("Docker has the argument " + argument + ": set \"dns\": [\"" +
-                                  server + "\"] in that file, and restart it");
+            return coord::failure("Docker has the argument " + argument + ": move that file to " +
+                                  docker_file.string() +
+                                  ", drop the argument, restart Docker, and run this again");
     }
     return {};
 }

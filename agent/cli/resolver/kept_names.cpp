@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <iterator>
 #include <optional>
 #include <sstream>
@@ -160,7 +161,8 @@ Parsed<std::vector<std::string>> ask_engine(ContainerEngine engine, Command comm
     if (engine == ContainerEngine::podman && ::geteuid() != 0)
         return {std::nullopt, "only root can ask Podman"};
     command.insert(command.begin(), std::string(name_of(engine)));
-    auto end = run_to_end(command);
+    auto end =
+        run_to_end(command, std::chrono::seconds(30));  // One stuck container hangs `inspect`.
     if (!end.error.empty()) return {std::nullopt, std::move(end.error)};
     std::istringstream words(end.output);
     return {std::vector<std::string>(std::istream_iterator<std::string>(words), {}), {}};
@@ -303,7 +305,9 @@ bool copies_resolv_conf(ContainerEngine engine, const ResolverOptions& options) 
     const bool may_run = engine == ContainerEngine::docker && is_live(options);
     const bool is_there = dns.is_there || (may_run && has_engine(engine));
     if (!is_there || !dns.servers.empty()) return false;
-    const auto arguments = may_run ? find_docker_arguments() : std::vector<std::string>();
+    // An argument that a running Docker has not read yet protects no container.
+    auto arguments = may_run ? arguments_of("dockerd") : std::vector<std::string>();
+    if (may_run && arguments.empty()) arguments = find_docker_arguments();
     return std::ranges::none_of(arguments, [](const std::string& argument) {
         return argument == "--dns" || argument.starts_with("--dns=");
     });
