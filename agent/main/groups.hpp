@@ -87,7 +87,7 @@ const Identity& build_identity(extension::Parts& parts,
 // Waits until the embedded core has read its data.
 void await_core(const Identity& self);
 
-// What the agent reads from the tree.
+// The agent's copies of the tree.
 struct Knowledge {
     coord::Client& client;
     coord::EnsembleClock& clock;
@@ -125,7 +125,7 @@ struct OwnServices {
 };
 const OwnServices& build_own_services(const Identity& self, const Knowledge& known);
 
-// What tells balancers and this host's programs of the catalog, besides DNS and HTTP.
+// These parts pass the catalog to balancers and to this host's programs.
 struct Outputs {
     sinks::SinkReports& sink_reports;
     sinks::Sinks& sinks;
@@ -135,7 +135,7 @@ struct Outputs {
 };
 const Outputs& build_outputs(const Identity& self, const Knowledge& known);
 
-// What the agent does for the whole cluster, much of it only as the master.
+// These parts work for the whole cluster, many of them only on the master.
 struct Duties {
     extension::Master& master;
     journal::Journal& journal;

@@ -1,5 +1,5 @@
 #pragma once
-// What a process adds to an agent: all that has threads and sockets of its own, or ends it.
+// A process gives an agent its threads and sockets, and a way to restart.
 //
 // Fed by:  Daemon; tests, which may have neither threads nor sockets.
 // Read by: build_agent().

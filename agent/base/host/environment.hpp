@@ -1,5 +1,5 @@
 #pragma once
-// The outside of an agent. Whatever decides reaches the clocks, the kernel and other programs only
+// The outside of an agent. Its parts reach the clocks, the kernel and other programs only
 // through these interfaces, so a test can build a whole agent with others.
 //
 // Fed by:  main, with those of Linux.

@@ -20,7 +20,7 @@ namespace {
 
 using UnitVariables = std::map<std::string, std::string>;
 
-// What Docker's init scripts do on a host without systemd.
+// Without systemd, Docker's init scripts act like this unit.
 constexpr const char* docker_init_script =
     "ExecStart={ argv[]=$DOCKER_OPTS ; }\nEnvironmentFiles=/etc/default/docker\n";
 

@@ -145,7 +145,7 @@ coord::Task<void> SilenceWatch::run_test(coord::Loop::Run run, Silence::Test tes
         co_await state->pause.async_wait(coord::use_tuple);
         if (run.has_ended()) co_return;
     }
-    // A connection that the prober's budget has delayed is no sign of silence.
+    // A connection that the prober's budget has delayed does not prove silence.
     state->pause.expires_at(Silence::Time::max());
     if (!state->has_ended && state->waiting > 0) co_await state->pause.async_wait(coord::use_tuple);
     if (run.has_ended()) co_return;

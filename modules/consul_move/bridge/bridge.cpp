@@ -119,7 +119,7 @@ coord::Task<void> Bridge::follow(coord::Loop::Run run) {
     const auto outcome = co_await read();
     if (run.has_ended()) co_return;
     if (reads != reads_) {
-        index_ = 0;  // What it has read is not passed on, so the next read must not block.
+        index_ = 0;  // This reply is not passed on, so the next read must not block.
     } else if (!outcome.failed()) {
         has_failed_ = false;
         fault_.clear();
