@@ -4,7 +4,6 @@
 #include "coord/base/encoding.hpp"
 
 #include <atomic>
-#include <cassert>
 #include <unistd.h>
 
 namespace agent::cli {
@@ -28,7 +27,6 @@ InterruptNotice::InterruptNotice(std::string_view command, std::string_view text
     : message_(::isatty(STDERR_FILENO) == 1 ? "\n" : "") {  // A terminal has echoed "^C".
     message_.append("roster ").append(command).append(": interrupted, but ");
     message_.append(coord::printable(text, "\n")).append("\n");
-    assert(interrupt_message == nullptr);
     interrupt_message = &message_;
     struct ::sigaction action {};
     action.sa_handler = print_interrupt_message;

@@ -3,8 +3,8 @@
 //
 // Fed by:  the commands that wait for a job, a push, a drain or a change of the cluster.
 // Thread:  main's.
-// Holds:   the process still ends by the signal. An ignored signal stays ignored. Only one notice
-//          exists at a time.
+// Holds:   the process still ends by the signal. An ignored signal stays ignored. Only the newest
+//          notice is printed.
 
 #include <csignal>
 #include <string>

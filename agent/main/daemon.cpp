@@ -1,10 +1,12 @@
 #include "agent/main/daemon.hpp"
 
 #include "agent/base/host/service_manager.hpp"
+#include "agent/discovery/connections/root_duty.hpp"
 #include "agent/main/core_thread.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/post.hpp>
+#include <boost/asio/signal_set.hpp>
 #include <fmt/format.h>
 
 #include <csignal>
@@ -33,25 +35,26 @@ std::unique_ptr<net::KeptSockets> take_sockets(std::set<std::string>& stored) {
                                               std::move(store));
 }
 
+void pass_signals(boost::asio::signal_set& signals, Daemon& daemon) {
+    signals.async_wait([&](const auto& error, int signal) {
+        if (error) return;
+        pass_signals(signals, daemon);
+        daemon.take_signal(signal);
+    });
+}
+
 }  // namespace
 
-Daemon::Daemon(const extension::Program& program,
+Daemon::Daemon(const host::Environment& environment,
+               const extension::Program& program,
                config::ConfigFiles config_files,
                config::Config config,
                std::string refused)
     : config_files_(std::move(config_files)),
+      io_(environment.io),
       sockets_(take_sockets(stored_sockets_)),
-      hook_table_(io_, {config.connections, config.data_dir}),
       faces_(sockets_.get(), std::bind_front(&Daemon::add_commands, this)),
-      agent_(build_agent({.io = io_,
-                          .clocks = host::linux_clocks(),
-                          .threads = host::linux_threads(),
-                          .network = host::linux_network(),
-                          .prober = *prober_,
-                          .disks = host::linux_disks(),
-                          .programs = host::linux_programs(),
-                          .systemd = host::linux_systemd(),
-                          .hook_table = hook_table_},
+      agent_(build_agent(environment,
                          {.program = program,
                           .faces = faces_,
                           .embed_core = start_core_thread,
@@ -80,9 +83,6 @@ void Daemon::add_commands(http::ServerOptions& options) {
 }
 
 Daemon::End Daemon::run() {
-    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) signals_.add(signal);
-    await_signals();
-    checks::Quarantine::watch_crashes();
     agent_.start();
     config_files_.keep();
     agent_.report_start();
@@ -132,22 +132,16 @@ coord::Task<std::string> Daemon::reload() {
 
 // ---- stopping
 
-void Daemon::await_signals() {
-    signals_.async_wait([this](const auto& error, int signal) {
-        if (error) return;
-        await_signals();
-        if (signal == SIGHUP && !config_files_.is_dev()) {
-            return coord::spawn(
-                io_, "reload", [this]() -> coord::Task<void> { co_await reload(); });
-        }
-        const auto* why = signal == SIGINT   ? "interrupted"
-                          : signal == SIGHUP ? "its terminal is closed"
-                                             : "terminated";
-        end_ = End::exit;  // also if a restart is in progress
-        replaces_itself_ = false;
-        restart_.cancel();
-        stop(why, ending());
-    });
+void Daemon::take_signal(int signal) {
+    if (signal == SIGHUP && !config_files_.is_dev())
+        return coord::spawn(io_, "reload", [this]() -> coord::Task<void> { co_await reload(); });
+    const auto* why = signal == SIGINT   ? "interrupted"
+                      : signal == SIGHUP ? "its terminal is closed"
+                                         : "terminated";
+    end_ = End::exit;  // also if a restart is in progress
+    replaces_itself_ = false;
+    restart_.cancel();
+    stop(why, ending());
 }
 
 host::Ending Daemon::ending() const {
@@ -188,8 +182,34 @@ void Daemon::start_again(const std::string& why) {
 
 coord::Task<void> Daemon::take_down(host::Ending ending) {
     co_await agent_.stop(ending);
-    signals_.cancel();
     io_.stop();
+}
+
+Daemon::End run_on_linux(const extension::Program& program,
+                         config::ConfigFiles config_files,
+                         config::Config config,
+                         std::string refused) {
+    boost::asio::io_context io{1};
+    boost::asio::signal_set signals{io};
+    const auto prober = host::make_linux_prober(io);
+    connections::RootWork hook_table(io, {config.connections, config.data_dir});
+    Daemon daemon({.io = io,
+                   .clocks = host::linux_clocks(),
+                   .threads = host::linux_threads(),
+                   .network = host::linux_network(),
+                   .prober = *prober,
+                   .disks = host::linux_disks(),
+                   .programs = host::linux_programs(),
+                   .systemd = host::linux_systemd(),
+                   .hook_table = hook_table},
+                  program,
+                  std::move(config_files),
+                  std::move(config),
+                  std::move(refused));
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) signals.add(signal);
+    pass_signals(signals, daemon);
+    checks::Quarantine::watch_crashes();
+    return daemon.run();
 }
 
 }  // namespace agent::main

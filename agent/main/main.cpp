@@ -112,10 +112,8 @@ int run_agent(const agent::config::AgentArguments& arguments, char** argv) {
                        "read everything, register services and write keys");
     raise_descriptor_limit();
     std::signal(SIGPIPE, SIG_IGN);
-    const auto end =
-        agent::main::Daemon(
-            agent::modules::program(), std::move(files), std::move(config), std::move(refused))
-            .run();
+    const auto end = agent::main::run_on_linux(
+        agent::modules::program(), std::move(files), std::move(config), std::move(refused));
     if (end == agent::main::Daemon::End::start_again) start_again(argv);
     return 0;
 }

@@ -47,7 +47,8 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
 
 coord::Task<Response> get_cluster(ClusterApi& api, const Request& request) {
     // Joining a cluster restarts the agent: `roster join` sees by this when that is done.
-    static const auto first_asked_ms = api.options.clock_ms ? api.options.clock_ms() : 0;
+    // Each agent has one http thread.
+    thread_local const auto first_asked_ms = api.options.clock_ms ? api.options.clock_ms() : 0;
     const auto& door = api.parts;
     const auto state = door.state ? door.state() : agent::authority::ClusterState();
     std::optional<agent::authority::AuthorityChange> change;
