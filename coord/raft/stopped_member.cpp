@@ -106,7 +106,7 @@ fs::path StoppedMember::make_alone(std::string first) {
 void restore_member(SnapshotFileReader& snapshot,
                     const fs::path& data_dir,
                     const std::string& address,
-                    std::string first) {
+                    const std::vector<std::string>& first) {
     const auto made = data_dir / "raft.restoring";
     fs::remove_all(made);
     make_directory(made / "snapshots");
@@ -120,7 +120,8 @@ void restore_member(SnapshotFileReader& snapshot,
     LogStore log(made / "log", segment_bytes);
     log.open(next(restored.index));
     log.restart(next(restored.index), restored.term);
-    const std::vector<LogEntry> entries{command(restored.term, std::move(first))};
+    std::vector<LogEntry> entries;
+    for (const auto& bytes : first) entries.push_back(command(restored.term, bytes));
     log.append(next(restored.index), restored.term, entries);
     log.sync();
     write_cluster_identity(made / "cluster", {random_cluster_id(), {}});

@@ -32,6 +32,8 @@ public:
     // According to its newest configuration, committed or not.
     [[nodiscard]] std::vector<Member> members();
     [[nodiscard]] std::optional<SnapshotFileReader>& snapshot() { return directory_.snapshot(); }
+    // Those that the snapshot contains have no bytes.
+    [[nodiscard]] const auto& entries() { return directory_.restored().entries; }
 
     // Turns the member into a cluster of one with a new cluster id, which refuses the former
     // members. All its entries count as committed, and `first` is appended. Returns the path of a
@@ -45,12 +47,12 @@ private:
     DataDirectory directory_;
 };
 
-// Creates a cluster of one from a snapshot and `first`, the entry after it. Writes to
+// Creates a cluster of one from a snapshot and `first`, the entries after it. Writes to
 // data_dir/raft, which must not exist yet, and appears only when it is complete.
 void restore_member(SnapshotFileReader& snapshot,
                     const std::filesystem::path& data_dir,
                     const std::string& address,
-                    std::string first);
+                    const std::vector<std::string>& first);
 // Renames data_dir/raft if it exists. Returns the new path.
 std::optional<std::filesystem::path> set_aside(const std::filesystem::path& data_dir);
 

@@ -1,13 +1,19 @@
 #include "coord/server/stored_state.hpp"
 
+#include "coord/base/file.hpp"
 #include "coord/proto/jute.hpp"
+#include "coord/proto/zxid_jump.hpp"
+#include "coord/raft/directory_lock.hpp"
 #include "coord/raft/stopped_member.hpp"
 #include "coord/server/format_file.hpp"
+#include "coord/tree/entry_content.hpp"
 #include "coord/tree/format_version.hpp"
 #include "coord/tree/origin.hpp"
 #include "coord/tree/snapshot_reader.hpp"
 #include "coord/tree/state_machine.hpp"
 
+#include <algorithm>
+#include <fstream>
 #include <random>
 #include <stdexcept>
 #include <utility>
@@ -16,6 +22,8 @@ namespace coord {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::int64_t restores_max = 8000;  // Beyond that, JSON cannot represent the zxids.
 
 std::vector<ListedServer> listed(const std::vector<Member>& members) {
     std::vector<ListedServer> servers;
@@ -67,6 +75,22 @@ StoredSnapshot read(SnapshotFileReader& file, const std::string& name) {
     return found;
 }
 
+// Returns how often the data was restored or recovered; 0 if there is none, or it is damaged.
+std::int64_t count_restores(const fs::path& data_dir) try {
+    StoppedMember member(data_dir);
+    std::int64_t count = 0;
+    if (std::string chunk; member.snapshot() && member.snapshot()->next(chunk))
+        count = static_cast<std::int64_t>(read_last_zxid(chunk).value()) / zxid_jump;
+    for (const auto& entry : member.entries()) {
+        if (entry.type != EntryType::command || entry.bytes->empty()) continue;
+        const auto content = read_entry(entry.view(), FormatVersions());
+        count += std::ranges::count(content.commands, OpCode::reset_sessions, &Command::op);
+    }
+    return count;
+} catch (const std::exception&) {
+    return 0;
+}
+
 }  // namespace
 
 StoredSnapshot inspect_snapshot(const fs::path& file) {
@@ -110,17 +134,31 @@ std::optional<fs::path> restore_server(const fs::path& file,
                                        const fs::path& data_dir,
                                        const std::string& address,
                                        Overwrite overwrite) {
+    // This throws if the file is damaged or has another version, before anything is changed.
+    const auto saved = inspect_snapshot(file);
+    SnapshotFileReader reader(file);
+    make_directory(data_dir);
+    // Two restores at once would mix their files.
+    const DirectoryLock lock(data_dir, data_dir / "restore.lock");
     if (overwrite == Overwrite::refuse && fs::exists(data_dir / "raft")) {
         throw std::runtime_error(data_dir.string() + " already contains a server's data");
     }
-    // This throws if the file is damaged or has another version, before anything is changed.
-    inspect_snapshot(file);
-    SnapshotFileReader reader(file);
-    make_directory(data_dir);
+    // The zxids must also pass those of earlier restores that the snapshot lacks. Otherwise agents
+    // would take this history for that one, and ids would be given out twice.
+    // The file "restores" counts them too, in case the data is damaged, or a restore is interrupted.
+    std::int64_t noted = 0;
+    std::ifstream(data_dir / "restores") >> noted;
+    const auto known = saved.last_zxid / zxid_jump;
+    const auto restores =
+        std::max({known, count_restores(data_dir), std::min(noted, restores_max)}) + 1;
+    std::vector<std::string> resets(static_cast<std::size_t>(restores - known));
+    std::ranges::generate(resets, reset_entry);
+    replace_file(data_dir / "restores", std::to_string(restores - 1) + "\n");
     auto aside = set_aside(data_dir);
-    restore_member(reader, data_dir, address, reset_entry());
+    restore_member(reader, data_dir, address, resets);
     // No older release has run on this data, so there is no way back to keep open.
     FormatFile(data_dir / "raft" / "format").close({.version = FormatVersions().newest});
+    replace_file(data_dir / "restores", std::to_string(restores) + "\n");
     return aside;
 }
 

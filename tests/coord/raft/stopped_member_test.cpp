@@ -90,7 +90,7 @@ TEST_F(StoppedMemberTest, a_snapshot_can_be_restored_as_a_new_cluster) {
     writer.finish();
     SnapshotFileReader snapshot(snapshot_path(snapshots, Index{40}));
 
-    restore_member(snapshot, made.path(), "b:1", "first");
+    restore_member(snapshot, made.path(), "b:1", {"first"});
 
     StoppedMember member(made.path());
     EXPECT_EQ(member.last(), Index{41});

@@ -1,5 +1,6 @@
 #include "coord/server/stored_state.hpp"
 
+#include "coord/raft/directory_lock.hpp"
 #include "tests/support/patience.hpp"
 #include "tests/support/running_core.hpp"
 
@@ -82,6 +83,31 @@ TEST_F(StoredStateTest, a_snapshot_is_restored_to_an_empty_directory_or_replaces
     auto listed = boost::asio::co_spawn(
         core->io(), core->server().order(MembershipOrder{}), boost::asio::use_future);
     EXPECT_FALSE(listed.get().upgrade) << "no older release could be started on this data";
+}
+
+TEST_F(StoredStateTest, each_further_restore_of_a_snapshot_lets_the_zxids_jump_further) {
+    core.reset();
+    for (std::uint64_t restores = 1; restores <= 3; ++restores) {
+        restore_server(file, options().data_dir, "local", Overwrite::set_aside);
+        EXPECT_EQ(inspect_server(options().data_dir).last_index, index + restores);
+        fs::remove(options().data_dir / "restores");  // Other servers lack it.
+    }
+    restore_server(file, options().data_dir, "local", Overwrite::set_aside);
+    fs::remove(options().data_dir / "raft" / "meta");
+    restore_server(file, options().data_dir, "local", Overwrite::set_aside);
+    EXPECT_EQ(inspect_server(options().data_dir).last_index, index + 5)
+        << "although the data was damaged";
+}
+
+TEST_F(StoredStateTest, a_restore_changes_nothing_while_another_one_runs) {
+    core.reset();
+    const auto before = inspect_server(options().data_dir);
+    const DirectoryLock other(options().data_dir, options().data_dir / "restore.lock");
+
+    EXPECT_THROW(restore_server(file, options().data_dir, "local", Overwrite::set_aside),
+                 std::runtime_error);
+
+    EXPECT_EQ(inspect_server(options().data_dir).cluster, before.cluster);
 }
 
 TEST_F(StoredStateTest, a_damaged_snapshot_is_not_restored) {
